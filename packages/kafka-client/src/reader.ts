@@ -28,7 +28,7 @@ export interface ReaderOptions {
   awaitsPartitions?: boolean
 }
 
-/** The records of one partition from one response. */
+/** The records of one partition from one response. There may be none: `records.nextOffset` then tells how far reading has come. */
 export interface Fetched extends TopicPartition {
   records: RecordCursor
   /** The offset after the last record that can be read now. */
@@ -364,16 +364,9 @@ export class PartitionReader {
       reading.notBeforeMs = this.#cluster.clock.monotonicMs() + troublePauseMs
       return
     }
-    if (part.errorCode === errorCode.OFFSET_OUT_OF_RANGE && this.#options.outOfRange !== undefined) {
-      this.#cluster.warn(
-        new KafkaError(`offset ${reading.position} of ${topic}-${partition} is out of range`),
-      )
-      await this.#cluster.refresh([topic])
-      if (this.#startAgainIfNew(reading)) return
-      const place = (await offsetsOf(this.#cluster, [{ topic, partition }], this.#options.outOfRange))[0]!
-      reading.position = place.offset
-      return
-    }
+    const { outOfRange } = this.#options
+    if (part.errorCode === errorCode.OFFSET_OUT_OF_RANGE && outOfRange !== undefined)
+      return this.#moveTo(outOfRange, reading)
     if (part.errorCode !== 0) {
       const error = new ServerError(part.errorCode, `reading ${topic}-${partition} at ${reading.position}`)
       if (!error.isRetriable) throw error
@@ -391,6 +384,24 @@ export class PartitionReader {
     reading.bufferedBytes += bytes
     const endOffset = this.#isReadCommitted ? part.lastStableOffset : part.highWatermark
     this.#ready.push({ fetched: { topic, partition, records, endOffset }, of: reading, bytes })
+    this.#wake?.()
+  }
+
+  /** Continues at one end of a partition, because its next offset does not exist. */
+  async #moveTo(side: 'earliest' | 'latest', reading: Reading): Promise<void> {
+    const { topic, partition, position } = reading
+    this.#cluster.warn(new KafkaError(`offset ${position} of ${topic}-${partition} is out of range`))
+    await this.#cluster.refresh([topic])
+    if (this.#startAgainIfNew(reading)) return
+    const offsetAt = async (at: typeof side, isReadCommitted: boolean) =>
+      (await offsetsOf(this.#cluster, [{ topic, partition }], at, isReadCommitted))[0]!.offset
+    const offset = await offsetAt(side, false)
+    const isAtEnd = side === 'latest' || (await offsetAt('latest', this.#isReadCommitted)) <= offset
+    reading.position = offset
+    if (!isAtEnd || offset < position || this.#reading.get(`${topic} ${partition}`) !== reading) return
+    // No record follows that would show the new position. A caller that reads up to an offset would wait for ever.
+    const records = new RecordCursor(Buffer.alloc(0), offset)
+    this.#ready.push({ fetched: { topic, partition, records, endOffset: offset }, of: reading, bytes: 0 })
     this.#wake?.()
   }
 

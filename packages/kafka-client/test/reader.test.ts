@@ -4,7 +4,15 @@ import type { Network } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
 import { startCluster } from '../../testing/src/index.ts'
-import { Cluster, createTopics, GroupConsumer, offsetsOf, PartitionReader, Producer } from '../src/index.ts'
+import {
+  Cluster,
+  createTopics,
+  deleteRecordsBefore,
+  GroupConsumer,
+  offsetsOf,
+  PartitionReader,
+  Producer,
+} from '../src/index.ts'
 
 test('after some seconds, an error names a partition that does not exist', async () => {
   await using servers = await TestCluster.start(1)
@@ -24,6 +32,25 @@ test('after some seconds, an error names a partition that does not exist', async
   aheadMs += 10_000
   await assert.rejects(reader.poll(60_000), problem)
   reader.close()
+})
+
+test('a reader tells its new position when all records that it was to read have been deleted', async () => {
+  await using servers = await startCluster({ brokers: 1 })
+  await servers.createTopic('orders')
+  await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  const place = { topic: 'orders', partition: 0 }
+  await new Producer(cluster).send(['a', 'b'].map(value => ({ ...place, value })))
+  await deleteRecordsBefore(cluster, [{ ...place, offset: 2 }])
+  for (const outOfRange of ['earliest', 'latest'] as const) {
+    const reader = new PartitionReader(cluster, { outOfRange })
+    reader.add(place, 0)
+    const parts = await reader.poll(30_000)
+    reader.close()
+    assert.deepEqual(
+      parts.map(({ records, endOffset }) => [records.next(), records.nextOffset, endOffset]),
+      [[false, 2, 2]],
+    )
+  }
 })
 
 test('a reader names the epoch of the leader that it knows, so that no former leader answers for the present one', async () => {
