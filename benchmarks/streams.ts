@@ -67,12 +67,14 @@ async function fill(bootstrap: string, wanted: readonly string[]): Promise<void>
   const producer = new Producer(cluster)
   const write = async (topic: string, count: number, keys: number, size: number) => {
     const value = Buffer.alloc(size, 'x')
+    // Changelogs carry the epoch of their task.
+    const headers = topic.endsWith('-changelog') ? [['e', Buffer.from([0, 0, 0, 0, 1])] as const] : []
     const startMs = Date.now() - Math.ceil(count / recordsPerMs)
     for (let i = 0; i < count; i++) {
       // Gives neighbouring records very different keys.
       const key = (i * 7919) % keys
       const timestampMs = startMs + Math.floor(i / recordsPerMs)
-      producer.add(topic, key % partitions, Buffer.from(`key-${key}`), value, timestampMs)
+      producer.add(topic, key % partitions, Buffer.from(`key-${key}`), value, timestampMs, headers)
       if (producer.bufferedBytes > 16_000_000) await producer.flush()
     }
   }

@@ -2,7 +2,7 @@ import type { Header } from '@vivarium/kafka-client'
 import { type CallHost, type CallLimits, Calls } from './calls.ts'
 import { eventTime, rawEventTime } from './event-time.ts'
 import { RecordError } from './record-error.ts'
-import type { Commit, Engine } from './state/engine.ts'
+import type { Engine, Mark } from './state/engine.ts'
 import type { Id } from './state/ids.ts'
 import { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
@@ -339,16 +339,16 @@ export class Task implements TaskContext {
     return [...this.stores.values()]
   }
 
-  /** Applies changes to the state, once the host has committed them. `offsets`: the present end of each changelog. */
-  committed(offsets: ReadonlyMap<string, number>): void {
+  /** Applies changes to the state, once the host has committed them. `marks` are by store. */
+  committed(marks: ReadonlyMap<string, Mark>): void {
     const changes = new Map<string, ReadonlyMap<Id, Buffer | null>>()
     const expired = new Map<string, Id>()
     for (const [name, { pending }] of this.stores) {
       if (pending.changes.size > 0) changes.set(name, pending.changes)
       if (pending.expiredBefore !== null) expired.set(name, pending.expiredBefore)
     }
-    const commit: Commit = { changes, expired, offsets }
-    if (changes.size > 0 || expired.size > 0 || offsets.size > 0) this.#engine.commit(commit)
+    if (changes.size > 0 || expired.size > 0 || marks.size > 0)
+      this.#engine.commit({ changes, expired, marks })
     for (const store of this.stores.values()) store.committed()
   }
 }

@@ -162,7 +162,7 @@ export class TestDriver {
         const reread = (id: string) => idOfChangelogKey(spec, changelogKey(spec, id))
         return [spec.name, new Map(entries.map(([id, value]) => [reread(id), value]))] as const
       })
-      restored.commit({ changes: new Map(changes), expired: new Map(), offsets: new Map() })
+      restored.commit({ changes: new Map(changes), expired: new Map(), marks: new Map() })
       return this.#start(nodes, restored, new Map([...task.notes].map(([name, { value }]) => [name, value])))
     })
   }

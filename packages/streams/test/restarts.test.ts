@@ -80,7 +80,7 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
         const all = {
           changes: new Map([['rows', new Map(entries)]]),
           expired: new Map(expired === null ? [] : [['rows', expired]]),
-          offsets: new Map([['changelog', i]]),
+          marks: new Map([['rows', { changelog: 'changelog', offset: i, epoch: 7, atMs: 1_000 * i }]]),
         }
         memory.commit(all)
         disk.commit(all)
@@ -92,7 +92,7 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
       assert.deepEqual(rows(disk, from, `${from}\u{ffff}`), rows(memory, from, `${from}\u{ffff}`))
       for (const [key] of commits.flatMap(({ changes }) => changes))
         assert.deepEqual(disk.get('rows', key), memory.get('rows', key))
-      assert.equal(disk.offsetOf('changelog'), memory.offsetOf('changelog'))
+      assert.deepEqual(disk.markOf('changelog'), memory.markOf('changelog'))
       await disk.close()
     }),
     { numRuns: 30 },
@@ -111,4 +111,24 @@ test('state that another instance has opened since does not count as safe from a
   assert.equal(isSafe(), false)
   await next.close()
   assert.equal(isSafe(), true)
+})
+
+test('an instance that stood still does not overwrite what its successor has stored in the same folder', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'engine-'))
+  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  const store = (engine: Engine, count: string, offset: number) =>
+    engine.commit({
+      changes: new Map([['counts', new Map([['tea', Buffer.from(count)]])]]),
+      expired: new Map(),
+      marks: new Map([['counts', { changelog: 'changelog', offset, epoch: 0, atMs: 0 }]]),
+    })
+  const [former, next] = [new LmdbEngine(folder), new LmdbEngine(folder)]
+  store(former, '1', 1)
+  store(next, '3', 3)
+  store(former, '2', 2)
+  assert.deepEqual([`${next.get('counts', 'tea')}`, next.markOf('changelog').offset], ['3', 3])
+  // A table goes back when somebody resets the offsets of its topic.
+  store(next, '1', 1)
+  assert.equal(`${next.get('counts', 'tea')}`, '1')
+  await Promise.all([former.close(), next.close()])
 })

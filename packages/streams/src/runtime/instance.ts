@@ -136,7 +136,7 @@ export class Instance {
       },
       onCopied: () => this.#askForReadyTasks(),
       onError,
-      isReadCommitted: this.#isExact,
+      isExact: this.#isExact,
     })
     this.#member = new GroupMember(cluster, this.#role(), {
       groupId: topology.applicationId,
@@ -297,6 +297,7 @@ export class Instance {
     for (const task of tasks) await task.finishCalls()
     const startedMs = this.#clock.monotonicMs()
     await this.#output.commit(tasks, this.#membership)
+    for (const task of tasks) if (task.isDisturbed) this.tasks.restart(task.id)
     this.commits++
     this.#committedAtMs = this.#clock.monotonicMs()
     if (diagnostics.commit.hasSubscribers)

@@ -4,8 +4,7 @@ import type { RecordError } from '../record-error.ts'
 
 export interface StartOptions extends ClusterOptions {
   /**
-   * `at-least-once`: after a failure some records may be processed again, and an instance that was cut off may overwrite newer state.
-   * `exactly-once`: results, state and offsets are
+   * `at-least-once`: after a failure some records may be processed again. `exactly-once`: results, state and offsets are
    * committed together or not at all; consumers must read committed records only. Needs brokers with transactions.
    */
   guarantee?: 'at-least-once' | 'exactly-once'

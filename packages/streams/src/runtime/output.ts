@@ -4,11 +4,13 @@ import {
   type Header,
   KafkaError,
   type Membership,
+  type PlacedPartition,
   Producer,
   partitionOf,
   TransactionalProducer,
 } from '@vivarium/kafka-client'
 import type { Place } from '../task-context.ts'
+import { changeKinds } from './changelog-writer.ts'
 import type { RunningTask } from './running-task.ts'
 
 interface Unplaced {
@@ -101,20 +103,33 @@ export class Output {
     if (this.#producer.bufferedBytes > maxBufferedBytes) await this.#producer.flush()
   }
 
-  /** Commits state, results and offsets together. Applies the changes to the local state only after that. */
+  /** Commits state, results and offsets. Applies the changes to the local state only after that. */
   async commit(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const producer = this.#producer
-    for (const task of tasks) task.writeChangelogs(producer)
+    for (const { task } of tasks) task.flush()
     await this.settle()
-    const places = tasks.map(task => task.places())
     if (producer instanceof TransactionalProducer) {
-      await producer.sendOffsets(places.flat(), member)
+      for (const kind of changeKinds) for (const task of tasks) task.writeChangelogs(producer, kind)
+      await producer.sendOffsets(placesOf(tasks), member)
       await producer.commit()
-    } else {
-      await producer.flush()
-      await commitOffsets(this.#cluster, places.flat(), member)
+    } else await this.#commitInSteps(tasks, member)
+    for (const task of tasks) task.committed(producer)
+  }
+
+  /**
+   * A crash between two steps must only repeat work. So results come before the state that counts them as written, and a merged session
+   * before the deletion of its parts.
+   */
+  async #commitInSteps(tasks: readonly RunningTask[], member: Membership): Promise<void> {
+    const claims = tasks.flatMap(({ claim }) => claim)
+    await this.#producer.flush()
+    await commitOffsets(this.#cluster, claims, member)
+    for (const task of tasks) task.claimed()
+    for (const kind of changeKinds) {
+      for (const task of tasks) task.writeChangelogs(this.#producer, kind)
+      await this.#producer.flush()
     }
-    for (const [i, task] of tasks.entries()) task.committed(places[i]!, producer)
+    await commitOffsets(this.#cluster, placesOf(tasks), member)
   }
 
   /** Discards uncommitted results. */
@@ -137,4 +152,8 @@ export class Output {
     if (place === null) return this.#roundRobin++ % count
     return typeof place === 'function' ? place(count) : partitionOf(place, count)
   }
+}
+
+function placesOf(tasks: readonly RunningTask[]): PlacedPartition[] {
+  return tasks.flatMap(task => task.places())
 }

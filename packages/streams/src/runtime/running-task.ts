@@ -1,13 +1,14 @@
 import type { Fetched, PlacedPartition, Producer } from '@vivarium/kafka-client'
 import { RecordError } from '../record-error.ts'
-import { changelogKey } from '../state/changelog.ts'
-import type { Engine } from '../state/engine.ts'
-import { readTime } from '../state/rows.ts'
+import type { Engine, Mark } from '../state/engine.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { SubTopology } from '../topology.ts'
+import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
+import { epochNote, nextEpoch } from './epochs.ts'
 import { type Notes, notesText, readNotes } from './notes.ts'
 import type { PartitionQueue } from './partition-queue.ts'
 import { canGoOn } from './record-errors.ts'
+import type { Restored } from './state-reader.ts'
 
 /** Decides about a record that cannot be read or processed. Returns true to continue with the next one. */
 export type OnRecordError = (error: RecordError) => boolean
@@ -20,7 +21,12 @@ export class RunningTask {
   readonly task: Task
   readonly engine: Engine
   readonly queues: readonly PartitionQueue[]
+  /** The task's epoch with the offsets at which it began. They must be committed before it writes to a changelog. */
+  claim: readonly PlacedPartition[] = []
+  readonly #host: TaskHost
   readonly #onError: OnRecordError
+  /** By store. */
+  readonly #changelogs = new Map<string, ChangelogWriter>()
   /** By topic: the last committed offset, with its metadata. */
   readonly #committed = new Map<string, string>()
 
@@ -31,6 +37,9 @@ export class RunningTask {
       partition: number
       engine: Engine
       queues: readonly PartitionQueue[]
+      /** By store, for those with a changelog of their own. */
+      restored: ReadonlyMap<string, Restored>
+      isExact: boolean
     },
     committed: readonly PlacedPartition[],
     host: TaskHost,
@@ -41,9 +50,32 @@ export class RunningTask {
     this.partition = options.partition
     this.engine = options.engine
     this.queues = options.queues
+    this.#host = host
     this.#onError = onError
     this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
     for (const place of committed) this.#committed.set(place.topic, placeText(place))
+    const { restored, isExact } = options
+    const epoch = isExact || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
+    for (const spec of this.sub.stores) {
+      const state = restored.get(spec.name)
+      if (state !== undefined)
+        this.#changelogs.set(
+          spec.name,
+          new ChangelogWriter(this.task.store(spec), this.partition, state, epoch),
+        )
+    }
+  }
+
+  #takeEpoch(restored: readonly Restored[]): number {
+    const note = this.task.note(epochNote)
+    note.value = nextEpoch([note.value, ...restored.map(({ mark }) => mark.epoch)], this.#host.wallClockMs)
+    this.claim = this.places()
+    return note.value
+  }
+
+  /** Whether a former owner has written to a changelog. The task must then start again, to read that and to correct it. */
+  get isDisturbed(): boolean {
+    return this.#changelogs.values().some(({ isDisturbed }) => isDisturbed)
   }
 
   add(fetched: Fetched): void {
@@ -109,17 +141,10 @@ export class RunningTask {
     return oldest
   }
 
-  /** Adds every change of state since the last commit to its changelog. */
-  writeChangelogs(producer: Producer): void {
-    for (const { spec, pending } of this.task.flush()) {
-      if (spec.isSourceTopic) continue
-      for (const [id, stored] of pending.changes) {
-        const key = changelogKey(spec, id)
-        if (stored === null)
-          producer.add(spec.changelog, this.partition, key, null, Math.max(0, this.task.streamTimeMs))
-        else producer.add(spec.changelog, this.partition, key, stored.subarray(8), readTime(stored))
-      }
-    }
+  /** Adds the changes of state since the last commit to their changelogs. The task must be flushed before. */
+  writeChangelogs(producer: Producer, kind: ChangeKind): void {
+    for (const changelog of this.#changelogs.values())
+      changelog.write(producer, kind, Math.max(0, this.task.streamTimeMs))
   }
 
   /** Offsets that have changed since the last commit. The first partition's offset carries the task's notes. */
@@ -135,17 +160,26 @@ export class RunningTask {
       .filter(place => this.#committed.get(place.topic) !== placeText(place))
   }
 
+  /** Call it once the claim is committed. */
+  claimed(): void {
+    for (const place of this.claim) this.#committed.set(place.topic, placeText(place))
+    this.claim = []
+  }
+
   /** Applies the changes to the local state. Call it once offsets and changelogs are committed. */
-  committed(places: readonly PlacedPartition[], producer: Producer): void {
-    for (const place of places) this.#committed.set(place.topic, placeText(place))
-    const offsets = new Map<string, number>()
-    for (const { changelog, isSourceTopic } of this.sub.stores) {
-      const last = producer.lastOffsetOf(changelog, this.partition)
-      const queue = this.queues.find(({ topic }) => topic === changelog)
-      if (isSourceTopic && queue !== undefined) offsets.set(changelog, queue.position)
-      else if (last !== null) offsets.set(changelog, last + 1)
+  committed(producer: Producer): void {
+    for (const place of this.places()) this.#committed.set(place.topic, placeText(place))
+    const atMs = this.#host.wallClockMs
+    const marks = new Map<string, Mark>()
+    for (const { name, changelog } of this.sub.stores) {
+      // A table without a changelog of its own has the topic that it is read from.
+      const read = this.queues.find(({ topic }) => topic === changelog)
+      const mark =
+        this.#changelogs.get(name)?.committed(producer, atMs) ??
+        (read && { changelog, offset: read.position, epoch: 0, atMs })
+      if (mark !== undefined) marks.set(name, mark)
     }
-    this.task.committed(offsets)
+    this.task.committed(marks)
   }
 
   /** Whether another instance has processed this task since then, so that the local state is outdated. */

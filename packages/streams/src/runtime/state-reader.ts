@@ -3,14 +3,16 @@ import {
   type Fetched,
   offsetsOf,
   PartitionReader,
+  type RecordCursor,
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { rawEventTime } from '../event-time.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
-import type { Engine } from '../state/engine.ts'
+import type { Engine, Mark } from '../state/engine.ts'
 import type { Id } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
+import { epochIn } from './epochs.ts'
 import type { Term } from './term.ts'
 
 /** Progress of restoring a store from its changelog. */
@@ -21,14 +23,26 @@ export interface RestoreProgress {
   readonly end: number
 }
 
+/** A store that is up to date with its changelog. */
+export interface Restored {
+  readonly mark: Mark
+  /** End of the changelog. */
+  readonly end: number
+  /** Entries whose last record comes from a former owner, and was skipped. */
+  readonly outdated: readonly Id[]
+}
+
 interface Reading extends TopicPartition {
   readonly spec: StoreSpec
   readonly engine: Engine
   position: number
+  /** The highest epoch so far. */
+  epoch: number
+  /** The offset of each skipped record that no other one of its entry has followed. */
+  readonly outdated: Map<Id, number>
   /** Offset at which reading ends; null for a copy that is kept up to date. */
   end: number | null
-  /** Called when the state is complete; for a copy, when it has caught up for the first time. */
-  done: () => void
+  readonly caughtUp: PromiseWithResolvers<void>
   isCaughtUp: boolean
   /** Entries read but not committed. */
   readonly changes: Map<Id, Buffer | null>
@@ -41,6 +55,8 @@ const maxWaitingBytes = Math.min(512 * 1024 * 1024, process.availableMemory() / 
 const entryBytes = 150
 /** A copy that lacks at most this many records has caught up: reading them takes less than a second. */
 const acceptableLag = 10_000
+/** Compaction removes the records of deletions after this time, unless `delete.retention.ms` says otherwise. */
+const deletionsKeptMs = 86_400_000
 
 /**
  * Reads state from changelogs, in parallel with the processing of other tasks: complete stores that a task needs before it can
@@ -82,7 +98,7 @@ export class StateReader {
 
   /**
    * Brings a task's stores up to date, unless the term ends before. `inputs`: committed offsets of the task's input topics; tables
-   * that are read from these topics are restored up to there.
+   * that are read from these topics are restored up to there. Describes the other stores, by name.
    */
   async restore(
     stores: readonly StoreSpec[],
@@ -90,20 +106,20 @@ export class StateReader {
     engine: Engine,
     inputs: ReadonlyMap<string, number>,
     term: Term,
-  ): Promise<void> {
-    const ends = await this.#prepare(stores, partition, engine)
-    if (term.isOver) return
-    const complete = stores.map(spec => {
-      const { changelog } = spec
-      const end = spec.isSourceTopic ? (inputs.get(changelog) ?? 0) : ends.get(changelog)!
-      const position = engine.offsetOf(changelog) ?? 0
-      if (position >= end) return undefined
-      return new Promise<void>(done =>
-        this.#begin({ spec, topic: changelog, partition, engine, position, end, done, isCaughtUp: false }),
-      )
-    })
+  ): Promise<Map<string, Restored>> {
+    const ends = await this.#prepare(stores, partition, engine, inputs)
+    if (term.isOver) return new Map()
+    const readings = stores.map(spec => newReading(spec, partition, engine, ends.get(spec.changelog) ?? 0))
+    const complete = readings.filter(({ position, end }) => position < end!).map(one => this.#begin(one))
     await Promise.race([Promise.all(complete), term.ended])
     this.#stop(stores, partition)
+    const own = readings.filter(({ spec }) => !spec.isSourceTopic)
+    return new Map(
+      own.map(({ spec, topic, position, outdated }) => [
+        spec.name,
+        { mark: engine.markOf(topic), end: position, outdated: [...outdated.keys()] },
+      ]),
+    )
   }
 
   /** Keeps a copy up to date until the term ends. Calls `onCaughtUp` as soon as it could replace the original. */
@@ -114,16 +130,14 @@ export class StateReader {
     term: Term,
     onCaughtUp: () => void,
   ): Promise<void> {
-    const ends = await this.#prepare(stores, partition, engine)
+    const ends = await this.#prepare(stores, partition, engine, new Map())
     if (term.isOver) return
     const near = stores.map(spec => {
       if (spec.isSourceTopic) return undefined
-      const position = engine.offsetOf(spec.changelog) ?? 0
-      const isCaughtUp = position >= ends.get(spec.changelog)! - acceptableLag
-      return new Promise<void>(done => {
-        this.#begin({ spec, topic: spec.changelog, partition, engine, position, end: null, done, isCaughtUp })
-        if (isCaughtUp) done()
-      })
+      const reading = newReading(spec, partition, engine, null)
+      reading.isCaughtUp = reading.position >= ends.get(spec.changelog)! - acceptableLag
+      const caughtUp = this.#begin(reading)
+      return reading.isCaughtUp ? undefined : caughtUp
     })
     await Promise.race([Promise.all(near), term.ended])
     if (!term.isOver) onCaughtUp()
@@ -133,30 +147,36 @@ export class StateReader {
 
   /**
    * Returns the ends of the changelogs. Empties each store that does not come from its changelog: the cluster is another one, or the
-   * topic was created again.
+   * topic was created again. Also empties those that may have missed deletions.
    */
   async #prepare(
     stores: readonly StoreSpec[],
     partition: number,
     engine: Engine,
+    inputs: ReadonlyMap<string, number>,
   ): Promise<Map<string, number>> {
     // Read before the ends, because another instance with the same folder may still add to both.
-    const positions = stores.map(({ changelog }) => engine.offsetOf(changelog) ?? 0)
-    const [topics, ends] = await Promise.all([
+    const marks = stores.map(({ changelog }) => engine.markOf(changelog))
+    const [topics, ownEnds] = await Promise.all([
       Promise.all(stores.map(({ changelog }) => this.#cluster.topic(changelog))),
       this.#endsOf(stores, partition),
     ])
+    const ends = new Map([...inputs, ...ownEnds])
+    const oldestMs = this.#cluster.clock.wallMs() - deletionsKeptMs
     for (const [i, { name, changelog }] of stores.entries()) {
+      const { offset, atMs } = marks[i]!
       const origin = `${this.#cluster.clusterId} ${topics[i]!.topicId}`
       // Earlier releases stored no origin, and brokers before Kafka 2.8 have no topic ids.
-      const isAhead = positions[i]! > (ends.get(changelog) ?? Number.POSITIVE_INFINITY)
+      const isAhead = offset > (ownEnds.get(changelog) ?? Number.POSITIVE_INFINITY)
+      // The last offset may be that of a transaction's marker. Compaction leaves it alone in any case.
+      const isBehind = offset < (ends.get(changelog) ?? 0) - 1
       const stored = engine.originOf(changelog)
-      if (isAhead || (positions[i]! > 0 && (stored ?? origin) !== origin)) {
+      if (isAhead || (offset > 0 && (stored ?? origin) !== origin)) {
         this.#warn(
           `the local state of store ${name} does not come from ${changelog}-${partition}, and is discarded`,
         )
         engine.clear(name, changelog)
-      }
+      } else if (isBehind && atMs > 0 && atMs < oldestMs) engine.clear(name, changelog)
       if (stored !== origin) engine.setOrigin(changelog, origin)
     }
     return ends
@@ -195,14 +215,16 @@ export class StateReader {
     this.#reader.close()
   }
 
-  #begin(beginning: Omit<Reading, 'changes' | 'waitingBytes'>): void {
-    const reading = { ...beginning, changes: new Map<Id, Buffer | null>(), waitingBytes: 0 }
+  /** Resolves when the state is complete; for a copy, when it has caught up for the first time. */
+  #begin(reading: Reading): Promise<void> {
     this.#readings.set(`${reading.topic} ${reading.partition}`, reading)
     this.#reader.add(reading, reading.position)
     this.#takeTurns()
-    if (this.#isRunning) return
-    this.#isRunning = true
-    this.#run().catch(this.#onError)
+    if (!this.#isRunning) {
+      this.#isRunning = true
+      this.#run().catch(this.#onError)
+    }
+    return reading.caughtUp.promise
   }
 
   async #run(): Promise<void> {
@@ -227,10 +249,12 @@ export class StateReader {
       if (end !== null && records.offset >= end) break
       const { key, value } = records
       if (key === null) continue
+      const id = idOfChangelogKey(spec, key)
+      if (!spec.isSourceTopic && isOutdated(reading, id, records)) continue
       const { timeOf } = spec
       const timestampMs = timeOf === undefined ? records.timestampMs : rawEventTime(timeOf, spec, records)
       const stored = value === null ? null : timestamped(value, timestampMs)
-      changes.set(idOfChangelogKey(spec, key), stored)
+      changes.set(id, stored)
       reading.waitingBytes += entryBytes + (stored?.length ?? 0)
     }
     this.#waitingBytes += reading.waitingBytes - before
@@ -240,19 +264,46 @@ export class StateReader {
     if (!isNear || reading.isCaughtUp) return
     reading.isCaughtUp = true
     if (end !== null) this.#stop([spec], partition)
-    reading.done()
+    reading.caughtUp.resolve()
   }
 
   #commit(reading: Reading): void {
-    const { spec, engine, topic, position, changes } = reading
+    const { spec, engine, topic, position, epoch, outdated, changes } = reading
+    // The mark stays before a skipped record, so that the next owner finds it again and corrects it.
+    const offset = outdated.values().reduce((a, b) => Math.min(a, b), position)
+    const mark = { changelog: topic, offset, epoch, atMs: this.#cluster.clock.wallMs() }
     engine.commit({
       changes: new Map([[spec.name, changes]]),
       expired: new Map(),
-      offsets: new Map([[topic, position]]),
+      marks: new Map([[spec.name, mark]]),
     })
     this.restoredRecords += changes.size
     changes.clear()
     this.#waitingBytes -= reading.waitingBytes
     reading.waitingBytes = 0
   }
+}
+
+function newReading(spec: StoreSpec, partition: number, engine: Engine, end: number | null): Reading {
+  const { changelog: topic, offset: position, epoch } = engine.markOf(spec.changelog)
+  return {
+    ...{ spec, topic, partition, engine, position, epoch, end },
+    outdated: new Map(),
+    caughtUp: Promise.withResolvers(),
+    isCaughtUp: false,
+    changes: new Map(),
+    waitingBytes: 0,
+  }
+}
+
+/** Notes the epoch of a record. Returns whether a later owner of the task has written before it. */
+function isOutdated(reading: Reading, id: Id, { headers, offset }: RecordCursor): boolean {
+  const epoch = epochIn(headers) ?? reading.epoch
+  if (epoch < reading.epoch) {
+    reading.outdated.set(id, offset)
+    return true
+  }
+  reading.epoch = epoch
+  if (reading.outdated.size > 0) reading.outdated.delete(id)
+  return false
 }

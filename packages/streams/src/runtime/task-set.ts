@@ -31,7 +31,8 @@ export interface World {
   /** Called when a copy has caught up with its task. */
   onCopied: () => void
   onError: (error: Error) => void
-  isReadCommitted: boolean
+  /** Whether the guarantee is exactly once. */
+  isExact: boolean
 }
 
 /**
@@ -130,7 +131,7 @@ export class TaskSet {
   }
 
   async #run(id: string, engine: Engine, term: Term): Promise<void> {
-    const { cluster, states, host, onRecordError, onReady, onEvent } = this.#world
+    const { cluster, states, host, onRecordError, onReady, onEvent, isExact } = this.#world
     const startedMs = cluster.clock.monotonicMs()
     const before = states.restoredRecords
     const [sub, partition] = [this.#subOf(id), partitionOfTask(id)]
@@ -138,9 +139,14 @@ export class TaskSet {
       term.isStale = false
       const { committed, queues } = await this.#startOf(id)
       const reached = new Map(queues.map(({ topic, position }) => [topic, position]))
-      await states.restore(sub.stores, partition, engine, reached, term)
+      const restored = await states.restore(sub.stores, partition, engine, reached, term)
       if (term.isOver || term.isStale) continue
-      const task = new RunningTask({ id, sub, partition, engine, queues }, committed, host, onRecordError)
+      const task = new RunningTask(
+        { id, sub, partition, engine, queues, restored, isExact },
+        committed,
+        host,
+        onRecordError,
+      )
       this.running.set(id, task)
       term.hasCaughtUp = true
       onReady(task)
@@ -160,12 +166,12 @@ export class TaskSet {
 
   /** The committed offsets of a task, and a queue for each input that begins there. */
   async #startOf(id: string): Promise<{ committed: PlacedPartition[]; queues: PartitionQueue[] }> {
-    const { cluster, topology, isReadCommitted } = this.#world
+    const { cluster, topology, isExact } = this.#world
     const inputs = await this.#inputsOf(id)
     const committed = await committedOffsets(cluster, topology.applicationId, inputs)
     const fresh = inputs.filter(({ topic }) => !committed.some(place => place.topic === topic))
     const places = [...committed, ...(await offsetsOf(cluster, fresh, 'earliest'))]
-    const ends = await offsetsOf(cluster, inputs, 'latest', isReadCommitted)
+    const ends = await offsetsOf(cluster, inputs, 'latest', isExact)
     const queues = places.map(place => new PartitionQueue(place, place.offset, offsetOf(ends, place)))
     return { committed, queues }
   }

@@ -3,13 +3,24 @@ import type { Id } from './ids.ts'
 /** Entries of a store that changed since the last commit; null deletes. */
 export type Changes = ReadonlyMap<Id, Buffer | null>
 
+/** The place in its changelog that a store has reached. */
+export interface Mark {
+  readonly changelog: string
+  /** The store contains all records before this offset. */
+  readonly offset: number
+  /** The highest epoch of its records; 0 if they have none. */
+  readonly epoch: number
+  /** Time of the last commit, by the clock; 0 if that is not known. */
+  readonly atMs: number
+}
+
 export interface Commit {
   /** By store. */
   readonly changes: ReadonlyMap<string, Changes>
   /** By store: all entries before this id have expired. */
   readonly expired: ReadonlyMap<string, Id>
-  /** By changelog topic: the state contains all records before this offset. */
-  readonly offsets: ReadonlyMap<string, number>
+  /** By store. */
+  readonly marks: ReadonlyMap<string, Mark>
 }
 
 /** Storage for the committed state of a task. All calls are synchronous. */
@@ -19,12 +30,12 @@ export interface Engine {
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
   /** Writes all changes, or none of them after a crash. */
   commit(commit: Commit): void
-  /** Offset up to which the state contains a changelog; null if it contains no part of it. */
-  offsetOf(changelog: string): number | null
+  /** All numbers are 0 for a changelog of which the state contains nothing. */
+  markOf(changelog: string): Mark
   /** Identifies the cluster and the topic that the offset belongs to; null if that is not known. */
   originOf(changelog: string): string | null
   setOrigin(changelog: string, origin: string): void
-  /** Removes all entries of a store, and the offset of its changelog. */
+  /** Removes all entries of a store, and its mark. */
   clear(store: string, changelog: string): void
   close(): Promise<void>
 }
@@ -32,7 +43,7 @@ export interface Engine {
 /** Keeps state in memory: for tests, and for state that is small enough to be restored at every start. */
 export class MemoryEngine implements Engine {
   readonly #stores = new Map<string, SortedMap>()
-  readonly #offsets = new Map<string, number>()
+  readonly #marks = new Map<string, Mark>()
   readonly #origins = new Map<string, string>()
 
   get(store: string, id: Id): Buffer | null {
@@ -43,18 +54,18 @@ export class MemoryEngine implements Engine {
     return this.#stores.get(store)?.range(from, to) ?? []
   }
 
-  commit({ changes, expired, offsets }: Commit): void {
+  commit({ changes, expired, marks }: Commit): void {
     for (const [store, entries] of changes) {
       const map = this.#stores.get(store) ?? new SortedMap()
       this.#stores.set(store, map)
       for (const [id, value] of entries) map.set(id, value)
     }
     for (const [store, before] of expired) this.#stores.get(store)?.dropBefore(before)
-    for (const [changelog, offset] of offsets) this.#offsets.set(changelog, offset)
+    for (const mark of marks.values()) this.#marks.set(mark.changelog, mark)
   }
 
-  offsetOf(changelog: string): number | null {
-    return this.#offsets.get(changelog) ?? null
+  markOf(changelog: string): Mark {
+    return this.#marks.get(changelog) ?? { changelog, offset: 0, epoch: 0, atMs: 0 }
   }
 
   originOf(changelog: string): string | null {
@@ -67,7 +78,7 @@ export class MemoryEngine implements Engine {
 
   clear(store: string, changelog: string): void {
     this.#stores.delete(store)
-    this.#offsets.delete(changelog)
+    this.#marks.delete(changelog)
   }
 
   async close(): Promise<void> {}

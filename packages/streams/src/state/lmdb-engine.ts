@@ -3,7 +3,7 @@ import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node
 import { open as openFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Database, open, type RootDatabase } from 'lmdb'
-import type { Commit, Engine } from './engine.ts'
+import type { Changes, Commit, Engine, Mark } from './engine.ts'
 import type { Id } from './ids.ts'
 import { keyOf, keysBetween, LongEntries, longestId } from './lmdb-keys.ts'
 
@@ -15,6 +15,10 @@ const onDisk = 'on disk'
 const bootIdFile = '/proc/sys/kernel/random/boot_id'
 const bootId = existsSync(bootIdFile) ? readFileSync(bootIdFile, 'utf8') : null
 const append = { append: true }
+/** The numbers of a mark, and the text after the changelog's name in their keys. Names of topics have no spaces. */
+const markKeys = { offset: '', epoch: ' epoch', atMs: ' time' } as const
+type MarkPart = keyof typeof markKeys
+const markParts = Object.keys(markKeys) as MarkPart[]
 
 /**
  * State on disk, in one LMDB environment for each task. A commit is one transaction over all stores and the changelog offsets.
@@ -29,7 +33,9 @@ export class LmdbEngine implements Engine {
   /** File that contains the run of the machine since which the data may not be on the disk, or a note that it is. */
   readonly #marker: string
   /** The text that this engine has written there. */
-  readonly #mark = `${bootId}${randomUUID()}`
+  readonly #signature = `${bootId}${randomUUID()}`
+  /** By changelog: the offset that this engine has last read or written. */
+  readonly #knownOffsets = new Map<string, number>()
 
   constructor(folder: string) {
     this.#data = join(folder, 'data.mdb')
@@ -38,7 +44,7 @@ export class LmdbEngine implements Engine {
     if (bootId !== null && writtenSince !== onDisk && !writtenSince?.startsWith(bootId))
       rmSync(folder, { recursive: true, force: true })
     mkdirSync(folder, { recursive: true })
-    if (bootId !== null) writeFileSync(this.#marker, this.#mark, { flush: true })
+    if (bootId !== null) writeFileSync(this.#marker, this.#signature, { flush: true })
     this.#root = open<Buffer, Buffer>({
       path: folder,
       keyEncoding: 'binary',
@@ -64,34 +70,54 @@ export class LmdbEngine implements Engine {
     yield* long.reverse()
   }
 
-  commit({ changes, expired, offsets }: Commit): void {
+  commit({ changes, expired, marks }: Commit): void {
     this.#root.transactionSync(() => {
-      for (const [name, entries] of changes) {
-        const store = this.#open(name)
-        const last = [...store.getKeys({ reverse: true, limit: 1 })][0]
-        // Sorted keys share pages. Keys after the last one fill their pages, others leave them half empty.
-        for (const id of [...entries.keys()].sort()) {
-          const value = entries.get(id)!
-          const key = keyOf(id)
-          if (id.length > longestId) this.#long.set(name, id, value)
-          else if (value === null) store.removeSync(key)
-          else if (last === undefined || key.compare(last) > 0) store.putSync(key, value, append)
-          else store.putSync(key, value)
-        }
-      }
+      const overtaken = new Set([...marks].flatMap(([name, mark]) => (this.#isOvertaken(mark) ? [name] : [])))
+      for (const [name, entries] of changes) if (!overtaken.has(name)) this.#write(name, entries)
       for (const [name, before] of expired) {
         const store = this.#open(name)
         for (const key of store.getKeys(keysBetween('', before))) store.removeSync(key)
         this.#long.removeBefore(name, before)
       }
-      const places = this.#open(offsetsName)
-      for (const [changelog, offset] of offsets) places.putSync(keyOf(changelog), Buffer.from(`${offset}`))
+      for (const [name, mark] of marks) if (!overtaken.has(name)) this.#setMark(mark)
     })
   }
 
-  offsetOf(changelog: string): number | null {
-    const stored = this.#open(offsetsName).get(keyOf(changelog))
-    return stored === undefined ? null : Number(`${stored}`)
+  /** Whether an instance with the same folder has stored a later state. This one may have stood still while it lost the task. */
+  #isOvertaken({ changelog, offset }: Mark): boolean {
+    const stored = this.#numberOf(changelog, 'offset')
+    return stored > offset && stored !== this.#knownOffsets.get(changelog)
+  }
+
+  #write(name: string, entries: Changes): void {
+    const store = this.#open(name)
+    const last = [...store.getKeys({ reverse: true, limit: 1 })][0]
+    // Sorted keys share pages. Keys after the last one fill their pages, others leave them half empty.
+    for (const id of [...entries.keys()].sort()) {
+      const value = entries.get(id)!
+      const key = keyOf(id)
+      if (id.length > longestId) this.#long.set(name, id, value)
+      else if (value === null) store.removeSync(key)
+      else if (last === undefined || key.compare(last) > 0) store.putSync(key, value, append)
+      else store.putSync(key, value)
+    }
+  }
+
+  markOf(changelog: string): Mark {
+    const read = (part: MarkPart) => this.#numberOf(changelog, part)
+    const mark = { changelog, offset: read('offset'), epoch: read('epoch'), atMs: read('atMs') }
+    this.#knownOffsets.set(changelog, mark.offset)
+    return mark
+  }
+
+  #numberOf(changelog: string, part: MarkPart): number {
+    return Number(this.#open(offsetsName).get(keyOf(changelog + markKeys[part])) ?? 0)
+  }
+
+  #setMark(mark: Mark): void {
+    for (const part of markParts)
+      this.#open(offsetsName).putSync(keyOf(mark.changelog + markKeys[part]), Buffer.from(`${mark[part]}`))
+    this.#knownOffsets.set(mark.changelog, mark.offset)
   }
 
   originOf(changelog: string): string | null {
@@ -103,11 +129,12 @@ export class LmdbEngine implements Engine {
   }
 
   clear(store: string, changelog: string): void {
+    this.#knownOffsets.delete(changelog)
     const [entries, offsets] = [this.#open(store), this.#open(offsetsName)]
     this.#root.transactionSync(() => {
       entries.clearSync()
       this.#long.removeBefore(store, '\u{ffff}')
-      offsets.removeSync(keyOf(changelog))
+      for (const part of markParts) offsets.removeSync(keyOf(changelog + markKeys[part]))
     })
   }
 
@@ -118,7 +145,7 @@ export class LmdbEngine implements Engine {
     await data.sync()
     await data.close()
     // The next owner of the task may share the folder, and be writing already.
-    if (readFileSync(this.#marker, 'utf8') === this.#mark) writeFileSync(this.#marker, onDisk)
+    if (readFileSync(this.#marker, 'utf8') === this.#signature) writeFileSync(this.#marker, onDisk)
   }
 
   #open(name: string): Database<Buffer, Buffer> {
@@ -131,7 +158,6 @@ export class LmdbEngine implements Engine {
   }
 }
 
-/** Names of topics have no spaces, so origins can lie among the offsets. */
 function originKey(changelog: string): Buffer {
   return keyOf(`${changelog} origin`)
 }

@@ -1,6 +1,6 @@
 import { type OutgoingRecord, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Program } from '../../../test-support/src/simulation/host.ts'
-import { homes, type Order, type OutputName, orders, outputs, payments, windowMs } from './shop.ts'
+import { homes, type Order, type OutputName, orders, outputs, payments, shortMs, windowMs } from './shop.ts'
 
 const customers = Array.from({ length: 40 }, (_, i) => `customer-${i}`)
 const products = ['tea', 'jam', 'oil', 'rye', 'fig']
@@ -11,8 +11,8 @@ interface Placed extends Order {
   readonly timeMs: number
 }
 
-/** `exact`: no result is missing or doubled. `complete`: none is missing or too low. `copied`: no order is missing in the copy. */
-export type Demand = 'exact' | 'complete' | 'copied'
+/** `exact`: no result is missing or doubled. `complete`: none is missing or too low. */
+export type Demand = 'exact' | 'complete'
 
 /** The input and the results of the application, and their comparison. */
 export class Books {
@@ -102,11 +102,25 @@ export class Books {
       )
     // Without transactions, an instance that was cut off may write an old result after the latest one.
     const final = isExact ? latest : highest
-    const copies = compare('copies of order', tally(placed.map(({ id }) => `${id}`)), values('checked'))
-    if (demand === 'copied') return copies
+    const visited = new Map<string, number>()
+    for (const [window, count] of final('visits')) {
+      const customer = window.split(' ')[0]!
+      visited.set(customer, (visited.get(customer) ?? 0) + count)
+    }
+    // An order whose payment is fetched late may count as unpaid, too.
+    const paid = placed.filter(({ id }) => this.#paid.has(id))
+    const unpaid = closed
+      .filter(({ customer, timeMs }) =>
+        paid.every(other => other.customer !== customer || Math.abs(other.timeMs - timeMs) > shortMs),
+      )
+      .map(({ id }) => `${id}`)
+    const isUnpaid = new Set(unpaid)
+    const reminded = this.#results.get('unpaid')!.map(({ value }) => `${value}`)
     return [
-      ...copies,
+      ...compare('copies of order', tally(placed.map(({ id }) => `${id}`)), values('checked')),
       ...compare('payments of order', tally([...this.#paid].map(String)), values('paid')),
+      ...compare('reminders of order', tally(unpaid), tally(reminded.filter(id => isUnpaid.has(id)))),
+      ...compare('orders in visits of', tally(closed.map(({ customer }) => customer)), visited),
       ...compare('orders of', tally(placed.map(({ product }) => product)), final('sold')),
       ...compare('orders in window', windows, final('busy')),
       ...compare(

@@ -13,13 +13,13 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: 'isReadCommitted: false,\n      outOfRange',
   },
   'restores changes of aborted transactions': {
-    firstSeed: 23,
+    firstSeed: 29,
     file: `${runtime}/instance.ts`,
     right: 'new StateReader(cluster, this.#isExact,',
     wrong: 'new StateReader(cluster, false,',
   },
   'keeps uncommitted state after a failed commit': {
-    firstSeed: 47,
+    firstSeed: 73,
     file: `${runtime}/instance.ts`,
     right: 'for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)',
     wrong: '',
@@ -35,10 +35,10 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: '',
   },
   'commits offsets before the results are written': {
-    firstSeed: 44,
+    firstSeed: 63,
     file: `${runtime}/output.ts`,
-    right: 'await producer.flush()\n      await commitOffsets',
-    wrong: 'await commitOffsets',
+    right: 'await this.#producer.flush()\n    await commitOffsets(this.#cluster, claims,',
+    wrong: 'await commitOffsets(this.#cluster, placesOf(tasks),',
   },
   'restores a table beyond the committed offset of its topic': {
     file: `${runtime}/task-set.ts`,
@@ -47,11 +47,11 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'trusts local state without reading the rest of its changelog': {
     file: `${runtime}/state-reader.ts`,
-    right: 'if (position >= end) return undefined',
-    wrong: 'if (position >= end || position > 0) return undefined',
+    right: 'position < end!',
+    wrong: 'position < end! && position === 0',
   },
   'moves a task back while its new owner reads the last records': {
-    firstSeed: 8,
+    firstSeed: 15,
     file: `${runtime}/instance.ts`,
     right: 'ready: this.tasks.ready,',
     wrong: 'ready: this.tasks.ready.filter(id => !this.tasks.restoring.includes(id)),',

@@ -52,7 +52,7 @@ export async function live(seed: number): Promise<Outcome> {
     await world.pass(chance.between(1, 3_000))
     await site.recover()
     await ended(site, [writer])
-    await finish(scene, books, demandOn(site, variant, isCalm))
+    await finish(scene, books, isCalm || variant.guarantee === 'exactly-once' ? 'exact' : 'complete')
     assert.deepEqual(site.problems, [])
   } catch (error) {
     if (process.env.LOGS !== undefined) site.tell()
@@ -60,12 +60,6 @@ export async function live(seed: number): Promise<Outcome> {
     throw new Error(`replay with SEED=${seed} (LOGS=1 shows what happened) ${problem}`, { cause: error })
   }
   return { steps: world.steps, events: site.events, acknowledged: books.acknowledged }
-}
-
-function demandOn({ events }: Site, { guarantee }: Variant, isCalm: boolean): Demand {
-  if (isCalm || guarantee === 'exactly-once') return 'exact'
-  // A known limit, which the README names: only transactions stop an instance that was cut off from writing old state to a changelog.
-  return events.has('instance cut off') ? 'copied' : 'complete'
 }
 
 /** Starts the brokers, and creates the topics of the shop. */

@@ -1,5 +1,5 @@
 // The simulated application. It has one step of each kind of state, and its right results do not depend on the order of partitions.
-import { type App, app, json, text, topic, tumbling, within } from '../../src/index.ts'
+import { type App, app, json, session, text, topic, tumbling, within } from '../../src/index.ts'
 
 export interface Order {
   readonly id: number
@@ -7,6 +7,8 @@ export interface Order {
 }
 
 export const windowMs = 500
+/** The gap between two visits, and the time within which an order waits for a payment. */
+export const shortMs = 400
 
 /** The key of all three is a customer. */
 export const orders = topic('orders', { value: json<Order>() })
@@ -14,7 +16,7 @@ export const payments = topic('payments', { value: json<{ order: number }>() })
 export const homes = topic('homes', { value: text })
 
 export const inputs = [orders.name, payments.name, homes.name]
-export const outputs = ['checked', 'sold', 'busy', 'paid', 'inhabitants'] as const
+export const outputs = ['checked', 'sold', 'busy', 'paid', 'unpaid', 'visits', 'inhabitants'] as const
 export type OutputName = (typeof outputs)[number]
 
 const output = (name: OutputName) => topic(name, { value: json<unknown>() })
@@ -41,9 +43,19 @@ export function shop(check: (() => Promise<void>) | null): App {
     .map((count, { key, start }) => [`${key} ${start}`, count])
     .to(output('busy'))
   checked
-    .join('paid-orders', application.stream(payments), within('1h'), ({ id }, { order }) =>
-      id === order ? id : -1,
-    )
+    .groupByKey()
+    .window(session(shortMs, { emit: 'close' }))
+    .count('per-visit')
+    .toStream()
+    .map((count, { key, start, end }) => [`${key} ${start} ${end}`, count])
+    .to(output('visits'))
+  const paid = application.stream(payments)
+  checked
+    .leftJoin('unpaid-orders', paid, within(shortMs), ({ id }, payment) => (payment === null ? id : -1))
+    .filter(id => id >= 0)
+    .to(output('unpaid'))
+  checked
+    .join('paid-orders', paid, within('1h'), ({ id }, { order }) => (id === order ? id : -1))
     .filter(id => id >= 0)
     .to(output('paid'))
   application

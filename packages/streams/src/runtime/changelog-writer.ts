@@ -1,0 +1,62 @@
+import type { Header, Producer } from '@vivarium/kafka-client'
+import { changelogKey } from '../state/changelog.ts'
+import type { Mark } from '../state/engine.ts'
+import { readTime } from '../state/rows.ts'
+import type { StateStore } from '../state/state-store.ts'
+import { epochHeaders } from './epochs.ts'
+import type { Restored } from './state-reader.ts'
+
+/** In the order in which they are written. */
+export const changeKinds = ['values', 'deletions'] as const
+export type ChangeKind = (typeof changeKinds)[number]
+
+/** Writes the changes of one store to its changelog, and notices when somebody else writes there, too. */
+export class ChangelogWriter {
+  /** Whether the changelog has records of others that the task has not read. */
+  isDisturbed = false
+  readonly #store: StateStore
+  readonly #partition: number
+  readonly #epoch: number | null
+  readonly #headers: readonly Header[] | undefined
+  #mark: Mark
+  /** End of the changelog at the last commit. */
+  #end: number
+  /** Number of records since then. */
+  #written = 0
+
+  /** `epoch` is null in transactions, which keep former owners out. */
+  constructor(store: StateStore, partition: number, { mark, end, outdated }: Restored, epoch: number | null) {
+    this.#store = store
+    this.#partition = partition
+    this.#epoch = epoch
+    this.#headers = epoch === null ? undefined : epochHeaders(epoch)
+    this.#mark = mark
+    this.#end = end
+    // Compaction keeps the last record of a key, so the right value must follow an outdated one.
+    for (const id of outdated) store.put(id, store.get(id))
+  }
+
+  /** Adds the changes of one kind since the last commit. `deletedAtMs` is the time for deletions, which have none. */
+  write(producer: Producer, kind: ChangeKind, deletedAtMs: number): void {
+    const { spec, pending } = this.#store
+    for (const [id, stored] of pending.changes) {
+      if ((stored === null) !== (kind === 'deletions')) continue
+      const value = stored?.subarray(8) ?? null
+      const timestampMs = stored === null ? deletedAtMs : readTime(stored)
+      producer.add(spec.changelog, this.#partition, changelogKey(spec, id), value, timestampMs, this.#headers)
+      this.#written++
+    }
+  }
+
+  /** Call it when the changes are committed. Returns the new mark of the store; null if it had no changes. */
+  committed(producer: Producer, atMs: number): Mark | null {
+    if (this.#written === 0) return null
+    const { changelog, offset, epoch } = this.#mark
+    const end = producer.lastOffsetOf(changelog, this.#partition)! + 1
+    this.isDisturbed = this.#epoch !== null && end !== this.#end + this.#written
+    this.#mark = { changelog, offset: this.isDisturbed ? offset : end, epoch: this.#epoch ?? epoch, atMs }
+    this.#end = end
+    this.#written = 0
+    return this.#mark
+  }
+}

@@ -1,0 +1,31 @@
+// Without transactions, brokers also take the changes of an instance that has lost its task, and those may arrive after its
+// successor's. So each owner of a task marks its changelog records with an epoch, and readers skip records that follow a higher one.
+//
+// An owner commits its epoch with the task's offsets before it uses it. The group refuses that from a former member, so no former
+// owner can write with a higher epoch than the present one.
+import type { Header } from '@vivarium/kafka-client'
+
+/** The name under which a task commits its epoch. Those of steps end in other words. */
+export const epochNote = 'epoch'
+
+/** Short, because each record has it. */
+const headerName = 'e'
+const epochBytes = 5
+
+/** An epoch above all known ones. It follows the clock in seconds, so that it also grows when offsets and records have expired. */
+export function nextEpoch(known: readonly number[], wallClockMs: number): number {
+  return Math.max(Math.floor(wallClockMs / 1000), ...known.map(epoch => epoch + 1))
+}
+
+export function epochHeaders(epoch: number): Header[] {
+  const value = Buffer.alloc(epochBytes)
+  value.writeUIntBE(epoch, 0, epochBytes)
+  return [[headerName, value]]
+}
+
+/** Returns null for records of transactions and of earlier releases. */
+export function epochIn(headers: readonly Header[]): number | null {
+  for (const [name, value] of headers)
+    if (name === headerName && value?.length === epochBytes) return value.readUIntBE(0, epochBytes)
+  return null
+}

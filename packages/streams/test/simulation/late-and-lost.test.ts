@@ -1,0 +1,244 @@
+// State stays right when its writes come late, come alone, or are no longer in their topic.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import {
+  createTopics,
+  deleteRecordsBefore,
+  type OutgoingRecord,
+  offsetsOf,
+  Producer,
+  type ReceivedRecord,
+  readTopics,
+} from '@vivarium/kafka-client'
+import { World } from '@vivarium/simulator'
+import { during, start } from '../../../test-support/src/simulation/cluster.ts'
+import { Process } from '../../../test-support/src/simulation/host.ts'
+import { Site } from '../../../test-support/src/simulation/site.ts'
+import { type App, app, type StartOptions, text, topic, tumbling, within } from '../../src/index.ts'
+import { Instance } from '../../src/runtime/instance.ts'
+import { type Disk, foldersOn } from './instances.ts'
+
+const words = topic('words', { key: text, value: text })
+const others = topic('others', { key: text, value: text })
+const changelog = 'app-counts-changelog'
+const [first, second, third] = ['10.0.5.11', '10.0.5.12', '10.0.5.13']
+
+/** Brokers, and an application whose steps report their results. */
+async function setUp(build: (application: App, report: (result: string) => void) => void) {
+  const world = new World(1)
+  const site = new Site(world, [words.name])
+  await start(site.cluster)
+  const admin = new Process('admin', '10.0.5.1', site).connect()
+  const producer = new Producer(admin)
+  const topics = [words, others].map(({ name }) => ({ name, partitions: 1 }))
+  await during(world, 'the topics are there', createTopics(admin, topics))
+  const results: string[] = []
+  const send = (...records: OutgoingRecord[]) => during(world, 'the write', producer.send(records))
+  const readAll = async (name: string) => {
+    const all: ReceivedRecord[] = []
+    const from = [{ topic: name, last: Number.POSITIVE_INFINITY }]
+    for await (const records of readTopics(admin, from, { untilEnd: true })) all.push(...records)
+    return all
+  }
+  const recordsOf = (name: string) => during(world, `${name} is read`, readAll(name))
+  return {
+    recordsOf,
+    world,
+    site,
+    admin,
+    send,
+    /** Sends a word, and returns the next result. */
+    async resultOf(key: string): Promise<string> {
+      results.length = 0
+      await send({ topic: words.name, key, value: '' })
+      await world.until(`${key} has a result`, 30_000, () => results.length > 0)
+      return results.at(-1)!
+    },
+    async run(address: string, options: Partial<StartOptions> = {}, disk: Disk = new Map()) {
+      const process = new Process(address, address, site)
+      const application = app('app')
+      build(application, result => results.push(result))
+      const settings = { ...process.clusterOptions, sessionTimeout: 2_000, ...options }
+      const instance = new Instance(application.topology, settings, foldersOn(disk, 0, process))
+      instance.done.catch((error: Error) => site.problems.push(error.message))
+      await during(world, 'the start', instance.start())
+      return Object.assign(instance, { stop: () => during(world, 'the stop', instance.close()) })
+    },
+    /** Deletes all records of a topic, as its retention does. */
+    async expire(name: string): Promise<void> {
+      const ends = await during(world, 'its end', offsetsOf(admin, [{ topic: name, partition: 0 }], 'latest'))
+      await during(world, 'the deletion', deleteRecordsBefore(admin, ends))
+    },
+    /** The last count of each word in the changelog: what remains of it after compaction. */
+    async compacted(): Promise<Record<string, number>> {
+      const records = await recordsOf(changelog)
+      return Object.fromEntries(records.map(({ key, value }) => [key, Number(value!.readBigInt64BE())]))
+    },
+  }
+}
+
+function counting(application: App, report: (result: string) => void): void {
+  application
+    .stream(words)
+    .groupByKey()
+    .count('counts')
+    .toStream()
+    .peek((count, word) => report(`${word} ${count}`))
+}
+
+/** The first instance is cut off while it writes the count 2 of tea. The second has counted up to 4 when that write arrives. */
+async function lateWrite() {
+  const scene = await setUp(counting)
+  const { world, site, run, resultOf } = scene
+  const late = await run(first)
+  assert.equal(await resultOf('tea'), 'tea 1')
+  await world.pass(2_000)
+  assert.equal(await resultOf('tea'), 'tea 2')
+  await world.pass(5)
+  const brokers = site.cluster.brokers.map(({ host }) => host)
+  world.partition([first], brokers, false)
+  const successor = await run(second)
+  await world.until('it has the task', 30_000, () => successor.tasks.running.size > 0)
+  await world.pass(500)
+  assert.equal(await resultOf('tea'), 'tea 3')
+  assert.equal(await resultOf('tea'), 'tea 4')
+  await world.pass(1_500)
+  const arrive = async () => {
+    late.isPaused = true
+    site.heal()
+    await world.pass(2_000)
+    await late.stop()
+    assert.deepEqual(await scene.compacted(), { tea: 2 })
+  }
+  return { ...scene, successor, arrive }
+}
+
+test('restoring skips what an instance wrote after its successor, and corrects the changelog', async () => {
+  const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
+  await arrive()
+  await successor.stop()
+  await run(third)
+  assert.equal(await resultOf('jam'), 'jam 1')
+  await world.pass(2_000)
+  assert.deepEqual(await compacted(), { tea: 4, jam: 1 })
+  assert.equal(await resultOf('tea'), 'tea 5')
+})
+
+test('the successor corrects such a write with its next one, before compaction can keep it', async () => {
+  const { world, arrive, resultOf, compacted } = await lateWrite()
+  await arrive()
+  assert.equal(await resultOf('jam'), 'jam 1')
+  await world.pass(3_000)
+  assert.deepEqual(await compacted(), { tea: 4, jam: 1 })
+})
+
+test('a standby skips such a write, and corrects it when it takes over after a restart', async () => {
+  const { world, successor, arrive, run, resultOf, compacted } = await lateWrite()
+  await successor.stop()
+  const options = { standbys: 1 }
+  const owner = await run(second, options)
+  await world.until('it has the task', 30_000, () => owner.tasks.running.size > 0)
+  const disk: Disk = new Map()
+  const standby = await run(third, options, disk)
+  await world.until('it has a copy', 30_000, () => standby.tasks.ready.length > 0)
+  await arrive()
+  await standby.stop()
+  await owner.stop()
+  await run(third, options, disk)
+  assert.equal(await resultOf('jam'), 'jam 1')
+  await world.pass(2_000)
+  assert.deepEqual(await compacted(), { tea: 4, jam: 1 })
+})
+
+test('a task starts although all records of its changelog have expired', async () => {
+  const { world, run, resultOf, expire } = await setUp((application, report) =>
+    application
+      .stream(words)
+      .groupByKey()
+      .window(tumbling('1s'))
+      .count('counts')
+      .toStream()
+      .peek((count, { key }) => report(`${key} ${count}`)),
+  )
+  const former = await run(first)
+  await resultOf('tea')
+  await former.stop()
+  await world.pass(2_000)
+  await expire(changelog)
+  await run(second)
+  assert.equal(await resultOf('tea'), 'tea 1')
+})
+
+test('a task does not wait for records of one input that expired before it read them', async () => {
+  const { run, send, resultOf, expire } = await setUp((application, report) =>
+    application
+      .stream(words)
+      .peek((_, word) => report(word))
+      .join('pairs', application.stream(others), within('1s'), () => ''),
+  )
+  const former = await run(first)
+  await resultOf('tea')
+  await former.stop()
+  await send({ topic: others.name, key: 'tea', value: '' })
+  await expire(others.name)
+  await run(second)
+  assert.equal(await resultOf('jam'), 'jam')
+})
+
+test('a result that was held back is written after a crash that only its state has survived', async () => {
+  const out = topic('out', { value: text })
+  const { world, site, admin, run, send, recordsOf } = await setUp(application =>
+    application.table(words).suppress('calm', '1s').toStream().to(out),
+  )
+  const keeper = site.cluster.brokers[0]!
+  const lonely = { name: out.name, partitions: 1, replicas: [[keeper.id]] }
+  await during(world, 'the topic is there', createTopics(admin, [lonely]))
+  await run(first)
+  await send({ topic: words.name, key: 'tea', value: 'green', timestampMs: 1_000 })
+  await world.pass(3_000)
+  await during(world, 'the broker stops', keeper.shutDown())
+  await world.pass(5_000)
+  await send({ topic: words.name, key: 'jam', value: 'red', timestampMs: 3_000 })
+  await world.pass(5_000)
+  world.machine(first).kill()
+  await site.recover()
+  await run(second)
+  await world.pass(10_000)
+  assert.deepEqual(
+    (await recordsOf(out.name)).map(({ key, value }) => `${key} ${value}`),
+    ['tea green'],
+  )
+})
+
+test('local state is discarded if it has missed changes for longer than compaction keeps deletions', async () => {
+  const { run, send, resultOf, expire, world } = await setUp((application, report) =>
+    application
+      .stream(words)
+      .leftJoin('colours', application.table(others), (_, colour) => `${colour}`)
+      .peek(report),
+  )
+  const disk: Disk = new Map()
+  const resultWith = async (address: string, on: Disk) => {
+    const instance = await run(address, {}, on)
+    const result = await resultOf('tea')
+    await instance.stop()
+    return result
+  }
+  const age = (days: number) => {
+    const engine = disk.get('0_0')!
+    const mark = engine.markOf(others.name)
+    const marks = new Map([['', { ...mark, atMs: mark.atMs - days * 86_400_000 }]])
+    engine.commit({ changes: new Map(), expired: new Map(), marks })
+  }
+  await send({ topic: others.name, key: 'tea', value: 'green' })
+  await world.pass(10)
+  assert.equal(await resultWith(first, disk), 'green')
+  await expire(others.name)
+  age(2)
+  assert.equal(await resultWith(first, disk), 'green', 'it has missed nothing')
+  await send(...['tea', 'jam'].map(key => ({ topic: others.name, key, value: null })))
+  assert.equal(await resultWith(second, new Map()), 'null')
+  await expire(others.name)
+  age(2)
+  assert.equal(await resultWith(first, disk), 'null')
+})
