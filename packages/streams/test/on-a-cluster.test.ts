@@ -10,6 +10,7 @@ import {
   Cluster,
   committedOffsets,
   createTopics,
+  deleteOffsets,
   deleteTopics,
   describeConfigs,
   describeGroup,
@@ -232,6 +233,11 @@ test('a pattern also finds topics that are created later, and reads them from th
   await createTopics(cluster, [{ name: 'visits-b', partitions: 3 }])
   await visit('visits-b', '2')
   await read('2')
+  // Brokers would also let these offsets expire, and the next start would read the topic again.
+  await assert.rejects(
+    deleteOffsets(cluster, 'visits', [{ topic: 'visits-b', partition: 0 }]),
+    /GROUP_SUBSCRIBED_TO_TOPIC/,
+  )
   await deleteTopics(cluster, ['visits-a'])
   await visit('visits-b', '3')
   await read('3')

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdtemp, rm } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -65,6 +65,39 @@ test('local state from another cluster is discarded, however long the changelog 
   const warnings = events.flatMap(event => (event.type === 'warning' ? [event.message] : []))
   assert.equal(warnings.length, 2)
   assert.match(warnings[0]!, /store counts .* words-counts-changelog-0/)
+})
+
+test('an application goes on when its temporary files are cleaned up', async t => {
+  const state = await newFolder(t)
+  await using words = await startWords()
+  const events: StreamsEvent[] = []
+  {
+    await using _first = await words.start({ state, onEvent: event => events.push(event) })
+    assert.equal(await words.count('tea'), 'tea 1')
+    await rm(state.folder, { recursive: true })
+    // The start of another instance makes the first one list its states.
+    await using _other = await words.start({ state: 'memory' })
+    await until(
+      () => events.filter(({ type }) => type === 'assigned').length > 1,
+      () => 'no second assignment',
+    )
+    assert.equal(await words.count('tea'), 'tea 2')
+  }
+  assert.deepEqual(
+    events.filter(({ type }) => type === 'warning'),
+    [],
+  )
+  await using _second = await words.start({ state })
+  assert.equal(await words.count('tea'), 'tea 3')
+})
+
+test('a folder that cannot hold state is named, with the way out', async t => {
+  const folder = join((await newFolder(t)).folder, 'a-file')
+  await writeFile(folder, '')
+  await assert.rejects(
+    app('words').start({ bootstrapServers: '127.0.0.1:1', state: { folder } }),
+    /cannot write state to .*a-file.words: ENOTDIR.* the option 'state'/,
+  )
 })
 
 test('with exactly once, restoring waits for the end of a transaction in the changelog', async () => {

@@ -14,7 +14,7 @@ import { longestWaitMs } from '../calls.ts'
 import { diagnostics, type TaskProgress } from '../diagnostics.ts'
 import { toMs } from '../duration.ts'
 import type { TaskHost } from '../task.ts'
-import type { Topology } from '../topology.ts'
+import { matching, type Topology } from '../topology.ts'
 import { fence } from './fencing.ts'
 import { skipEarlierRecords } from './first-start.ts'
 import { GlobalTables } from './global-tables.ts'
@@ -331,13 +331,10 @@ export class Instance {
   }
 
   #role(): GroupRole {
-    const topics = this.topology.subTopologies.flatMap(({ sources }) =>
-      sources.flatMap(({ source }) => source!.topics),
-    )
     return {
       assignorName,
-      subscription: () =>
-        encodeFacts(topics, {
+      subscription: async () =>
+        encodeFacts(await this.#subscribedTopics(), {
           processId: this.#folders.processId,
           owned: [...this.tasks.running.keys(), ...this.tasks.restoring],
           held: [...this.tasks.copies, ...this.#folders.held()],
@@ -378,6 +375,17 @@ export class Instance {
           await this.#attempt(() => this.#output.rollBack())
         }),
     }
+  }
+
+  /** Includes the present matches of patterns: brokers delete old offsets of topics that no member of the group names. */
+  async #subscribedTopics(): Promise<string[]> {
+    const { topology } = this
+    const existing = await this.#watch.names()
+    return topology.subTopologies.flatMap(({ sources }) =>
+      sources.flatMap(({ source }) =>
+        source!.pattern ? matching(topology, source!.pattern, existing) : source!.topics,
+      ),
+    )
   }
 
   /** Starts a rebalance if a task waits for a copy that has caught up. During a rebalance, the next assignment decides. */

@@ -1,8 +1,9 @@
 import { randomUUID } from 'node:crypto'
-import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Engine, MemoryEngine } from '../state/engine.ts'
+import { writingTo } from '../state/folder-error.ts'
 import type { StartOptions } from './options.ts'
 
 /** Folders for the states of an application's tasks on this machine. */
@@ -17,15 +18,18 @@ export interface StateFolders {
 export function openFolders(applicationId: string, state: StartOptions['state']): StateFolders {
   if (state === 'memory') return new StateInMemory()
   const folder = join(state?.folder ?? join(tmpdir(), 'vivarium-streams'), applicationId)
-  mkdirSync(folder, { recursive: true })
   const idFile = join(folder, 'process-id')
-  if (!existsSync(idFile)) writeFileSync(idFile, randomUUID())
+  writingTo(folder, () => {
+    mkdirSync(folder, { recursive: true })
+    // A full disk leaves an empty file, with which all such machines would count as one.
+    if (!existsSync(idFile) || statSync(idFile).size === 0) writeFileSync(idFile, randomUUID())
+  })
   return {
     processId: readFileSync(idFile, 'utf8'),
-    held: () => readdirSync(folder).filter(name => /^\d+_\d+$/.test(name)),
+    held: () => (existsSync(folder) ? readdirSync(folder) : []).filter(name => /^\d+_\d+$/.test(name)),
     open: async task => {
       const { LmdbEngine } = await import('../state/lmdb-engine.ts')
-      return new LmdbEngine(join(folder, task))
+      return writingTo(folder, () => new LmdbEngine(join(folder, task)))
     },
   }
 }

@@ -4,6 +4,7 @@ import { open as openFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { type Database, open, type RootDatabase } from 'lmdb'
 import type { Changes, Commit, Engine, Mark } from './engine.ts'
+import { writingTo } from './folder-error.ts'
 import type { Id } from './ids.ts'
 import { keyOf, keysBetween, LongEntries, longestId } from './lmdb-keys.ts'
 
@@ -29,7 +30,7 @@ export class LmdbEngine implements Engine {
   readonly #root: RootDatabase<Buffer, Buffer>
   readonly #stores = new Map<string, Database<Buffer, Buffer>>()
   readonly #long: LongEntries
-  readonly #data: string
+  readonly #folder: string
   /** File that contains the run of the machine since which the data may not be on the disk, or a note that it is. */
   readonly #marker: string
   /** The text that this engine has written there. */
@@ -38,7 +39,7 @@ export class LmdbEngine implements Engine {
   readonly #knownOffsets = new Map<string, number>()
 
   constructor(folder: string) {
-    this.#data = join(folder, 'data.mdb')
+    this.#folder = folder
     this.#marker = join(folder, 'written-since')
     const writtenSince = existsSync(this.#marker) ? readFileSync(this.#marker, 'utf8') : null
     if (bootId !== null && writtenSince !== onDisk && !writtenSince?.startsWith(bootId))
@@ -71,7 +72,8 @@ export class LmdbEngine implements Engine {
   }
 
   commit({ changes, expired, marks }: Commit): void {
-    this.#root.transactionSync(() => {
+    for (const name of [offsetsName, ...changes.keys(), ...expired.keys()]) this.#open(name)
+    this.#inTransaction(() => {
       const overtaken = new Set([...marks].flatMap(([name, mark]) => (this.#isOvertaken(mark) ? [name] : [])))
       for (const [name, entries] of changes) if (!overtaken.has(name)) this.#write(name, entries)
       for (const [name, before] of expired) {
@@ -125,13 +127,14 @@ export class LmdbEngine implements Engine {
   }
 
   setOrigin(changelog: string, origin: string): void {
-    this.#open(offsetsName).putSync(originKey(changelog), Buffer.from(origin))
+    const offsets = this.#open(offsetsName)
+    this.#inTransaction(() => void offsets.putSync(originKey(changelog), Buffer.from(origin)))
   }
 
   clear(store: string, changelog: string): void {
     this.#knownOffsets.delete(changelog)
     const [entries, offsets] = [this.#open(store), this.#open(offsetsName)]
-    this.#root.transactionSync(() => {
+    this.#inTransaction(() => {
       entries.clearSync()
       this.#long.removeBefore(store, '\u{ffff}')
       for (const part of markParts) offsets.removeSync(keyOf(changelog + markKeys[part]))
@@ -140,18 +143,25 @@ export class LmdbEngine implements Engine {
 
   async close(): Promise<void> {
     await this.#root.close()
-    if (bootId === null) return
-    const data = await openFile(this.#data, 'r+')
+    const dataFile = join(this.#folder, 'data.mdb')
+    // Programs that clean up temporary files may have deleted these. The next owner then restores the state.
+    if (bootId === null || ![dataFile, this.#marker].every(file => existsSync(file))) return
+    const data = await openFile(dataFile, 'r+')
     await data.sync()
     await data.close()
     // The next owner of the task may share the folder, and be writing already.
     if (readFileSync(this.#marker, 'utf8') === this.#signature) writeFileSync(this.#marker, onDisk)
   }
 
+  #inTransaction(write: () => void): void {
+    writingTo(this.#folder, () => this.#root.transactionSync(write))
+  }
+
   #open(name: string): Database<Buffer, Buffer> {
     let store = this.#stores.get(name)
     if (store === undefined) {
-      store = this.#root.openDB<Buffer, Buffer>({ name, keyEncoding: 'binary', encoding: 'binary' })
+      const options = { name, keyEncoding: 'binary', encoding: 'binary' } as const
+      store = writingTo(this.#folder, () => this.#root.openDB<Buffer, Buffer>(options))
       this.#stores.set(name, store)
     }
     return store
