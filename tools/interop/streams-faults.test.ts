@@ -1,6 +1,7 @@
-// Instances of an application and brokers are killed at random while records come. With exactly once every count must be written once
-// and in order, as without faults; with at least once no record may be lost. `KILLS=20 npm run interop -- streams-faults` kills 20
-// times; each run prints the longest time in which no order of a customer was counted.
+// Brokers and instances of an application are killed at random while records come, or an instance stands still for longer than its
+// session. With exactly once every count must be written once and in order, as without faults; with at least once no record may be
+// lost. `KILLS=20 npm run interop -- streams-faults` causes 20 faults; each run prints the longest time in which no order of a customer
+// was counted.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -21,6 +22,7 @@ const kills = Number(process.env.KILLS ?? 2)
 const seed = Number(process.env.SEED ?? Math.floor(Math.random() * 1e6))
 const customers = 20
 const ordersPerSecond = 200
+const frozenMs = 9_000
 
 /** An instance that is started again after it was killed. */
 class Instance {
@@ -55,6 +57,13 @@ class Instance {
 
   kill(): Promise<void> {
     return this.end('SIGKILL')
+  }
+
+  /** Stops the process until the others have taken its tasks, as a debugger or a sleeping laptop does. */
+  async freeze(): Promise<void> {
+    this.#child.kill('SIGSTOP')
+    await delay(frozenMs)
+    this.#child.kill('SIGCONT')
   }
 
   start(): void {
@@ -143,7 +152,11 @@ for (const { guarantee, kind } of scenarios) {
       },
     ])
     const folders = await Promise.all([1, 2].map(() => mkdtemp(join(tmpdir(), 'streams-'))))
-    const instances = folders.map(folder => new Instance(bootstrapServers, guarantee, folder))
+    // Instances on one machine share a folder by default.
+    const isShared = chance.happens(0.5)
+    const instances = folders.map(
+      folder => new Instance(bootstrapServers, guarantee, isShared ? folders[0]! : folder),
+    )
     const producer = new Producer(cluster)
     const stopping = new AbortController()
     try {
@@ -151,6 +164,10 @@ for (const { guarantee, kind } of scenarios) {
       for (let kill = 0; kill < kills; kill++) {
         await delay(chance.between(8_000, 11_000))
         const victim = chance.pick<Instance | BrokerProcess>(chance.happens(0.5) ? brokers : instances)
+        if (victim instanceof Instance && chance.happens(0.4)) {
+          await victim.freeze()
+          continue
+        }
         await victim.kill()
         await delay(chance.below(2_000))
         if (victim instanceof Instance) victim.start()
@@ -170,7 +187,8 @@ for (const { guarantee, kind } of scenarios) {
         () => `${found.size} customers\n${instances.map(({ output }) => output).join('\n---\n')}`,
       )
       const pausesMs = [...found.values()].flatMap(({ atMs }) => atMs.slice(1).map((ms, i) => ms - atMs[i]!))
-      t.diagnostic(`${expected} orders of each customer; longest pause ${Math.max(...pausesMs) / 1_000} s`)
+      const longestMs = pausesMs.reduce((a, b) => Math.max(a, b))
+      t.diagnostic(`${expected} orders of each customer; longest pause ${longestMs / 1_000} s`)
       if (guarantee === 'at-least-once') return
       const faultless = Array.from({ length: expected }, (_, i) => i + 1)
       for (const [customer, { counts }] of found) assert.deepEqual(counts, faultless, customer)
