@@ -118,11 +118,13 @@ export class RecordCursor {
     const reader = new ByteReader(this.buffer, this.#headersAt, this.#end)
     const count = reader.varint()
     if (count < 0 || count > reader.remaining) throw new MalformedBytesError(`a record with ${count} headers`)
-    return Array.from({ length: count }, () => {
+    const headers: Header[] = []
+    while (headers.length < count) {
       const name = reader.utf8(reader.varint())
       const length = reader.varint()
-      return [name, length < 0 ? null : reader.slice(length)] as const
-    })
+      headers.push([name, length < 0 ? null : reader.slice(length)])
+    }
+    return headers
   }
 
   #openBatch(): void {
