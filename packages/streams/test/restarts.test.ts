@@ -132,3 +132,17 @@ test('an instance that stood still does not overwrite what its successor has sto
   assert.equal(`${next.get('counts', 'tea')}`, '1')
   await Promise.all([former.close(), next.close()])
 })
+
+test('a restore that needs several transactions stores all entries, and their mark', async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'engine-'))
+  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  const engine = new LmdbEngine(folder)
+  for (const count of [0, 8_192, 20_000]) {
+    const entries = new Map(Array.from({ length: count }, (_, i) => [`${i}`, Buffer.from(`${count}`)]))
+    const mark = { changelog: 'changelog', offset: count + 1, epoch: 1, atMs: 1 }
+    engine.load('rows', entries, mark)
+    assert.deepEqual(new Map(engine.range('rows', '', '\u{ffff}')), entries)
+    assert.deepEqual(engine.markOf('changelog'), mark)
+  }
+  await engine.close()
+})

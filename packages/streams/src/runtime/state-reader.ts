@@ -171,12 +171,12 @@ export class StateReader {
       // The last offset may be that of a transaction's marker. Compaction leaves it alone in any case.
       const isBehind = offset < (ends.get(changelog) ?? 0) - 1
       const stored = engine.originOf(changelog)
-      if (isAhead || (offset > 0 && (stored ?? origin) !== origin)) {
+      const isForeign = isAhead || (stored ?? origin) !== origin
+      if (isForeign && offset > 0)
         this.#warn(
           `the local state of store ${name} does not come from ${changelog}-${partition}, and is discarded`,
         )
-        engine.clear(name, changelog)
-      } else if (isBehind && atMs > 0 && atMs < oldestMs) engine.clear(name, changelog)
+      if (isForeign || (isBehind && atMs > 0 && atMs < oldestMs)) engine.clear(name, changelog)
       if (stored !== origin) engine.setOrigin(changelog, origin)
     }
     return ends
@@ -272,11 +272,7 @@ export class StateReader {
     // The mark stays before a skipped record, so that the next owner finds it again and corrects it.
     const offset = outdated.values().reduce((a, b) => Math.min(a, b), position)
     const mark = { changelog: topic, offset, epoch, atMs: this.#cluster.clock.wallMs() }
-    engine.commit({
-      changes: new Map([[spec.name, changes]]),
-      expired: new Map(),
-      marks: new Map([[spec.name, mark]]),
-    })
+    engine.load(spec.name, changes, mark)
     this.restoredRecords += changes.size
     changes.clear()
     this.#waitingBytes -= reading.waitingBytes

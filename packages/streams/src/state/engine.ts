@@ -30,6 +30,8 @@ export interface Engine {
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
   /** Writes all changes, or none of them after a crash. */
   commit(commit: Commit): void
+  /** Writes entries that were read from a changelog. After a crash, some may be there without the mark, and are read again. */
+  load(store: string, entries: Changes, mark: Mark): void
   /** All numbers are 0 for a changelog of which the state contains nothing. */
   markOf(changelog: string): Mark
   /** Identifies the cluster and the topic that the offset belongs to; null if that is not known. */
@@ -62,6 +64,10 @@ export class MemoryEngine implements Engine {
     }
     for (const [store, before] of expired) this.#stores.get(store)?.dropBefore(before)
     for (const mark of marks.values()) this.#marks.set(mark.changelog, mark)
+  }
+
+  load(store: string, entries: Changes, mark: Mark): void {
+    this.commit({ changes: new Map([[store, entries]]), expired: new Map(), marks: new Map([[store, mark]]) })
   }
 
   markOf(changelog: string): Mark {

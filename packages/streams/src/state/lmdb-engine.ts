@@ -15,6 +15,8 @@ const onDisk = 'on disk'
 /** Identifies the present run of the machine. Only Linux has this file. */
 const bootIdFile = '/proc/sys/kernel/random/boot_id'
 const bootId = existsSync(bootIdFile) ? readFileSync(bootIdFile, 'utf8') : null
+/** Entries in one transaction of a restore. LMDB keeps all pages that a transaction changes in memory. */
+const loadedAtOnce = 8_192
 const append = { append: true }
 /** The numbers of a mark, and the text after the changelog's name in their keys. Names of topics have no spaces. */
 const markKeys = { offset: '', epoch: ' epoch', atMs: ' time' } as const
@@ -75,7 +77,8 @@ export class LmdbEngine implements Engine {
     for (const name of [offsetsName, ...changes.keys(), ...expired.keys()]) this.#open(name)
     this.#inTransaction(() => {
       const overtaken = new Set([...marks].flatMap(([name, mark]) => (this.#isOvertaken(mark) ? [name] : [])))
-      for (const [name, entries] of changes) if (!overtaken.has(name)) this.#write(name, entries)
+      for (const [name, entries] of changes)
+        if (!overtaken.has(name)) this.#write(name, [...entries.keys()].sort(), entries)
       for (const [name, before] of expired) {
         const store = this.#open(name)
         for (const key of store.getKeys(keysBetween('', before))) store.removeSync(key)
@@ -85,17 +88,28 @@ export class LmdbEngine implements Engine {
     })
   }
 
+  load(name: string, entries: Changes, mark: Mark): void {
+    for (const one of [offsetsName, name]) this.#open(one)
+    const ids = [...entries.keys()].sort()
+    for (let from = 0; from <= ids.length; from += loadedAtOnce)
+      this.#inTransaction(() => {
+        if (this.#isOvertaken(mark)) return
+        this.#write(name, ids.slice(from, from + loadedAtOnce), entries)
+        if (from + loadedAtOnce > ids.length) this.#setMark(mark)
+      })
+  }
+
   /** Whether an instance with the same folder has stored a later state. This one may have stood still while it lost the task. */
   #isOvertaken({ changelog, offset }: Mark): boolean {
     const stored = this.#numberOf(changelog, 'offset')
     return stored > offset && stored !== this.#knownOffsets.get(changelog)
   }
 
-  #write(name: string, entries: Changes): void {
+  #write(name: string, sorted: readonly Id[], entries: Changes): void {
     const store = this.#open(name)
     const last = [...store.getKeys({ reverse: true, limit: 1 })][0]
     // Sorted keys share pages. Keys after the last one fill their pages, others leave them half empty.
-    for (const id of [...entries.keys()].sort()) {
+    for (const id of sorted) {
       const value = entries.get(id)!
       const key = keyOf(id)
       if (id.length > longestId) this.#long.set(name, id, value)
