@@ -56,6 +56,8 @@ export interface TaskContext {
   readonly partition: number
   /** Whether to make additional checks, as in tests. */
   readonly isStrict: boolean
+  /** Number of windows or records that a store keeps as objects. */
+  readonly mostCachedItems: number
   store(spec: StoreSpec): StateStore
   view(node: Node): View
   /** Partition, time and headers follow by default from the key and the current record. */

@@ -32,6 +32,8 @@ export interface RawRecord {
 export interface TaskHost extends CallHost {
   readonly wallClockMs: number
   readonly isStrict: boolean
+  /** By default, a million. */
+  readonly mostCachedItems?: number
   send(
     topic: string,
     place: Place,
@@ -130,11 +132,8 @@ export class Task implements TaskContext {
     return this.#host.isStrict
   }
 
-  /** Memory that uncommitted state takes. */
-  get changedBytes(): number {
-    let sum = 0
-    for (const store of this.stores.values()) sum += store.changedBytes
-    return sum
+  get mostCachedItems(): number {
+    return this.#host.mostCachedItems ?? 1_000_000
   }
 
   /** Builds later steps first, because each step needs the handlers of those after it. */

@@ -198,7 +198,7 @@ export class TestDriver {
   }
 }
 
-function rawRecord({ key, value, timestampMs, headers }: Sent, offset: number): RawRecord {
+export function rawRecord({ key, value, timestampMs, headers }: Sent, offset: number): RawRecord {
   const keyBytes = key ?? []
   const keyEnd = keyBytes.length
   return {

@@ -7,6 +7,7 @@ import fc from 'fast-check'
 import { testDriver } from '../src/index.ts'
 import { type Engine, MemoryEngine } from '../src/state/engine.ts'
 import { LmdbEngine } from '../src/state/lmdb-engine.ts'
+import { SortedIds } from '../src/state/sorted-ids.ts'
 import { appOf, caseNames, left, out, right } from './topologies.ts'
 
 interface Input {
@@ -145,4 +146,27 @@ test('a restore that needs several transactions stores all entries, and their ma
     assert.deepEqual(engine.markOf('changelog'), mark)
   }
   await engine.close()
+})
+
+test('sorted ids agree with a set, whenever they are read', () => {
+  const change = fc.record({
+    ids: fc.array(fc.nat(80), { maxLength: 60, size: 'max' }),
+    isRead: fc.boolean(),
+  })
+  fc.assert(
+    fc.property(fc.array(change), changes => {
+      const [sorted, set] = [new SortedIds(), new Set<string>()]
+      for (const { ids, isRead } of changes) {
+        for (const one of ids.map(String)) {
+          if (set.delete(one)) sorted.remove(one)
+          else {
+            set.add(one)
+            sorted.add(one)
+          }
+        }
+        const expected = [...set].filter(one => one >= '2' && one < '7').sort()
+        if (isRead) assert.deepEqual([...sorted.between('2', '7')], expected)
+      }
+    }),
+  )
 })

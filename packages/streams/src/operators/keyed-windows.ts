@@ -24,7 +24,7 @@ export function sharedSeries(task: TaskContext, spec: StoreSpec): SeriesStore {
   seriesOf.set(task, byName)
   const known = byName.get(spec.name)
   if (known !== undefined) return known
-  const series = new SeriesStore(task.store(spec))
+  const series = new SeriesStore(task.store(spec), task.mostCachedItems)
   const time = task.note(`${spec.name} time`)
   task.onFlush(() => series.flush(time.value))
   byName.set(spec.name, series)
@@ -39,7 +39,7 @@ export function windowView(spec: StoreSpec, shape: Shape): (task: TaskContext) =
     return window => {
       const { key, start, end } = window as Windowed<unknown>
       const items = series.of(idOf(key), time.value)
-      return items.find(item => shape.startOf(item) === start && shape.endOf(item) === end) ?? null
+      return items.findLast(item => shape.startOf(item) === start && shape.endOf(item) === end) ?? null
     }
   }
 }
@@ -81,12 +81,12 @@ export class KeyedWindows {
     this.series = sharedSeries(task, spec)
     this.#queue = windows.emit === 'close' ? new CloseQueue() : null
     if (this.#queue === null) return
-    for (const { id, item } of this.series.all(this.time.value))
-      if (shape.endOf(item) >= this.#closed.value)
-        this.#queue.push(shape.endOf(item), timeId(shape.startOf(item)) + id, {
-          item,
-          key: keyOf(spec.key, id),
-        })
+    const isOpen = (item: Item) => shape.endOf(item) >= this.#closed.value
+    for (const { id, item } of this.series.hold(this.time.value, isOpen))
+      this.#queue.push(shape.endOf(item), timeId(shape.startOf(item)) + id, {
+        item,
+        key: keyOf(spec.key, id),
+      })
     this.#heard = goOnWhenIdle(task, windows.idleMs, this.time, () =>
       this.close(this.time.value - windows.graceMs),
     )

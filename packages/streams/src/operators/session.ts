@@ -1,4 +1,4 @@
-import type { Item } from '../state/series.ts'
+import { firstFrom, type Item } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator } from '../topology.ts'
 import type { WindowSpec } from '../windows.ts'
@@ -24,9 +24,8 @@ export function aggregateSessions(spec: StoreSpec, windows: WindowSpec, how: Fol
           const t = task.at.timestampMs
           const id = state.begin(key, t)
           const closedMs = state.time.value - graceMs - gapMs
-          const touching = state.series
-            .of(id, state.time.value)
-            .filter(({ timeMs, tail }) => timeMs >= t - gapMs && tail <= t + gapMs)
+          const all = state.series.of(id, state.time.value)
+          const touching = all.slice(firstFrom(all, t - gapMs)).filter(({ tail }) => tail <= t + gapMs)
           const startMs = Math.min(t, ...touching.map(({ tail }) => tail))
           const endMs = Math.max(t, ...touching.map(({ timeMs }) => timeMs))
           if (endMs < closedMs) return task.drop('late')

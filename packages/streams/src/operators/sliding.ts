@@ -1,4 +1,4 @@
-import type { Item } from '../state/series.ts'
+import { firstFrom, type Item } from '../state/series.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator } from '../topology.ts'
 import type { WindowSpec } from '../windows.ts'
@@ -33,8 +33,9 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           const isOpen = (startMs: number) => startMs + sizeMs >= closedMs
           const all = state.series.of(id, state.time.value)
           const leftMs = Math.max(0, t - sizeMs)
-          const containing = all.filter(({ timeMs }) => timeMs >= leftMs && timeMs <= t).reverse()
-          const before = all.findLast(({ timeMs }) => timeMs < leftMs)
+          const first = firstFrom(all, leftMs)
+          const containing = all.slice(first, firstFrom(all, t + 1)).reverse()
+          const before = first > 0 ? all[first - 1] : undefined
           // The right window gets this result, which does not include the new record.
           const latest = containing[0]
           const right = latest !== undefined && latest.timestampMs > t ? { ...latest } : undefined
@@ -47,7 +48,7 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           for (const item of containing)
             if (isOpen(item.timeMs))
               state.change(id, key, item, folding.add(item.value, value, key), Math.max(item.timestampMs, t))
-          const has = (startMs: number) => all.some(({ timeMs }) => timeMs === startMs)
+          const has = (startMs: number) => all[firstFrom(all, startMs)]?.timeMs === startMs
           const create = (startMs: number, result: unknown, timestampMs: number) => {
             if (!has(startMs) && isOpen(startMs))
               state.add(id, key, { timeMs: startMs, tail: 0, value: result, timestampMs })

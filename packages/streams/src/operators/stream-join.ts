@@ -73,7 +73,7 @@ class StreamJoin {
     this.#combine = combine
     this.#idOf = idMaker(specs[0].key)
     const side = (spec: StoreSpec, isOuter: boolean, before: number, after: number): Side => {
-      const series = new SeriesStore(task.store(spec))
+      const series = new SeriesStore(task.store(spec), task.mostCachedItems)
       const time = task.note(`${spec.name} time`)
       task.onFlush(() => series.flush(time.value))
       return { series, time, isOuter, beforeMs: before, afterMs: after }
@@ -83,9 +83,10 @@ class StreamJoin {
       side(specs[1], kind === 'outer', afterMs, beforeMs),
     ]
     for (const number of [0, 1] as const) {
-      if (!this.#sides[number].isOuter) continue
-      for (const { id, item } of this.#sides[number].series.all(this.#sides[number].time.value))
-        if (!(item.value as Waiting).isSettled) this.#wait(number, id, keyOf(specs[0].key, id), item)
+      const { isOuter, series, time } = this.#sides[number]
+      if (!isOuter) continue
+      for (const { id, item } of series.hold(time.value, ({ value }) => !(value as Waiting).isSettled))
+        this.#wait(number, id, keyOf(specs[0].key, id), item)
     }
   }
 
@@ -116,10 +117,12 @@ class StreamJoin {
   }
 
   #remember({ series, time }: Side, id: Id, value: unknown, timestampMs: number): Item {
-    const last = series.of(id, time.value).findLast(({ timeMs }) => timeMs === timestampMs)
+    const items = series.of(id, time.value)
+    const after = firstFrom(items, timestampMs + 1)
+    const last = after > 0 ? items[after - 1] : undefined
     const item = {
       timeMs: timestampMs,
-      tail: last === undefined ? 0 : last.tail + 1,
+      tail: last?.timeMs === timestampMs ? last.tail + 1 : 0,
       value: { value, isSettled: false } satisfies Waiting,
       timestampMs,
     }

@@ -1,4 +1,5 @@
 import type { Id } from './ids.ts'
+import { SortedIds } from './sorted-ids.ts'
 
 /** Entries of a store that changed since the last commit; null deletes. */
 export type Changes = ReadonlyMap<Id, Buffer | null>
@@ -90,58 +91,28 @@ export class MemoryEngine implements Engine {
   async close(): Promise<void> {}
 }
 
-/** A Map whose ids are sorted when a range is read, not at every change. */
-export class SortedMap {
+/** A Map whose entries can be read in order. */
+class SortedMap {
   readonly #entries = new Map<Id, Buffer>()
-  #sorted: Id[] | null = []
-
-  get size(): number {
-    return this.#entries.size
-  }
+  readonly #ids = new SortedIds()
 
   get(id: Id): Buffer | undefined {
     return this.#entries.get(id)
   }
 
   set(id: Id, value: Buffer | null): void {
-    if (value === null) {
-      if (this.#entries.delete(id)) this.#sorted = null
-      return
-    }
     const before = this.#entries.size
-    this.#entries.set(id, value)
-    if (this.#entries.size !== before) this.#sorted = null
+    if (value === null) this.#entries.delete(id)
+    else this.#entries.set(id, value)
+    if (this.#entries.size > before) this.#ids.add(id)
+    if (this.#entries.size < before) this.#ids.remove(id)
   }
 
   *range(from: Id, to: Id): Generator<readonly [Id, Buffer]> {
-    const sorted = this.#inOrder()
-    for (let i = lowerBound(sorted, from); i < sorted.length && sorted[i]! < to; i++) {
-      const value = this.#entries.get(sorted[i]!)
-      if (value !== undefined) yield [sorted[i]!, value]
-    }
+    for (const id of this.#ids.between(from, to)) yield [id, this.#entries.get(id)!]
   }
 
   dropBefore(before: Id): void {
-    const sorted = this.#inOrder()
-    const end = lowerBound(sorted, before)
-    for (let i = 0; i < end; i++) this.#entries.delete(sorted[i]!)
-    if (end > 0) this.#sorted = sorted.slice(end)
+    for (const id of [...this.#ids.between('', before)]) this.set(id, null)
   }
-
-  #inOrder(): Id[] {
-    this.#sorted ??= [...this.#entries.keys()].sort()
-    return this.#sorted
-  }
-}
-
-/** Index of the first id that is not less than `id`. */
-export function lowerBound(sorted: readonly Id[], id: Id): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (sorted[middle]! < id) low = middle + 1
-    else high = middle
-  }
-  return low
 }

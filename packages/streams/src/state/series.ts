@@ -18,7 +18,6 @@ interface Series {
   items: Item[]
 }
 
-const maxCachedItems = 1_000_000
 const shortestBucketMs = 60_000
 
 /**
@@ -30,14 +29,19 @@ export class SeriesStore {
   readonly #value: Format<unknown>
   readonly #bucketMs: number
   readonly #retentionMs: number
+  readonly #mostCached: number
   readonly #series = new Map<Id, Series>()
   readonly #dirty = new Map<Item, Id>()
   #removed: Id[] = []
   #cached = 0
+  /** Number of items that stayed when the cache was last emptied. */
+  #kept = 0
+  #isAwaited: (item: Item) => boolean = () => false
   #isComplete: boolean
   #sweptMs = Number.NEGATIVE_INFINITY
 
-  constructor(store: StateStore) {
+  constructor(store: StateStore, mostCached: number) {
+    this.#mostCached = mostCached
     this.#store = store
     this.#value = store.spec.value
     this.#retentionMs = store.spec.retentionMs
@@ -59,18 +63,18 @@ export class SeriesStore {
     return items
   }
 
-  /** Every item that has not expired at `streamTimeMs`, for the start of a task. */
-  *all(streamTimeMs: number): Generator<{ id: Id; item: Item }> {
-    const oldestMs = streamTimeMs - this.#retentionMs + 1
-    for (const [id, stored] of this.#store.range('', '\u{ffff}')) {
-      const key = id.slice(8, -16)
-      const timeMs = timeOf(id, id.length - 16)
-      if (timeMs < oldestMs) continue
-      const tail = timeOf(id, id.length - 8)
-      // Returns the same objects that later calls will change.
-      const item = this.#seriesOf(key).items.find(one => one.timeMs === timeMs && one.tail === tail)
-      if (item !== undefined && stored.length >= 8) yield { id: key, item }
-    }
+  /**
+   * Returns the items that a step still waits for, at the start of a task. As long as `isAwaited` is true for an item, the store returns
+   * the same object for it, so that the step sees its changes.
+   */
+  hold(streamTimeMs: number, isAwaited: (item: Item) => boolean): { id: Id; item: Item }[] {
+    this.#isAwaited = isAwaited
+    const keys = new Set(this.#store.range('', '\u{ffff}').map(([id]) => id.slice(8, -16)))
+    return [...keys].flatMap(id =>
+      this.of(id, streamTimeMs)
+        .filter(isAwaited)
+        .map(item => ({ id, item })),
+    )
   }
 
   add(key: Id, item: Item): void {
@@ -90,7 +94,7 @@ export class SeriesStore {
 
   remove(key: Id, item: Item): void {
     const { items } = this.#seriesOf(key)
-    const at = items.indexOf(item)
+    const at = items.lastIndexOf(item)
     if (at < 0) return
     items.splice(at, 1)
     this.#cached--
@@ -112,14 +116,20 @@ export class SeriesStore {
     this.#dirty.clear()
     const bucket = this.#bucketOf(oldestMs)
     if (bucket > 0) this.#store.expireBefore(timeId(bucket))
-    if (this.#cached > maxCachedItems || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
+    // Awaited items cannot be dropped, so the limit grows with them.
+    const most = Math.max(this.#mostCached, 2 * this.#kept)
+    if (this.#cached > most || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
     // Reading keys again from the state is slow, so keys are dropped only when memory is short.
-    if (this.#cached > maxCachedItems) this.#forget()
+    if (this.#cached > most) this.#forget()
   }
 
   #forget(): void {
-    this.#series.clear()
-    this.#cached = 0
+    for (const [key, { items }] of this.#series) {
+      if (items.some(this.#isAwaited)) continue
+      this.#series.delete(key)
+      this.#cached -= items.length
+    }
+    this.#kept = this.#cached
     this.#isComplete = false
   }
 

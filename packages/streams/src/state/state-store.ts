@@ -1,5 +1,6 @@
-import { type Changes, type Engine, lowerBound } from './engine.ts'
+import type { Changes, Engine } from './engine.ts'
 import type { Id } from './ids.ts'
+import { SortedIds } from './sorted-ids.ts'
 import type { StoreSpec } from './store-spec.ts'
 
 /**
@@ -10,18 +11,12 @@ export class StateStore {
   readonly spec: StoreSpec
   readonly #engine: Engine
   #changes = new Map<Id, Buffer | null>()
-  #sorted: Id[] | null = []
+  #changedIds = new SortedIds()
   #expiredBefore: Id | null = null
-  #changedBytes = 0
 
   constructor(spec: StoreSpec, engine: Engine) {
     this.spec = spec
     this.#engine = engine
-  }
-
-  /** Memory that uncommitted changes take. */
-  get changedBytes(): number {
-    return this.#changedBytes
   }
 
   get(id: Id): Buffer | null {
@@ -32,16 +27,13 @@ export class StateStore {
   put(id: Id, value: Buffer | null): void {
     const before = this.#changes.size
     this.#changes.set(id, value)
-    if (this.#changes.size === before) return
-    this.#sorted = null
-    this.#changedBytes += 2 * id.length + (value?.length ?? 0)
+    if (this.#changes.size !== before) this.#changedIds.add(id)
   }
 
   /** Entries from `from` up to `to`, exclusive, in order. */
   range(from: Id, to: Id): (readonly [Id, Buffer])[] {
-    this.#sorted ??= [...this.#changes.keys()].sort()
     const committed = this.#engine.range(this.spec.name, from, to)
-    const changed = this.#sorted.slice(lowerBound(this.#sorted, from), lowerBound(this.#sorted, to))
+    const changed = [...this.#changedIds.between(from, to)]
     if (changed.length === 0) return [...committed]
     const merged = new Map<Id, Buffer | null>(committed)
     for (const id of changed) merged.set(id, this.#changes.get(id)!)
@@ -65,8 +57,7 @@ export class StateStore {
 
   /** The first id that is not less than `from`, including deleted ones. */
   #firstFrom(from: Id): Id[] {
-    this.#sorted ??= [...this.#changes.keys()].sort()
-    const changed = this.#sorted[lowerBound(this.#sorted, from)]
+    const [changed] = this.#changedIds.between(from, '\u{ffff}')
     for (const [id] of this.#engine.range(this.spec.name, from, '\u{ffff}'))
       return [changed !== undefined && changed < id ? changed : id]
     return changed === undefined ? [] : [changed]
@@ -84,8 +75,7 @@ export class StateStore {
 
   committed(): void {
     this.#changes = new Map()
-    this.#sorted = []
-    this.#changedBytes = 0
+    this.#changedIds = new SortedIds()
     this.#expiredBefore = null
   }
 }
