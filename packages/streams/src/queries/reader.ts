@@ -52,7 +52,7 @@ function* scan(store: StateStore, spec: StoreSpec, wanted: Id | undefined): Gene
     return
   }
   if (spec.kind === 'key-value') {
-    for (const [id, stored] of store.range('', '\u{ffff}')) yield entryOf(id, null, stored)
+    for (const [id, stored] of store.scan('', '\u{ffff}')) yield entryOf(id, null, stored)
     return
   }
   // Windows are sorted by time first, then by key.
@@ -60,7 +60,7 @@ function* scan(store: StateStore, spec: StoreSpec, wanted: Id | undefined): Gene
   for (const prefix of store.buckets()) {
     const [from, to] =
       wanted === undefined ? [prefix, `${prefix}\u{ffff}`] : [prefix + wanted, `${prefix + wanted}\u{ffff}`]
-    for (const [id, stored] of store.range(from, to)) {
+    for (const [id, stored] of store.scan(from, to)) {
       const key = id.slice(8, id.length - tail)
       if (wanted === undefined || key === wanted) yield entryOf(key, windowOf(spec, id), stored)
     }

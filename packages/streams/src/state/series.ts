@@ -69,7 +69,7 @@ export class SeriesStore {
    */
   hold(streamTimeMs: number, isAwaited: (item: Item) => boolean): { id: Id; item: Item }[] {
     this.#isAwaited = isAwaited
-    const keys = new Set(this.#store.range('', '\u{ffff}').map(([id]) => id.slice(8, -16)))
+    const keys = new Set(this.#store.scan('', '\u{ffff}').map(([id]) => id.slice(8, -16)))
     return [...keys].flatMap(id =>
       this.of(id, streamTimeMs)
         .filter(isAwaited)

@@ -32,13 +32,22 @@ export class StateStore {
 
   /** Entries from `from` up to `to`, exclusive, in order. */
   range(from: Id, to: Id): (readonly [Id, Buffer])[] {
-    const committed = this.#engine.range(this.spec.name, from, to)
+    return [...this.scan(from, to)]
+  }
+
+  /** Like `range`, but reads only as far as the caller goes. The store must not change meanwhile. */
+  *scan(from: Id, to: Id): Generator<readonly [Id, Buffer]> {
     const changed = [...this.#changedIds.between(from, to)]
-    if (changed.length === 0) return [...committed]
-    const merged = new Map<Id, Buffer | null>(committed)
-    for (const id of changed) merged.set(id, this.#changes.get(id)!)
-    const found = [...merged].filter((entry): entry is [Id, Buffer] => entry[1] !== null)
-    return found.sort(([a], [b]) => (a < b ? -1 : 1))
+      .flatMap(id => {
+        const value = this.#changes.get(id)!
+        return value === null ? [] : [[id, value] as const]
+      })
+      .reverse()
+    for (const entry of this.#engine.range(this.spec.name, from, to)) {
+      while (changed.length > 0 && changed.at(-1)![0] < entry[0]) yield changed.pop()!
+      if (!this.#changes.has(entry[0])) yield entry
+    }
+    yield* changed.reverse()
   }
 
   /** The different time prefixes (eight characters) of all ids, for stores that keep entries in buckets of time. */
