@@ -115,6 +115,7 @@ export type { JobQueueOptions } from './queue/job-source.ts'
 export { type ReadFrom, type ReadOptions, type ReceivedRecord, readTopics } from './read-topics.ts'
 export {
   type Fetched,
+  type KnownEnd,
   PartitionReader,
   type PlacedPartition,
   type ReaderOptions,

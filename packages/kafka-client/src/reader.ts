@@ -35,6 +35,13 @@ export interface Fetched extends TopicPartition {
   endOffset: number
 }
 
+/** An offset that comes after all records which were acknowledged before a time. */
+export interface KnownEnd {
+  readonly offset: number
+  /** By the clock of this machine. */
+  readonly atMs: number
+}
+
 interface Reading extends TopicPartition {
   /** The id of the topic, which changes when it is deleted and created again; null if it is unknown. */
   topicId: string | null
@@ -50,6 +57,7 @@ interface Reading extends TopicPartition {
   replica: number | null
   /** Time since which no broker knows the partition; null if one did. */
   missingSinceMs: number | null
+  knownEnd: KnownEnd | null
 }
 
 const maxFetchBytes = 50 * 1024 * 1024
@@ -106,6 +114,7 @@ export class PartitionReader {
       notBeforeMs: 0,
       lastAnswer: 0,
       replica: null,
+      knownEnd: null,
       missingSinceMs: this.#cluster.clock.monotonicMs(),
     })
     this.#pump()
@@ -141,6 +150,11 @@ export class PartitionReader {
     if (isPaused) return
     this.#shortWaitMs = shortestWaitMs
     this.#pump()
+  }
+
+  /** The end of a partition in the last answer, also if that had no records; null before the first one. */
+  knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
+    return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
   }
 
   /** Resolves to all fetched records as soon as there are any, or to an empty array after `timeoutMs`. */
@@ -282,6 +296,7 @@ export class PartitionReader {
     const timer = this.#cluster.clock.every(maxWaitMs + lateMs, () => void this.#findOthers(leader, waiting))
     const { maxPartitionBytes, rackId } = this.#options
     const isReadCommitted = this.#isReadCommitted
+    const atMs = this.#cluster.clock.wallMs()
     try {
       const answer = await this.#cluster.broker(
         leader,
@@ -312,7 +327,9 @@ export class PartitionReader {
         for (const part of partitions) {
           const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
           // Skips partitions that were removed, or moved to another offset, after the request was sent.
-          if (reading !== undefined && waiting.has(reading)) await this.#take(reading, part)
+          if (reading === undefined || !waiting.has(reading)) continue
+          if (part.errorCode === 0) reading.knownEnd = { offset: part.highWatermark, atMs }
+          await this.#take(reading, part)
         }
     } catch (error) {
       for (const reading of waiting) {

@@ -53,6 +53,8 @@ export interface TaskContext {
   /** Largest timestamp seen by this task. */
   readonly streamTimeMs: number
   readonly wallClockMs: number
+  /** The task has processed all records that were written before this time, by the clock. */
+  readonly readUntilMs: number
   readonly partition: number
   /** Whether to make additional checks, as in tests. */
   readonly isStrict: boolean

@@ -94,6 +94,7 @@ export class Task implements TaskContext {
   readonly dropped: Record<DropReason, number> = { late: 0, 'no-key': 0, 'no-value': 0 }
   processed = 0
   streamTimeMs = -1
+  readUntilMs = Number.POSITIVE_INFINITY
   readonly #at = new Current()
   readonly #host: TaskHost
   readonly #engine: Engine

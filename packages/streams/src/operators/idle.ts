@@ -16,10 +16,12 @@ export function goOnWhenIdle(
     everyMs: Math.max(1, Math.floor(idleMs / 2)),
     by: 'wall-clock',
     run: nowMs => {
-      const quietMs = nowMs - heardAtMs
+      // A pause, a rebalance or brokers that do not answer are no silence: records may be waiting.
+      const untilMs = Math.min(nowMs, task.readUntilMs)
+      const quietMs = untilMs - heardAtMs
       if (quietMs < idleMs || time.value < 0) return
       time.value += quietMs
-      heardAtMs = nowMs
+      heardAtMs = untilMs
       advance()
     },
   })

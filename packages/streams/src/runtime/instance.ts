@@ -254,7 +254,10 @@ export class Instance {
   async #process(): Promise<void> {
     if (!this.isPaused) this.#runTasks()
     for (const { queues } of this.tasks.running.values())
-      for (const queue of queues) this.#reader.pause(queue, queue.isFull)
+      for (const queue of queues) {
+        this.#reader.pause(queue, queue.isFull)
+        queue.knownEnd = this.#reader.knownEndOf(queue)
+      }
     await this.#output.settle()
     await new Promise<void>(resolve => this.#clock.soon(resolve))
     if (this.#clock.monotonicMs() - this.#committedAtMs >= this.#commitEveryMs) await this.#commit()

@@ -1,4 +1,4 @@
-import type { Fetched, RecordCursor, TopicPartition } from '@vivarium/kafka-client'
+import type { Fetched, KnownEnd, RecordCursor, TopicPartition } from '@vivarium/kafka-client'
 
 const maxWaitingChunks = 4
 
@@ -12,6 +12,10 @@ export class PartitionQueue {
   endOffset: number
   #chunks: RecordCursor[] = []
   #position: number
+  /** The newest end that the brokers have named, and an earlier one that the task works towards. */
+  knownEnd: KnownEnd | null = null
+  #goal: KnownEnd | null = null
+  #readUntilMs = 0
 
   constructor({ topic, partition }: TopicPartition, offset: number, endOffset: number) {
     this.topic = topic
@@ -33,6 +37,18 @@ export class PartitionQueue {
   /** Whether the partition has records that are not fetched yet. Records of other partitions must not overtake them. */
   get isBehind(): boolean {
     return this.head === null && this.#position < this.endOffset
+  }
+
+  /** Returns a time, by the clock, before which no unprocessed record was written. */
+  readUntilMs(): number {
+    // With steady input, the newest end is always ahead.
+    for (const end of [this.#goal, this.knownEnd]) {
+      this.#goal = end
+      if (end === null) continue
+      if (this.position < end.offset) break
+      this.#readUntilMs = end.atMs
+    }
+    return this.#readUntilMs
   }
 
   add({ records, endOffset }: Fetched): void {

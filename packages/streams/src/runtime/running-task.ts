@@ -53,6 +53,7 @@ export class RunningTask {
     this.#host = host
     this.#onError = onError
     this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
+    this.#noteProgress()
     for (const place of committed) this.#committed.set(place.topic, placeText(place))
     const { restored, isExact } = options
     const epoch = isExact || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
@@ -96,6 +97,7 @@ export class RunningTask {
 
   /** Runs the timers that are due by the clock. */
   tick(): void {
+    if (!this.task.isWaiting) this.#noteProgress()
     this.#attempt(() => this.task.tick())
   }
 
@@ -105,6 +107,12 @@ export class RunningTask {
       await this.task.nextAnswer()
       this.#takeAnswers()
     }
+    this.#noteProgress()
+  }
+
+  /** Call it only while no record waits for an answer. */
+  #noteProgress(): void {
+    this.task.readUntilMs = Math.min(this.#host.wallClockMs, ...this.queues.map(queue => queue.readUntilMs()))
   }
 
   #takeAnswers(): void {

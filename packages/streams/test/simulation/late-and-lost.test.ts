@@ -1,81 +1,11 @@
 // State stays right when its writes come late, come alone, or are no longer in their topic.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  createTopics,
-  deleteRecordsBefore,
-  type OutgoingRecord,
-  offsetsOf,
-  Producer,
-  type ReceivedRecord,
-  readTopics,
-} from '@vivarium/kafka-client'
-import { World } from '@vivarium/simulator'
-import { during, start } from '../../../test-support/src/simulation/cluster.ts'
-import { Process } from '../../../test-support/src/simulation/host.ts'
-import { Site } from '../../../test-support/src/simulation/site.ts'
-import { type App, app, type StartOptions, text, topic, tumbling, within } from '../../src/index.ts'
-import { Instance } from '../../src/runtime/instance.ts'
-import { type Disk, foldersOn } from './instances.ts'
-
-const words = topic('words', { key: text, value: text })
-const others = topic('others', { key: text, value: text })
-const changelog = 'app-counts-changelog'
-const [first, second, third] = ['10.0.5.11', '10.0.5.12', '10.0.5.13']
-
-/** Brokers, and an application whose steps report their results. */
-async function setUp(build: (application: App, report: (result: string) => void) => void) {
-  const world = new World(1)
-  const site = new Site(world, [words.name])
-  await start(site.cluster)
-  const admin = new Process('admin', '10.0.5.1', site).connect()
-  const producer = new Producer(admin)
-  const topics = [words, others].map(({ name }) => ({ name, partitions: 1 }))
-  await during(world, 'the topics are there', createTopics(admin, topics))
-  const results: string[] = []
-  const send = (...records: OutgoingRecord[]) => during(world, 'the write', producer.send(records))
-  const readAll = async (name: string) => {
-    const all: ReceivedRecord[] = []
-    const from = [{ topic: name, last: Number.POSITIVE_INFINITY }]
-    for await (const records of readTopics(admin, from, { untilEnd: true })) all.push(...records)
-    return all
-  }
-  const recordsOf = (name: string) => during(world, `${name} is read`, readAll(name))
-  return {
-    recordsOf,
-    world,
-    site,
-    admin,
-    send,
-    /** Sends a word, and returns the next result. */
-    async resultOf(key: string): Promise<string> {
-      results.length = 0
-      await send({ topic: words.name, key, value: '' })
-      await world.until(`${key} has a result`, 30_000, () => results.length > 0)
-      return results.at(-1)!
-    },
-    async run(address: string, options: Partial<StartOptions> = {}, disk: Disk = new Map()) {
-      const process = new Process(address, address, site)
-      const application = app('app')
-      build(application, result => results.push(result))
-      const settings = { ...process.clusterOptions, sessionTimeout: 2_000, ...options }
-      const instance = new Instance(application.topology, settings, foldersOn(disk, 0, process))
-      instance.done.catch((error: Error) => site.problems.push(error.message))
-      await during(world, 'the start', instance.start())
-      return Object.assign(instance, { stop: () => during(world, 'the stop', instance.close()) })
-    },
-    /** Deletes all records of a topic, as its retention does. */
-    async expire(name: string): Promise<void> {
-      const ends = await during(world, 'its end', offsetsOf(admin, [{ topic: name, partition: 0 }], 'latest'))
-      await during(world, 'the deletion', deleteRecordsBefore(admin, ends))
-    },
-    /** The last count of each word in the changelog: what remains of it after compaction. */
-    async compacted(): Promise<Record<string, number>> {
-      const records = await recordsOf(changelog)
-      return Object.fromEntries(records.map(({ key, value }) => [key, Number(value!.readBigInt64BE())]))
-    },
-  }
-}
+import { createTopics } from '@vivarium/kafka-client'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { type App, text, topic, tumbling, within } from '../../src/index.ts'
+import type { Disk } from './instances.ts'
+import { changelog, first, others, second, setUp, third, words } from './stage.ts'
 
 function counting(application: App, report: (result: string) => void): void {
   application
