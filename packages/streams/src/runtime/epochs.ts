@@ -5,7 +5,7 @@
 // owner can write with a higher epoch than the present one.
 import type { Header } from '@vivarium/kafka-client'
 
-/** The name under which a task commits its epoch. Those of steps end in other words. */
+/** The name under which a task commits its epoch. The notes of steps have a space in their names. */
 export const epochNote = 'epoch'
 
 /** Short, because each record has it. */

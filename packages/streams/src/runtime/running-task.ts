@@ -179,13 +179,14 @@ export class RunningTask {
     for (const place of this.places()) this.#committed.set(place.topic, placeText(place))
     const atMs = this.#host.wallClockMs
     const marks = new Map<string, Mark>()
-    for (const { name, changelog } of this.sub.stores) {
-      // A table without a changelog of its own has the topic that it is read from.
-      const read = this.queues.find(({ topic }) => topic === changelog)
-      const mark =
-        this.#changelogs.get(name)?.committed(producer, atMs) ??
-        (read && { changelog, offset: read.position, epoch: 0, atMs })
-      if (mark !== undefined) marks.set(name, mark)
+    for (const [name, changelog] of this.#changelogs) {
+      const mark = changelog.committed(producer, atMs)
+      if (mark !== null) marks.set(name, mark)
+    }
+    for (const { name, changelog, isSourceTopic } of this.sub.stores) {
+      const queue = this.queues.find(({ topic }) => topic === changelog)
+      if (isSourceTopic && queue !== undefined)
+        marks.set(name, { changelog, offset: queue.position, epoch: 0, atMs })
     }
     this.task.committed(marks)
   }

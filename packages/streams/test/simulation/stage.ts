@@ -1,3 +1,4 @@
+// A stage for tests that cause one fault at a chosen moment, in virtual time.
 import {
   createTopics,
   deleteRecordsBefore,
