@@ -40,6 +40,8 @@ for (const name of names)
   test(`${name} writes the same when its cache is always full`, () => {
     for (let seed = 1; seed <= 20; seed++) {
       const input = randomInput(seed, name)
-      assert.deepEqual(resultsOf(name, input, 0), resultsOf(name, input, 1_000), `seed ${seed}`)
+      const expected = resultsOf(name, input, 1_000)
+      assert.ok(expected.length > 0, `seed ${seed} has results`)
+      assert.deepEqual(resultsOf(name, input, 0), expected, `seed ${seed}`)
     }
   })
