@@ -28,7 +28,7 @@ export interface ReaderOptions {
   awaitsPartitions?: boolean
 }
 
-/** The records of one partition from one response. There may be none: `records.nextOffset` then tells how far reading has come. */
+/** The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's new position. */
 export interface Fetched extends TopicPartition {
   records: RecordCursor
   /** The offset after the last record that can be read now. */
@@ -152,7 +152,7 @@ export class PartitionReader {
     this.#pump()
   }
 
-  /** The end of a partition in the last answer, also if that had no records; null before the first one. */
+  /** Returns the end of a partition that a broker named last, with or without records; null before its first answer. */
   knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
     return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
   }

@@ -16,7 +16,7 @@ export function goOnWhenIdle(
     everyMs: Math.max(1, Math.floor(idleMs / 2)),
     by: 'wall-clock',
     run: nowMs => {
-      // A pause, a rebalance or brokers that do not answer are no silence: records may be waiting.
+      // Records may be waiting during a pause, a rebalance or an outage, so that time does not count.
       const untilMs = Math.min(nowMs, task.readUntilMs)
       const quietMs = untilMs - heardAtMs
       if (quietMs < idleMs || time.value < 0) return

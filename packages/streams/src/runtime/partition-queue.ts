@@ -12,8 +12,9 @@ export class PartitionQueue {
   endOffset: number
   #chunks: RecordCursor[] = []
   #position: number
-  /** The newest end that the brokers have named, and an earlier one that the task works towards. */
+  /** The newest end that the brokers have named. */
   knownEnd: KnownEnd | null = null
+  /** An earlier end, which the task reaches even if steady input keeps the newest one ahead. */
   #goal: KnownEnd | null = null
   #readUntilMs = 0
 
@@ -39,9 +40,8 @@ export class PartitionQueue {
     return this.head === null && this.#position < this.endOffset
   }
 
-  /** Returns a time, by the clock, before which no unprocessed record was written. */
+  /** The task has processed all records that were written before this time, by the clock. */
   readUntilMs(): number {
-    // With steady input, the newest end is always ahead.
     for (const end of [this.#goal, this.knownEnd]) {
       this.#goal = end
       if (end === null) continue

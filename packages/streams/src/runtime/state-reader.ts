@@ -38,7 +38,7 @@ interface Reading extends TopicPartition {
   position: number
   /** The highest epoch so far. */
   epoch: number
-  /** The offset of each skipped record that no other one of its entry has followed. */
+  /** Entries whose last record was skipped, with the offset of that record. */
   readonly outdated: Map<Id, number>
   /** Offset at which reading ends; null for a copy that is kept up to date. */
   end: number | null

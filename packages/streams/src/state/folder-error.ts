@@ -1,6 +1,6 @@
 import { existsSync, statfsSync } from 'node:fs'
 
-/** Runs a write to a folder of state. Its errors name the folder and the free space, because LMDB reports a full disk as an I/O error. */
+/** Runs a write to a folder of state. An error then names the folder and the free space, because LMDB reports a full disk as an I/O error. */
 export function writingTo<T>(folder: string, write: () => T): T {
   try {
     return write()
