@@ -45,7 +45,7 @@ export async function administer(cluster: Cluster, version: number, group: strin
   await manageReplicas(cluster, version)
   await manageFeatures(cluster)
   await deleteTopics(cluster, ['managed'])
-  await eventually(cluster, async () => !(await cluster.refresh(null)).some(({ name }) => name === 'managed'))
+  assert.deepEqual(await cluster.refresh(['managed']), [])
 }
 
 /** If the brokers lack a request, the error must name it. */
@@ -67,12 +67,12 @@ async function manageTopic(cluster: Cluster, version: number): Promise<void> {
   const topic = { type: 'topic', name: 'managed' } as const
   const retention = async () => (await describeConfigs(cluster, topic, ['retention.ms']))[0]!.value
   await createTopics(cluster, [{ name: 'managed', partitions: 3, configs: { 'retention.ms': '-1' } }])
-  await eventually(cluster, async () => (await retention()) === '-1')
+  assert.equal(await retention(), '-1')
   await addPartitions(cluster, 'managed', 4)
-  await eventually(cluster, async () => (await cluster.refresh(['managed']))[0]!.partitions.length === 4)
+  assert.equal(cluster.known('managed')?.partitions.length, 4)
   await since(203, version, 'IncrementalAlterConfigs', async () => {
     await changeConfigs(cluster, topic, { 'retention.ms': '5000000' })
-    await eventually(cluster, async () => (await retention()) === '5000000')
+    assert.equal(await retention(), '5000000')
   })
   assert.ok((await describeConfigs(cluster, { type: 'broker', name: '1' })).length > 100)
 

@@ -68,10 +68,6 @@ test('a topic is created on chosen brokers, once', async () => {
   await assert.rejects(createTopics(cluster, [topic], { mustBeNew: true }), /placed: TOPIC_ALREADY_EXISTS/)
   await createTopics(cluster, [topic])
   await addPartitions(cluster, 'placed', 3, { replicas: [[1]] })
-  await until(
-    async () => (await cluster.refresh(['placed']))[0]!.partitions.length === 3,
-    () => 'the new partition is not there',
-  )
   const [placed] = await cluster.refresh(['placed'])
   assert.deepEqual(
     placed!.partitions.map(({ replicas }) => replicas),
@@ -88,15 +84,9 @@ test('settings of topics and brokers are changed, described and removed', async 
   ] as const) {
     const own = async () => (await describeConfigs(cluster, owner, [key])).filter(({ isOwn }) => isOwn)
     await changeConfigs(cluster, owner, { [key]: value })
-    await until(
-      async () => (await own())[0]?.value === value,
-      () => `${key} is not ${value}`,
-    )
+    assert.equal((await own())[0]?.value, value)
     await changeConfigs(cluster, owner, { [key]: null })
-    await until(
-      async () => (await own()).length === 0,
-      () => `${key} is still set`,
-    )
+    assert.deepEqual(await own(), [])
   }
   await assert.rejects(
     changeConfigs(cluster, { type: 'topic', name: 'set' }, { 'retention.ms': 'long' }),

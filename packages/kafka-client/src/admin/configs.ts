@@ -8,6 +8,7 @@ import {
 import { describe } from '../checks.ts'
 import type { Cluster } from '../cluster.ts'
 import { check, KafkaError } from '../errors.ts'
+import { untilSpread } from './spreading.ts'
 
 /** Something that has settings. A broker's name is its id; the empty name means all brokers. */
 export interface ConfigOwner {
@@ -135,11 +136,15 @@ export async function listConfiguredGroups(cluster: Cluster): Promise<string[]> 
   return answer.configResources.map(({ resourceName }) => resourceName).sort()
 }
 
-/** Changes settings. The value null removes one, so that the default applies again. Other settings do not change. */
+/**
+ * Changes settings, and waits until the brokers report the new values, unless `awaitsBrokers` is false. The value null removes a
+ * setting, so that the default applies again. Other settings do not change.
+ */
 export async function changeConfigs(
   cluster: Cluster,
   owner: ConfigOwner,
   changes: Readonly<Record<string, string | null>>,
+  { awaitsBrokers = true } = {},
 ): Promise<void> {
   checkSettings(changes)
   const configs = Object.entries(changes).map(([name, value]) => ({
@@ -156,6 +161,34 @@ export async function changeConfigs(
       )
   for (const { errorCode: code, errorMessage } of responses)
     check(code, `settings of ${titleOf(owner)}`, errorMessage)
+  // The broker that answers sets the levels of its loggers itself.
+  if (awaitsBrokers && owner.type !== 'broker-logger') await untilReported(cluster, owner, changes)
+}
+
+function untilReported(
+  cluster: Cluster,
+  owner: ConfigOwner,
+  changes: Readonly<Record<string, string | null>>,
+): Promise<void> {
+  const body = requestFor([owner], Object.keys(changes))
+  return untilSpread(cluster, `the change to the settings of ${titleOf(owner)}`, async id => {
+    if (isSingleBroker(owner) && id !== Number(owner.name)) return true
+    const { errorCode: code, configs } = (await cluster.broker(id, describeConfigsApi, body)).results[0]!
+    if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return false
+    check(code, `settings of ${titleOf(owner)}`)
+    const own = entriesOf(owner, configs).filter(({ isOwn }) => isOwn)
+    return Object.entries(changes).every(([name, wanted]) => {
+      const entry = own.find(one => one.name === name)
+      if (entry === undefined || wanted === null) return entry === undefined && wanted === null
+      return entry.value === null || spellingOf(entry.value) === spellingOf(wanted)
+    })
+  })
+}
+
+/** Brokers report a value as they have parsed it: `0.50` as `0.5`, `TRUE` as `true`, `a, b` as `a,b`. */
+function spellingOf(value: string): string {
+  const items = value.split(',').map(item => item.trim().toLowerCase())
+  return items.map(item => (item === '' || Number.isNaN(Number(item)) ? item : Number(item))).join()
 }
 
 export function checkSettings(settings: Readonly<Record<string, unknown>>): void {

@@ -3,12 +3,14 @@ import {
   createTopics as createTopicsApi,
   deleteTopics as deleteTopicsApi,
   errorCode,
+  metadata,
 } from '@vivarium/kafka-protocol'
 import { anyBroker } from '../any-broker.ts'
 import { checkList } from '../checks.ts'
 import type { Cluster } from '../cluster.ts'
 import { check, KafkaError, ServerError } from '../errors.ts'
 import { checkSettings, describeConfigs } from './configs.ts'
+import { untilSpread } from './spreading.ts'
 
 /** The brokers of each partition, by partition. The first of each leads. */
 export type Replicas = readonly (readonly number[])[]
@@ -27,7 +29,7 @@ export interface NewTopic {
 export interface CreateOptions {
   /** Whether to reject with TOPIC_ALREADY_EXISTS if one of the topics exists. By default, existing topics stay as they are. */
   mustBeNew?: boolean
-  /** Whether to wait until all partitions have leaders. Default: true. */
+  /** Whether to wait until all partitions have leaders, and the brokers know them. Default: true. */
   awaitsLeaders?: boolean
 }
 
@@ -51,6 +53,23 @@ export async function createTopics(
     missing = topics.filter(({ name }) => found.every(topic => topic.name !== name))
     if (missing.length > 0 || found.some(({ partitions }) => partitions.some(({ leader }) => leader < 0)))
       throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, 'a new topic')
+  })
+  const names = topics.map(({ name }) => name)
+  if (awaitsLeaders) await untilKnown(cluster, 'the creation', names, partitions => partitions > 0)
+}
+
+/** Waits until the number of partitions that each broker reports for each of the topics is right. A missing topic has none. */
+function untilKnown(
+  cluster: Cluster,
+  change: string,
+  names: readonly string[],
+  isRight: (partitions: number) => boolean,
+): Promise<void> {
+  const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false }
+  const subject = names.length === 1 ? `topic ${names[0]}` : `${names.length} topics`
+  return untilSpread(cluster, `${change} of ${subject}`, async id => {
+    const { topics } = await cluster.broker(id, metadata, body)
+    return topics.every(({ partitions }) => isRight(partitions.length))
   })
 }
 
@@ -110,8 +129,8 @@ async function create(cluster: Cluster, topics: readonly NewTopic[], mustBeNew: 
 }
 
 /**
- * Raises the number of partitions of a topic to `count`. Keys may then go to other partitions than before. `replicas` has the brokers of
- * the new partitions; by default, the controller chooses them.
+ * Raises the number of partitions of a topic to `count`, and waits until the brokers know them. Keys may then go to other partitions
+ * than before. `replicas` has the brokers of the new partitions; by default, the controller chooses them.
  */
 export async function addPartitions(
   cluster: Cluster,
@@ -126,10 +145,11 @@ export async function addPartitions(
     answer => answer.results.map(result => result.errorCode),
   )
   for (const { errorCode: code, errorMessage } of results) check(code, `partitions of ${topic}`, errorMessage)
+  await untilKnown(cluster, 'the growth', [topic], partitions => partitions >= count)
   await cluster.refresh([topic])
 }
 
-/** Deletes topics with all their records. Ignores those that do not exist. */
+/** Deletes topics with all their records, and waits until the brokers no longer list them. Ignores those that do not exist. */
 export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
   if (names.length === 0) return
   const answer = await cluster.controller(
@@ -139,5 +159,6 @@ export async function deleteTopics(cluster: Cluster, names: readonly string[]): 
   )
   for (const { name, errorCode: code, errorMessage } of answer.responses)
     if (code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) check(code, `deleting topic ${name}`, errorMessage)
+  await untilKnown(cluster, 'the deletion', names, partitions => partitions === 0)
   cluster.forget(names)
 }

@@ -3,13 +3,13 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { ServerError } from '../../kafka-tools/server-error.ts'
 
-/** Changes settings. A value of null deletes one. */
+/** Changes settings. A value of null deletes one. It does not wait for the brokers: partitions often move because one is slow. */
 export function changeConfigs(
   cluster: Cluster,
   owner: ConfigOwner,
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  return cluster.use(client => change(client, owner, changes))
+  return cluster.use(client => change(client, owner, changes, { awaitsBrokers: false }))
 }
 
 /** Returns the settings of a topic or broker without defaults; null if it does not exist. */

@@ -14,6 +14,9 @@ const throttled = [
   'follower.replication.throttled.replicas',
 ] as const
 
+/** Partitions often move because a broker is slow. Waiting for it once for each topic would take too long. */
+const atOnce = { awaitsBrokers: false }
+
 interface Copy {
   topic: string
   partition: number
@@ -37,6 +40,7 @@ export async function limitCopies(
         [throttled[0]]: pairs(({ from }) => from),
         [throttled[1]]: pairs(({ from, to }) => to.filter(id => !from.includes(id))),
       },
+      atOnce,
     )
   }
   await setLimit(cluster, bytesPerSecond)
@@ -65,7 +69,7 @@ export async function clearLimit(cluster: Cluster): Promise<void> {
 
 async function clear(cluster: Cluster, owner: ConfigOwner, names: readonly string[]): Promise<void> {
   const present = await ownConfigs(cluster, owner, names)
-  await changeConfigs(cluster, owner, Object.fromEntries(present.map(({ name }) => [name, null])))
+  await changeConfigs(cluster, owner, Object.fromEntries(present.map(({ name }) => [name, null])), atOnce)
 }
 
 async function ownConfigs(cluster: Cluster, owner: ConfigOwner, names: readonly string[]) {

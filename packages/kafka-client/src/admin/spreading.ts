@@ -1,0 +1,37 @@
+import type { Cluster } from '../cluster.ts'
+import { KafkaError } from '../errors.ts'
+
+const patienceMs = 5_000
+const firstPauseMs = 5
+const longestPauseMs = 200
+
+/**
+ * Waits until `hasIt` holds for each broker. A controller confirms a change when it has stored it, and brokers learn of it later:
+ * until then they act on the old state, and accept records for a deleted topic, for example.
+ *
+ * The change is stored, so this never rejects. It warns of a broker that cannot be asked or stays behind. The latter also happens if
+ * somebody else has changed the same thing again.
+ */
+export async function untilSpread(
+  cluster: Cluster,
+  change: string,
+  hasIt: (brokerId: number) => Promise<boolean>,
+): Promise<void> {
+  const unconfirmed = new Set(cluster.brokers.keys())
+  const timeIsUp = Promise.withResolvers<void>()
+  const timer = cluster.clock.after(patienceMs, timeIsUp.resolve)
+  let isWaiting = true
+  const follow = async (id: number) => {
+    for (let pauseMs = firstPauseMs; isWaiting; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+      if (await hasIt(id)) return void unconfirmed.delete(id)
+      await cluster.pause(pauseMs)
+    }
+  }
+  await Promise.race([Promise.allSettled([...unconfirmed].map(follow)), timeIsUp.promise])
+  isWaiting = false
+  timer.cancel()
+  if (unconfirmed.size > 0)
+    cluster.warn(
+      new KafkaError(`${change} is stored, but not confirmed by broker ${[...unconfirmed].join(', ')}`),
+    )
+}
