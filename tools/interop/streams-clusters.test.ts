@@ -17,7 +17,9 @@ import { pathOf } from './programs.ts'
 const transactions = ['transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1']
 
 async function runTests(bootstrapServers: string): Promise<void> {
-  const files = ['on-a-cluster', 'queries'].map(name => pathOf(`../../packages/streams/test/${name}.test.ts`))
+  const files = ['on-a-cluster/*', 'queries'].map(name =>
+    pathOf(`../../packages/streams/test/${name}.test.ts`),
+  )
   const env: NodeJS.ProcessEnv = { ...process.env, KAFKA_BOOTSTRAP_SERVERS: bootstrapServers }
   // Otherwise the inner run reports to the outer one instead of printing.
   delete env.NODE_TEST_CONTEXT
