@@ -3,9 +3,9 @@ import { mkdtemp, readdir, readFile, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { unpack } from '../../test-support/src/packed-folder.ts'
+import { StoredCluster } from '../../test-support/src/stored-cluster.ts'
 import { survey } from './stored-data/contents.ts'
-import { unpack } from './stored-data/packed-folder.ts'
-import { StoredCluster } from './stored-data/servers.ts'
 
 const stored = new URL('./stored-data/', import.meta.url)
 

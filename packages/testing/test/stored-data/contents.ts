@@ -9,7 +9,7 @@ import {
   TransactionalProducer,
 } from '@vivarium/kafka-client'
 import type { ZooKeeper } from '@vivarium/zookeeper-client'
-import type { StoredCluster } from './servers.ts'
+import type { StoredCluster } from '../../../test-support/src/stored-cluster.ts'
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 const topics = ['codecs', 'compacted', 'shortened', 'transactions']

@@ -3,9 +3,9 @@
 import { cp, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { pack } from '../../../test-support/src/packed-folder.ts'
+import { StoredCluster } from '../../../test-support/src/stored-cluster.ts'
 import { fill, survey } from './contents.ts'
-import { pack } from './packed-folder.ts'
-import { StoredCluster } from './servers.ts'
 
 const folder = await mkdtemp(join(tmpdir(), 'stored-data-'))
 await using cluster = await StoredCluster.start(folder)

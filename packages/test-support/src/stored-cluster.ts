@@ -5,9 +5,9 @@ import { join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { Cluster } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
-import { freePorts } from '../../../test-support/src/free-ports.ts'
+import { freePorts } from './free-ports.ts'
 
-const mainOf = (name: string) => fileURLToPath(new URL(`../../../${name}/src/main.ts`, import.meta.url))
+const mainOf = (name: string) => fileURLToPath(new URL(`../../${name}/src/main.ts`, import.meta.url))
 const brokers = [1, 2]
 
 /** A coordination server and two brokers, each in its own process, that use the data in a folder. */
@@ -17,6 +17,7 @@ export class StoredCluster implements AsyncDisposable {
   #output = ''
   zookeeper!: ZooKeeper
   kafka!: Cluster
+  bootstrapServers!: string
 
   private constructor(folder: string) {
     this.#folder = folder
@@ -63,8 +64,8 @@ export class StoredCluster implements AsyncDisposable {
         'log.cleaner.backoff.ms=100',
       ])
     this.zookeeper = await ZooKeeper.connect(`127.0.0.1:${clientPort}`, { withinMs: 60_000 })
-    const bootstrapServers = ports.map(port => `127.0.0.1:${port}`).join(',')
-    this.kafka = new Cluster({ bootstrapServers, retryForMs: 60_000 })
+    this.bootstrapServers = ports.map(port => `127.0.0.1:${port}`).join(',')
+    this.kafka = new Cluster({ bootstrapServers: this.bootstrapServers, retryForMs: 60_000 })
     while (this.kafka.brokers.size < brokers.length)
       await this.kafka.refresh([]).catch(() => new Promise(setImmediate))
   }
