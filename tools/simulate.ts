@@ -1,5 +1,6 @@
 // `npm run sim`: runs coordination servers, brokers, programs with the Kafka client, or stream applications on simulated machines
 // and injects random faults. See `npm run sim -- --help`.
+import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
 import { Argument, Command, InvalidArgumentError } from 'commander'
@@ -37,6 +38,10 @@ const mostSeedsForABug: Readonly<Record<System, number>> = {
   streams: 1_000,
 }
 
+/** The seed that last found each planted bug, by system. The search begins there, so an outdated seed only makes it longer. */
+const seedsFile = new URL('planted-seeds.json', import.meta.url)
+type KnownSeeds = Record<System, Record<string, number>>
+
 if (isMainThread) await command()
 else await work(workerData as Share)
 
@@ -46,8 +51,6 @@ function fileOf(system: System, name: string): string {
 
 interface BugsToPlant {
   plantedBugs: Readonly<Record<string, () => void>>
-  /** First seed of the search for a bug, if it is not 1. */
-  firstSeedOf?(bug: string): number
 }
 
 function bugsToPlantIn(system: System): Promise<BugsToPlant> {
@@ -91,6 +94,7 @@ async function command(): Promise<void> {
       '--planted [name]',
       'test the simulation itself: plant known bugs one by one, or those with these words in their name, and print the seed that finds each',
     )
+    .option('--save', 'with --planted: store these seeds, so that the next search begins with them')
     .option('--jobs <count>', 'how many seeds to run at the same time', whole, availableParallelism())
     .addHelpText(
       'after',
@@ -103,10 +107,11 @@ async function command(): Promise<void> {
     from: number
     jobs: number
     planted?: string | true
+    save?: true
   }>()
   const system = program.processedArgs[0] as System
   if (options.planted)
-    return findPlantedBugs(system, options.jobs, options.planted === true ? '' : options.planted)
+    return findPlantedBugs(system, options.planted === true ? '' : options.planted, options)
   const { seeds = Number.POSITIVE_INFINITY, seconds = Number.POSITIVE_INFINITY, from } = options
   const jobs = Math.max(1, Math.min(options.jobs, seeds))
   const startedMs = performance.now()
@@ -172,21 +177,33 @@ function run(share: Share, onReport: (report: Outcome) => void): Promise<void> {
   })
 }
 
-async function findPlantedBugs(system: System, jobs: number, words: string): Promise<void> {
-  const { plantedBugs, firstSeedOf = () => 1 } = await bugsToPlantIn(system)
+async function findPlantedBugs(
+  system: System,
+  words: string,
+  { jobs, save }: { jobs: number; save?: true },
+): Promise<void> {
+  const { plantedBugs } = await bugsToPlantIn(system)
+  const known = JSON.parse(readFileSync(seedsFile, 'utf8')) as KnownSeeds
+  const seeds = Object.fromEntries(
+    Object.keys(plantedBugs)
+      .sort()
+      .map(bug => [bug, known[system][bug] ?? 1]),
+  )
   const waiting = Object.keys(plantedBugs).filter(name => name.includes(words))
   if (waiting.length === 0) throw new Error(`no planted bug of ${system} has '${words}' in its name`)
   const all = waiting.length
   let missed = 0
   const takeOne = async () => {
     for (let bug = waiting.shift(); bug !== undefined; bug = waiting.shift()) {
-      const seed = await seedThatFinds(system, bug, firstSeedOf(bug))
+      const seed = await seedThatFinds(system, bug, seeds[bug]!)
       if (seed === null) missed++
+      else seeds[bug] = seed
       console.log(`${seed === null ? 'NOT FOUND' : `seed ${seed}`.padEnd(9)}  ${bug}`)
     }
   }
   await Promise.all(Array.from({ length: jobs }, takeOne))
   console.log(`${all - missed} of ${all} found`)
+  if (save) writeFileSync(seedsFile, `${JSON.stringify({ ...known, [system]: seeds }, null, 2)}\n`)
   if (missed > 0) process.exitCode = 1
 }
 

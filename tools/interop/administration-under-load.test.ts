@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
 import { BrokerProcess, until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
@@ -47,7 +48,7 @@ class Story implements AsyncDisposable {
     this.#parts = parts
     const bootstrap = brokers.map(({ address }) => address).join(',')
     const program = ['-cp', classpath('apache-3.9'), pathOf('Administrator.java'), bootstrap]
-    this.#user = parts.use(new Worker('java', ['-Xmx256m', ...program]))
+    this.#user = parts.use(new Worker('java', [...shortLived, '-Xmx256m', ...program]))
   }
 
   static async begin(kind: 'ours' | 'apache'): Promise<Story> {

@@ -7,6 +7,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { freePort } from '../../packages/test-support/src/free-ports.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { keepingOldRecords } from '../../packages/test-support/src/test-cluster.ts'
 import { classpath, type PeerName } from './peers.ts'
 import { pathOf } from './programs.ts'
@@ -63,7 +64,7 @@ export class BrokerProcess implements AsyncDisposable {
 
   startApache(peer: PeerName = 'apache-3.9'): Promise<void> {
     const log = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
-    return this.#start('java', ['-Xmx384m', log, '-cp', classpath(peer), 'kafka.Kafka'])
+    return this.#start('java', [...shortLived, '-Xmx384m', log, '-cp', classpath(peer), 'kafka.Kafka'])
   }
 
   /** Starts the process and waits for the log line that reports its start. */

@@ -19,6 +19,7 @@ import {
   ServiceDirectory,
   takeFromQueue,
 } from '@vivarium/zookeeper-client/recipes'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { TestEnsemble } from '../../packages/test-support/src/test-ensemble.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
@@ -35,7 +36,14 @@ class Partner implements AsyncDisposable {
     execFileSync('javac', ['-nowarn', '-cp', jars, '-d', this.#folder, pathOf('curator/Partner.java')], {
       stdio: 'pipe',
     })
-    this.#program = spawn('java', ['-Xmx128m', '-cp', `${this.#folder}:${jars}`, 'Partner', connect])
+    this.#program = spawn('java', [
+      ...shortLived,
+      '-Xmx128m',
+      '-cp',
+      `${this.#folder}:${jars}`,
+      'Partner',
+      connect,
+    ])
     this.#program.stderr.on('data', text => {
       this.#errors += text
     })

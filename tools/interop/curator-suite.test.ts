@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf, runProgram } from './programs.ts'
 
@@ -50,6 +51,7 @@ test('the tests of Curator’s recipes pass against Vivarium servers', {
   const { stdout } = await runProgram(
     'java',
     [
+      ...shortLived,
       '-Xmx512m',
       `-Djava.io.tmpdir=${folder}`,
       `-Dserver.start=${pathOf('../../bin/zookeeper-server-start.sh')}`,

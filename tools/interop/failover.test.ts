@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { openZooKeeper, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
@@ -17,7 +18,14 @@ const clients = {
   'the Java client': {
     skip: without('apache-3.9'),
     start: (...args: string[]) =>
-      new Worker('java', ['-Xmx256m', '-cp', classpath('apache-3.9'), pathOf('Creator.java'), ...args]),
+      new Worker('java', [
+        ...shortLived,
+        '-Xmx256m',
+        '-cp',
+        classpath('apache-3.9'),
+        pathOf('Creator.java'),
+        ...args,
+      ]),
   },
   'the C client': {
     skip: without('c-client'),

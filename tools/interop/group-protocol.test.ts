@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { BrokerProcess, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
@@ -90,7 +91,7 @@ class Shop implements AsyncDisposable {
 const programs = {
   java: (...args: string[]) => [
     'java',
-    ['-Xmx256m', '-cp', classpath('apache-4'), pathOf('GroupMember.java'), ...args],
+    [...shortLived, '-Xmx256m', '-cp', classpath('apache-4'), pathOf('GroupMember.java'), ...args],
   ],
   librdkafka: (...args: string[]) => [
     program('python', 'bin', 'python'),

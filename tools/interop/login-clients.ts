@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { Producer as PlatformaticProducer, stringSerializers } from '@platformatic/kafka'
 import { Cluster, oauthTokens, Producer, type Sasl } from '@vivarium/kafka-client'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { until } from './brokers.ts'
 import { classpath, type PeerName, program } from './peers.ts'
 import { pathOf, runProgram, Worker } from './programs.ts'
@@ -65,7 +66,7 @@ class WritingProgram {
 }
 
 const java = (): { write: Write; program: WritingProgram } => {
-  const options = ['-Xmx256m', '-XX:TieredStopAtLevel=1', '-cp', classpath('apache-3.9')]
+  const options = ['-Xmx256m', ...shortLived, '-cp', classpath('apache-3.9')]
   const program = new WritingProgram('java', [...options, pathOf('Logins.java')])
   return {
     program,

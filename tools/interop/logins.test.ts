@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { after, test } from 'node:test'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { freePorts } from '../../packages/test-support/src/free-ports.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { writeProtection } from '../../packages/test-support/src/protected-server.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { until } from './brokers.ts'
@@ -28,7 +29,7 @@ const [usersFile = ''] = users.map(flag => flag.split('=')[1]!)
 
 function javaWith(peer: PeerName, password: string, ...args: string[]): Promise<Outcome> {
   const login = flagsWith(`${password}.conf`, `Client { ${digest} username="anna" password="${password}"; };`)
-  return runProgram('java', ['-Xmx128m', ...login, '-cp', classpath(peer), ...args])
+  return runProgram('java', [...shortLived, '-Xmx128m', ...login, '-cp', classpath(peer), ...args])
 }
 
 /** Each creates the znode `path` for the user who logs in, and prints its ACL. */

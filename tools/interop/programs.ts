@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { classpath, program } from './peers.ts'
 
 export interface Outcome {
@@ -43,7 +44,7 @@ export function java(
   args: readonly string[],
   options?: { input?: string },
 ): Promise<Outcome> {
-  return runProgram('java', ['-Xmx256m', '-cp', classpath(peer), mainClass, ...args], options)
+  return runProgram('java', [...shortLived, '-Xmx256m', '-cp', classpath(peer), mainClass, ...args], options)
 }
 
 /** Runs one of the Python programs in this folder. */

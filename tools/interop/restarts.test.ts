@@ -5,6 +5,7 @@ import { Cluster, createTopics } from '@vivarium/kafka-client'
 import { metadata } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { BrokerChannels } from '../../packages/broker/src/cluster/broker-channels.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { BrokerProcess, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
@@ -36,6 +37,7 @@ const clients: Readonly<Record<string, (...args: string[]) => Worker>> = {
   'kafka-go': client(program('go', 'segmentio')),
   java: client(
     'java',
+    ...shortLived,
     '-Xmx256m',
     `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`,
     ...['-cp', classpath('apache-3.9'), pathOf('restarts/Client.java')],

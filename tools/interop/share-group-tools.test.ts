@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, shareGroupProgress } from '@vivarium/kafka-client'
 import { queueOf } from '../../packages/kafka-client/test/queue-scenarios.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { until } from './brokers.ts'
 import { LoneBroker } from './lone-broker.ts'
 import { classpath, without } from './peers.ts'
@@ -28,7 +29,7 @@ test('kafka-share-groups prints the same as Apache’s', { skip: without('apache
       '--describe --group painters --state --verbose',
     ]) {
       const options = ['--bootstrap-server', broker.address, ...line.split(' ')]
-      const java = ['-Xmx256m', '-cp', classpath('apache-4.4'), mainClass]
+      const java = [...shortLived, '-Xmx256m', '-cp', classpath('apache-4.4'), mainClass]
       const [apache, ours] = await Promise.all([
         runProgram('java', [...java, ...options]),
         runProgram(pathOf('../../bin/kafka-share-groups.sh'), options),

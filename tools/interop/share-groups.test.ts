@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { LoneBroker } from './lone-broker.ts'
 import { classpath, type PeerName, without } from './peers.ts'
 import { linesOf, pathOf, runProgram } from './programs.ts'
@@ -15,7 +16,14 @@ async function outcome(kind: 'ours' | PeerName): Promise<string[]> {
     'group.share.min.heartbeat.interval.ms=500',
     'group.share.heartbeat.interval.ms=500',
   ])
-  const program = ['-Xmx256m', '-cp', classpath('apache-4.4'), pathOf('ShareScenarios.java'), broker.address]
+  const program = [
+    ...shortLived,
+    '-Xmx256m',
+    '-cp',
+    classpath('apache-4.4'),
+    pathOf('ShareScenarios.java'),
+    broker.address,
+  ]
   return linesOf(await runProgram('java', program))
 }
 

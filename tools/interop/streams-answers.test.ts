@@ -1,5 +1,6 @@
 // Kafka Streams and our streams get the same random records, late and out of order ones among them, and must write the same.
 // RECORD=1 stores its answers to new topologies, RECORD=all to all, for packages/streams/test/recorded-answers.test.ts.
+
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
@@ -15,6 +16,7 @@ import {
 } from '../../packages/streams/test/kafka-streams-answers.ts'
 import { randomSteps } from '../../packages/streams/test/random-topologies.ts'
 import { caseNames } from '../../packages/streams/test/topologies.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -28,7 +30,7 @@ const inMemory = existsSync('/dev/shm') ? ['-Djava.io.tmpdir=/dev/shm'] : []
 const java = skip
   ? null
   : spawn('java', [
-      '-XX:TieredStopAtLevel=1',
+      ...shortLived,
       ...inMemory,
       '-cp',
       classpath('kafka-streams'),

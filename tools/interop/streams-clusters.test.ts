@@ -1,4 +1,5 @@
 // The tests of our streams and of our Kafka client, which `npm test` runs on our brokers, on Apache Kafka 3.9 and 4.
+
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -8,6 +9,7 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { promisify } from 'node:util'
 import { freePorts } from '../../packages/test-support/src/free-ports.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { keepingOldRecords } from '../../packages/test-support/src/test-cluster.ts'
 import { BrokerProcess } from './brokers.ts'
@@ -62,7 +64,7 @@ test('streams run on Apache Kafka 4, which has no ZooKeeper', { skip: without('a
       ...keepingOldRecords(transactions),
     ].join('\n'),
   )
-  const java = ['-Xmx512m', '-cp', classpath('apache-4')]
+  const java = [...shortLived, '-Xmx512m', '-cp', classpath('apache-4')]
   const format = ['format', '--standalone', '-t', 'MkU3OEVBNTcwNTJENDM2Qg', '-c', settings]
   await promisify(execFile)('java', [...java, 'kafka.tools.StorageTool', ...format])
   const broker = spawn('java', [...java, 'kafka.Kafka', settings], { stdio: 'ignore' })

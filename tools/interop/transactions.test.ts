@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { BrokerProcess, until } from './brokers.ts'
 import { classpath, type PeerName, without } from './peers.ts'
@@ -78,7 +79,14 @@ for (const { title, clients, before, after } of [
       ['input', 'output'].map(name => ({ name, partitions, replicationFactor: 3 })),
     )
     const job = parts.use(
-      new Worker('java', ['-Xmx256m', '-cp', classpath(clients), pathOf('CopyJob.java'), bootstrap]),
+      new Worker('java', [
+        ...shortLived,
+        '-Xmx256m',
+        '-cp',
+        classpath(clients),
+        pathOf('CopyJob.java'),
+        bootstrap,
+      ]),
     )
     const producer = new Producer(cluster)
     let isWriting = true

@@ -3,6 +3,7 @@ import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Surroundings } from '../../packages/cli/test/transcripts/surroundings.ts'
 import { type Outcome, replay } from '../../packages/cli/test/transcripts/transcript.ts'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -48,7 +49,7 @@ class ApacheTools {
   #onBytes = () => {}
 
   constructor() {
-    const options = ['-Xmx384m', '-XX:TieredStopAtLevel=1', '-Dlog4j.defaultInitOverride=true']
+    const options = ['-Xmx384m', ...shortLived, '-Dlog4j.defaultInitOverride=true']
     this.#child = spawn('java', [...options, '-cp', classpath('apache-3.9'), pathOf('ToolRunner.java')], {
       stdio: ['pipe', 'pipe', 'inherit'],
     })

@@ -1,11 +1,13 @@
 // Consumers of four libraries read the same records during the same failures, with their default settings. `TROUBLE=long npm
 // run interop -- trouble` causes all kinds of failures, as long as on a bad night, and waits until all consumers have
 // recovered.
+
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { addPartitions } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '@vivarium/testing'
+import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Arrivals, Source, waitFor } from './deliveries.ts'
 import { classpath, program, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
@@ -84,7 +86,7 @@ const longTroubles: typeof shortTroubles = {
 /** The command that starts each consumer, without its arguments. */
 const commands: Readonly<Record<string, readonly [string, ...string[]]>> = {
   Vivarium: [process.execPath, '--conditions=source', pathOf('consume.ts'), 'Vivarium'],
-  Java: ['java', '-Xmx128m', '-cp', classpath('apache-3.9'), pathOf('Reader.java')],
+  Java: ['java', ...shortLived, '-Xmx128m', '-cp', classpath('apache-3.9'), pathOf('Reader.java')],
   'franz-go': [program('go', 'reader')],
   kafkajs: [process.execPath, '--conditions=source', pathOf('consume.ts'), 'kafkajs'],
 }

@@ -14,8 +14,6 @@ interface Change {
 export interface Mistake extends Change {
   /** Further changes that belong to the bug. */
   also?: readonly Change[]
-  /** The first seed that finds the bug. If it is outdated, the search only takes longer. */
-  firstSeed?: number
 }
 
 /** Inserts a bug into every module that is loaded from now on. */

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freePorts } from './free-ports.ts'
+import { shortLived } from './java.ts'
 import { fourLetterWord } from './wire-client.ts'
 
 const ownMain = fileURLToPath(new URL('../../zookeeper-server/src/main.ts', import.meta.url))
@@ -89,7 +90,7 @@ export class Processes implements AsyncDisposable {
   /** Starts Apache's server instead of ours, with additional JVM flags. */
   startApache(id: number, classpath: string, flags: readonly string[] = []): void {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
-    this.#run(id, 'java', ['-Xmx256m', ...flags, '-cp', classpath, main])
+    this.#run(id, 'java', [...shortLived, '-Xmx256m', ...flags, '-cp', classpath, main])
   }
 
   #run(id: number, command: string, options: readonly string[]): void {

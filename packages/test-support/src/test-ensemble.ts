@@ -7,6 +7,7 @@ import { fileURLToPath } from 'node:url'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { fourLetterWord, ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
 import { freePorts } from './free-ports.ts'
+import { shortLived } from './java.ts'
 
 const world = { network: nodeNetwork, clock: nodeClock, random: nodeRandom }
 
@@ -85,6 +86,7 @@ export class TestEnsemble implements AsyncDisposable {
             env: { ...process.env, SERVER_JVMFLAGS: this.#flags.join(' ') },
           })
         : spawn('java', [
+            ...shortLived,
             '-Xmx256m',
             '-Dzookeeper.extendedTypesEnabled=true',
             ...this.#flags,

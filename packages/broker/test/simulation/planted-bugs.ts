@@ -18,7 +18,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: `${replication}/partition.ts`,
     right: 'this.#maximalIsr = new Set([...state.isr, ...(proposed ?? [])])',
     wrong: 'this.#maximalIsr = new Set(proposed ?? state.isr)',
-    firstSeed: 182,
   },
   'keeps what diverges from the leader': {
     file: `${replication}/truncation.ts`,
@@ -34,7 +33,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: `${replication}/isr-changes.ts`,
     right: 'this.#waiting.push(...sent)',
     wrong: '',
-    firstSeed: 91,
   },
   'lets the leader alone acknowledge': {
     file: `${replication}/acknowledgements.ts`,
@@ -60,7 +58,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: `${controller}/reassignment.ts`,
     right: 'return partition.target.every(broker => isr.includes(broker))',
     wrong: 'return partition.target.every((broker, at) => isr[at] === broker)',
-    firstSeed: 26,
   },
   'takes a batch that was sent again for a new one': {
     file: 'log-storage/src/producer-state.ts',
@@ -76,7 +73,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: 'log-storage/src/log-writer.ts',
     right: '      this.#wake()\n    } catch (error) {\n      this.fail(error as Error)\n    }',
     wrong: '      this.#wake()\n    } catch (error) {\n      void error\n    }',
-    firstSeed: 1280,
   },
   'obeys control requests from before its registration': {
     file: 'broker/src/kafka-broker.ts',
@@ -85,19 +81,16 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: `this.replicas.control.registered()
     await new Promise<void>(resolve => this.clock.after(300, resolve))
     await this.#registration.register()`,
-    firstSeed: 218,
   },
   'lets a fenced producer end the transaction of the next one': {
     file: `${transactions}/transaction.ts`,
     right: 'return isCurrent ? errorCode.NONE : errorCode.PRODUCER_FENCED',
     wrong: 'void isCurrent\n  return errorCode.NONE',
-    firstSeed: 21,
   },
   'takes the first batch of a transaction for one of the last': {
     file: 'log-storage/src/producer-state.ts',
     right: 'known.transactionStart >= 0 && known.epoch === producerEpoch',
     wrong: 'known.transactionStart >= 0',
-    firstSeed: 265,
   },
   'keeps the offsets of aborted transactions': {
     file: 'broker/src/groups/committed-offsets.ts',
@@ -108,13 +101,11 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: 'broker/src/share-state/coordinator.ts',
     right: 'progress.leaderEpoch > leaderEpoch',
     wrong: 'progress.leaderEpoch > leaderEpoch + 9',
-    firstSeed: 122,
   },
   'counts a job as done before that is stored': {
     file: 'broker/src/sharing/share-partition.ts',
     right: 'await this.#store(change.batches)',
     wrong: '(void this.#store(change.batches), errorCode.NONE)',
-    firstSeed: 290,
   },
   'tells readers of no aborted transaction': {
     file: 'broker/src/handlers/fetched-partition.ts',
@@ -125,30 +116,22 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     file: 'log-storage/src/partition-log.ts',
     right: 'const end = localRetention.areCopied ? this.remoteEndOffset : this.logEndOffset',
     wrong: 'const end = this.logEndOffset',
-    firstSeed: 4,
   },
   'goes on at the disk when records are only in remote storage': {
     file: 'broker/src/handlers/fetched-partition.ts',
     right: 'return fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset',
     wrong: 'return fetchOffset < log.localLogStartOffset && fetchOffset < 0',
-    firstSeed: 14,
   },
   'leaves what an earlier leader has copied by half': {
     file: 'broker/src/tiering/remote-retention.ts',
     right: "if (state !== 'copied' || segment.endOffset < logStartOffset) return true",
     wrong: "if (state !== 'copied') return false\n    if (segment.endOffset < logStartOffset) return true",
-    firstSeed: 19,
   },
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
   Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
 )
-
-/** The seed at which the search for a bug begins. */
-export function firstSeedOf(bug: string): number {
-  return mistakes[bug]!.firstSeed ?? 1
-}
 
 /** Mistakes whose place in the code has changed since they were written down. */
 export function misplacedMistakes(): string[] {

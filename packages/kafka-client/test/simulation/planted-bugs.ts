@@ -27,19 +27,16 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     ],
   },
   'never commits offsets at intervals': {
-    firstSeed: 11,
     file: `${group}/offset-commits.ts`,
     right: 'intervalMs === null ? null :',
     wrong: 'intervalMs !== 0 ? null :',
   },
   'does not commit where it starts': {
-    firstSeed: 19,
     file: `${group}/group-reader.ts`,
     right: 'if (open.length > 0 && this.options.commits !== false) this.#commits.inBackground()',
     wrong: '',
   },
   'repeats the work in hand after a rebalance': {
-    firstSeed: 16,
     file: `${group}/group-reader.ts`,
     right: 'this.#isClosing ||\n      this.#isTransactionStuck',
     wrong: 'true ||\n      this.#isTransactionStuck',
@@ -62,7 +59,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     ],
   },
   'changes the producer id of all partitions when it gives up a batch': {
-    firstSeed: 37,
     file: `${client}/sender.ts`,
     right: 'const batch = outbox.giveUp()',
     wrong: `const batch = outbox.giveUp()
@@ -82,7 +78,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: 'if (isKnown) await this.cluster.pause(0).then(() => this.#place(records, delivery))',
   },
   'does not wait in flush and close for records without a partition': {
-    firstSeed: 7,
     file: `${client}/producer.ts`,
     right: 'const problem = await this.placed()',
     wrong: 'const problem = null',
@@ -93,19 +88,16 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: '[Symbol.asyncDispose](): Promise<void> {\n    this.#reader.finishAll()',
   },
   'skips the records of a fetch that is damaged': {
-    firstSeed: 182,
     file: `${group}/inbox.ts`,
     right: 'this.#fetchAgain(place)',
     wrong: 'place.next = part.records.nextOffset\n        this.#fetchAgain(place)',
   },
   'reads a new topic from the offset of its namesake': {
-    firstSeed: 15,
     file: `${client}/reader.ts`,
     right: 'if (isNew) reading.position = 0',
     wrong: 'void isNew',
   },
   'skips the first records of a partition that was added before it joined': {
-    firstSeed: 56,
     file: `${group}/starts.ts`,
     right: 'Math.min(found.get(topic)!, topics.firstCount(topic))',
     wrong: 'topics.firstCount(topic)',
@@ -116,7 +108,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: '',
   },
   'commits offsets outside of its transactions, too': {
-    firstSeed: 465,
     file: `${group}/offset-commits.ts`,
     right: 'if (this.#transact !== null) return this.#transact()',
     wrong: '',
@@ -149,11 +140,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
   Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
 )
-
-/** The seed at which the search for a bug begins. */
-export function firstSeedOf(bug: string): number {
-  return mistakes[bug]!.firstSeed ?? 1
-}
 
 /** Bugs whose code has changed since they were written down. */
 export function misplacedMistakes(): string[] {

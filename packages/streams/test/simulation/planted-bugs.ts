@@ -13,13 +13,11 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: 'isReadCommitted: false,\n      outOfRange',
   },
   'restores changes of aborted transactions': {
-    firstSeed: 29,
     file: `${runtime}/instance.ts`,
     right: 'new StateReader(cluster, this.#isExact,',
     wrong: 'new StateReader(cluster, false,',
   },
   'keeps uncommitted state after a failed commit': {
-    firstSeed: 73,
     file: `${runtime}/instance.ts`,
     right: 'for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)',
     wrong: '',
@@ -35,7 +33,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: '',
   },
   'commits offsets before the results are written': {
-    firstSeed: 63,
     file: `${runtime}/output.ts`,
     right: 'await this.#producer.flush()\n    await commitOffsets(this.#cluster, claims,',
     wrong: 'await commitOffsets(this.#cluster, placesOf(tasks),',
@@ -51,7 +48,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: 'position < end! && position === 0',
   },
   'moves a task back while its new owner reads the last records': {
-    firstSeed: 15,
     file: `${runtime}/instance.ts`,
     right: 'ready: this.tasks.ready,',
     wrong: 'ready: this.tasks.ready.filter(id => !this.tasks.restoring.includes(id)),',
@@ -73,11 +69,6 @@ const mistakes: Readonly<Record<string, Mistake>> = {
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
   Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
 )
-
-/** The seed at which the search for a bug begins. */
-export function firstSeedOf(bug: string): number {
-  return mistakes[bug]!.firstSeed ?? 1
-}
 
 /** Bugs whose code has changed since they were written down. */
 export function misplacedMistakes(): string[] {
