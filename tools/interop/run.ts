@@ -1,5 +1,6 @@
 // `npm run interop`: downloads Apache's servers and tools, and clients in other languages, and tests this clone against them.
 // `npm run interop -- clients znodes` runs only `clients.test.ts` and `znodes.test.ts`. `--lag` works as in `npm test`.
+// `--download` runs no tests.
 import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'
 import { runTests, withLag } from '../run-tests.ts'
@@ -7,7 +8,7 @@ import { classpath, fetchPeer, peerNames, whatIs, without } from './peers.ts'
 
 const { positionals: wanted, values } = parseArgs({
   allowPositionals: true,
-  options: { lag: { type: 'boolean' } },
+  options: { lag: { type: 'boolean' }, download: { type: 'boolean' } },
 })
 const scenarios = globSync('tools/interop/*.test.ts').sort()
 const names = scenarios.map(path => path.replace(/^.*\/|\.test\.ts$/g, ''))
@@ -17,7 +18,7 @@ if (unknown.length > 0) {
   process.exit(2)
 }
 
-console.error('Downloading the programs to test against (once; takes a minute or two) …')
+console.error('Downloading the programs to test against (once; takes a few minutes) …')
 const missing: string[] = []
 for (const name of peerNames) {
   const reason = await fetchPeer(name)
@@ -26,6 +27,7 @@ for (const name of peerNames) {
   )
   if (reason !== null) missing.push(`${whatIs(name)}: ${reason}`)
 }
+if (values.download) process.exit(missing.length === 0 ? 0 : 1)
 
 // These files of `npm test` test against Apache's servers, too, if APACHE_ZOOKEEPER_CLASSPATH is set.
 const shared =
