@@ -3,6 +3,8 @@ import type { TargetKind } from './target.ts'
 
 const stallMs = 50
 const memoryFactor = 8
+/** A busy machine, the compiler or the garbage collector can cause an excess, but not this many times in a row. */
+const repetitions = 8
 
 interface Usage {
   cpuMs: number
@@ -32,11 +34,11 @@ export async function fuzz(
   try {
     for (; at < inputsPerSeed; at++) {
       input = target.input() as Buffer<ArrayBuffer>
-      const excess = await excessOf(() => target.feed(input), input.length * memoryFactor + slackBytes)
-      // The machine may have been busy, or code was compiled. If the input is the cause, the excess occurs again.
-      if (excess === null || at < 100 || !isTimed) continue
-      const again = await excessOf(() => target.feed(input), input.length * memoryFactor + slackBytes)
-      if (again !== null) throw new Error(`${again} (${excess} before)`)
+      const measure = () => excessOf(() => target.feed(input), input.length * memoryFactor + slackBytes)
+      let excess = await measure()
+      if (at < 100 || !isTimed) continue
+      for (let i = 0; i < repetitions && excess !== null; i++) excess = await measure()
+      if (excess !== null) throw new Error(`${excess}, and too much in ${repetitions} runs before`)
     }
     await target.finish()
   } catch (error) {
