@@ -1,3 +1,4 @@
+import { nearest } from './nearest.ts'
 import type { Property } from './properties.ts'
 import { showHidden } from './text.ts'
 
@@ -169,6 +170,10 @@ export interface ReadConfig<K extends ConfigKeys> {
   warnings: string[]
 }
 
+/** More unknown keys than this are not typing errors: the file is of another kind. */
+const mostSuggestions = 100
+const mostLettersShown = 120
+
 /** Converts `properties` to typed values, as declared in `keys`. Throws a ConfigError for the first invalid value. */
 export function readConfig<K extends ConfigKeys>(
   keys: K,
@@ -184,14 +189,23 @@ export function readConfig<K extends ConfigKeys>(
       warnings.push(`${given.where}: ${name} has no effect: ${key.unsupported}`)
     }
   }
-  for (const [name, given] of properties) {
-    if (name in keys || options.isKnownOtherwise?.(name)) continue
-    const near = nearest(name, Object.keys(keys))
-    warnings.push(
-      `${given.where}: ${name} is unknown and has no effect${near === null ? '' : `; did you mean ${near}?`}`,
-    )
+  const unknown = [...properties].filter(
+    ([name]) => !Object.hasOwn(keys, name) && !options.isKnownOtherwise?.(name),
+  )
+  for (const [at, [name, { where }]] of unknown.entries()) {
+    const near = at < mostSuggestions ? nearest(name, Object.keys(keys)) : null
+    const hint = near === null ? '' : `; did you mean ${near}?`
+    warnings.push(`${where}: ${shown(name)} is unknown and has no effect${hint}`)
   }
   return { values: values as ConfigValues<K>, given: properties, warnings }
+}
+
+/** A damaged file can have a name of any length, such as a block of zeros. */
+function shown(name: string): string {
+  const start = showHidden(name.slice(0, mostLettersShown))
+  return start.length > mostLettersShown || name.length > mostLettersShown
+    ? `${start.slice(0, mostLettersShown)}… (${name.length} characters)`
+    : start
 }
 
 const inWords: Record<ConfigKey<unknown>['type'], string> = {
@@ -233,31 +247,4 @@ function parseInteger(text: string, min: number, max: number): number {
   const value = Number(text)
   if (value < min || value > max) throw new Error(`is outside ${min}..${max}`)
   return value
-}
-
-/** Returns the most similar known name; null if more than a third of the letters differ. */
-export function nearest(name: string, known: readonly string[]): string | null {
-  let best: string | null = null
-  let bestDistance = Math.floor(name.length / 3) + 1
-  for (const candidate of known) {
-    const distance = editDistance(name, candidate)
-    if (distance < bestDistance) {
-      best = candidate
-      bestDistance = distance
-    }
-  }
-  return best
-}
-
-function editDistance(a: string, b: string): number {
-  let row = Array.from({ length: b.length + 1 }, (_, j) => j)
-  for (let i = 1; i <= a.length; i++) {
-    const next = [i]
-    for (let j = 1; j <= b.length; j++) {
-      const substitution = row[j - 1]! + (a[i - 1] === b[j - 1] ? 0 : 1)
-      next.push(Math.min(next[j - 1]! + 1, row[j]! + 1, substitution))
-    }
-    row = next
-  }
-  return row[b.length]!
 }

@@ -10,7 +10,6 @@ export {
   type ConfigKeys,
   type ConfigValues,
   missingKey,
-  nearest,
   type ReadConfig,
   readConfig,
 } from './config.ts'
@@ -30,6 +29,7 @@ export {
 } from './log.ts'
 export { type Level, LogLevels, rootLogger } from './log-levels.ts'
 export { type Labels, type Metric, prometheusText, type Sample } from './metrics.ts'
+export { nearest } from './nearest.ts'
 export {
   type Address,
   type Connection,

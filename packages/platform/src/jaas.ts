@@ -1,5 +1,6 @@
 import { homedir, tmpdir, userInfo } from 'node:os'
 import { ConfigError } from './config.ts'
+import { Fifo } from './fifo.ts'
 import type { Property } from './properties.ts'
 import { decodeText, showHidden } from './text.ts'
 
@@ -27,7 +28,7 @@ export function parseJaasFile(
   properties: ReadonlyMap<string, Pick<Property, 'value'>> = new Map(),
 ): ReadonlyMap<string, readonly JaasEntry[]> {
   const tokens = tokensOf(text)
-  const foreign = tokens.find(({ quote }) => quote === "'")
+  const foreign = [...tokens].find(({ quote }) => quote === "'")
   if (foreign !== undefined)
     throw new Error(`has '${foreign.text}' in single quotes, which Java refuses here: use double quotes`)
   const sections = new Map<string, JaasEntry[]>()
@@ -35,7 +36,7 @@ export function parseJaasFile(
     const name = tokens.shift()!.text
     const entries: JaasEntry[] = []
     expect(tokens, '{')
-    while (!isSign(tokens[0], '}')) entries.push(readEntry(tokens, value => filledIn(value, properties)))
+    while (!isSign(tokens.peek(), '}')) entries.push(readEntry(tokens, value => filledIn(value, properties)))
     expect(tokens, '}')
     expect(tokens, ';')
     sections.set(name, entries)
@@ -76,14 +77,14 @@ interface Token {
 
 const flags = ['required', 'requisite', 'sufficient', 'optional']
 
-function readEntry(tokens: Token[], fillIn = (value: string) => value): JaasEntry {
+function readEntry(tokens: Fifo<Token>, fillIn = (value: string) => value): JaasEntry {
   const name = tokens.shift()?.text ?? ''
   const [odd] = /(?! )\p{Z}/u.exec(name) ?? []
   if (odd !== undefined) throw new Error(`has the character ${showHidden(odd)} where a space must be`)
   if (!flags.includes(tokens.shift()?.text.toLowerCase() ?? ''))
     throw new Error(`lacks the word "required" after the name of the login module`)
   const options = new Map<string, string>()
-  while (!isSign(tokens[0], ';')) {
+  while (!isSign(tokens.peek(), ';')) {
     const key = tokens.shift()
     if (key === undefined) throw new Error('must end with a semicolon')
     expect(tokens, '=')
@@ -99,7 +100,7 @@ function isSign(token: Token | undefined, sign: string): boolean {
   return token?.quote === null && token.text === sign
 }
 
-function expect(tokens: Token[], sign: string): void {
+function expect(tokens: Fifo<Token>, sign: string): void {
   if (!isSign(tokens.shift(), sign)) throw new Error(`is not in JAAS format: "${sign}" is missing`)
 }
 
@@ -107,8 +108,8 @@ function expect(tokens: Token[], sign: string): void {
 const next =
   /[\0- ]+|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)|(?<=(?:^|[\r\n])[\t ]*)#[^\r\n]*|([{};=])|(["'])((?:\\.|(?!\2)[^\\])*)\2|((?::\/\/|(?!\/[/*])[^\0- {};="'])+)/sy
 
-function tokensOf(text: string): Token[] {
-  const tokens: Token[] = []
+function tokensOf(text: string): Fifo<Token> {
+  const tokens = new Fifo<Token>()
   const scan = new RegExp(next)
   while (scan.lastIndex < text.length) {
     const found = scan.exec(text)
@@ -147,7 +148,8 @@ const ownProperties: Readonly<Record<string, () => string>> = {
 }
 
 function filledIn(value: string, properties: ReadonlyMap<string, Pick<Property, 'value'>>): string {
-  return value.replace(/\$\{([^}]*)\}/g, (_, name: string) => {
+  return value.replace(/\$\{([^}]*)(\}?)/g, (found, name: string, brace: string) => {
+    if (brace === '') return found
     const given = properties.get(name)?.value ?? ownProperties[name]?.()
     if (given === undefined) throw new Error(`asks for \${${name}}, which no flag -D${name}=… sets`)
     return given

@@ -36,12 +36,14 @@ function parse(text: string, fileName: string): Map<string, Property> {
   const lines = splitLines(text)
   for (let index = 0; index < lines.length; index++) {
     const lineNumber = index + 1
-    let line = withoutIndent(lines[index]!)
-    if (line === '' || line[0] === '#' || line[0] === '!') continue
-    while (endsInContinuation(line) && index + 1 < lines.length) {
-      line = line.slice(0, -1) + withoutIndent(lines[++index]!)
+    let part = withoutIndent(lines[index]!)
+    if (part === '' || part[0] === '#' || part[0] === '!') continue
+    let line = ''
+    while (endsInContinuation(part)) {
+      line += part.slice(0, -1)
+      part = withoutIndent(lines[++index] ?? '')
     }
-    if (endsInContinuation(line)) line = line.slice(0, -1)
+    line += part
     const keyEnd = endOfKey(line)
     const value = line.slice(keyEnd).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '')
     properties.set(unescaped(line.slice(0, keyEnd)), {

@@ -111,3 +111,26 @@ test('system properties among JVM flags are used; other flags cause warnings', (
     'JVMFLAGS: --add-opens has no effect: it is for the JVM, which this server does not use',
   ])
 })
+
+test('a block of zeros in a file is shown as such, and only its start', () => {
+  assert.deepEqual(read(`log.seg${'\0'.repeat(10_000_000)}`).warnings, [
+    `server.properties:1: log.seg${'\\u0000'.repeat(18)}\\u000… (10000007 characters) is unknown and has no effect`,
+  ])
+})
+
+test('every unknown key is named, the first hundred with a suggestion', () => {
+  const { warnings } = read(Array.from({ length: 101 }, (_, i) => `log.segment.bytes${i}=1`).join('\n'))
+  assert.deepEqual(warnings.slice(99), [
+    'server.properties:100: log.segment.bytes99 is unknown and has no effect; did you mean log.segment.bytes?',
+    'server.properties:101: log.segment.bytes100 is unknown and has no effect',
+  ])
+  assert.deepEqual(read('constructor=1').warnings, [
+    'server.properties:1: constructor is unknown and has no effect',
+  ])
+})
+
+test('a value can continue over half a million lines', () => {
+  const properties = parseProperties(`a=${'User:one;\\\n  '.repeat(500_000)}end\nb=last\\`, 'f')
+  assert.ok(properties.get('a')!.value === `${'User:one;'.repeat(500_000)}end`)
+  assert.deepEqual(properties.get('b'), { value: 'last', where: 'f:500002' })
+})

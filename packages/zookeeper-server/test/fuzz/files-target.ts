@@ -56,7 +56,7 @@ async function diskOf(seed: number): Promise<Image> {
 export const files: TargetKind = {
   inputsPerSeed: 500,
   share: 0.03,
-  slackBytes: 48 * 1024 * 1024,
+  slackBytes: 24 * 1024 * 1024,
   open: async (seed): Promise<Target> => {
     const image = await diskOf(seed)
     const { chance } = calmWorld(seed + 1_000_000)
