@@ -107,9 +107,15 @@ test('a broker has a setting even if it spells the value in another way, as Apac
 test('a broker that is down or silent does not fail a change, and a warning names it', async () => {
   const down = () => Promise.reject(new ConnectionError('refused'))
   const silent = () => new Promise(() => {})
-  for (const [name, answer] of Object.entries({ down, silent })) {
+  for (const [name, answer, broker] of [
+    ['down', down, '1 (refused)'],
+    ['silent', silent, '1'],
+  ] as const) {
     cluster.answers = [answer]
     await createTopics(cluster, [{ name, partitions: 1 }])
-    assert.equal(warnings.pop(), `the creation of topic ${name} is stored, but not confirmed by broker 1`)
+    assert.equal(
+      warnings.pop(),
+      `the creation of topic ${name} is stored, but not confirmed by broker ${broker}`,
+    )
   }
 })

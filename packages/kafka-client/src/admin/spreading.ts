@@ -17,7 +17,7 @@ export async function untilSpread(
   change: string,
   hasIt: (brokerId: number) => Promise<boolean>,
 ): Promise<void> {
-  const unconfirmed = new Set(cluster.brokers.keys())
+  const unconfirmed = new Map([...cluster.brokers.keys()].map(id => [id, `${id}`]))
   const timeIsUp = Promise.withResolvers<void>()
   const timer = cluster.clock.after(patienceMs, timeIsUp.resolve)
   let isWaiting = true
@@ -27,11 +27,16 @@ export async function untilSpread(
       await cluster.pause(pauseMs)
     }
   }
-  await Promise.race([Promise.allSettled([...unconfirmed].map(follow)), timeIsUp.promise])
+  const following = [...unconfirmed.keys()].map(id =>
+    follow(id).catch((error: Error) => unconfirmed.set(id, `${id} (${error.message})`)),
+  )
+  await Promise.race([Promise.all(following), timeIsUp.promise])
   isWaiting = false
   timer.cancel()
   if (unconfirmed.size > 0)
     cluster.warn(
-      new KafkaError(`${change} is stored, but not confirmed by broker ${[...unconfirmed].join(', ')}`),
+      new KafkaError(
+        `${change} is stored, but not confirmed by broker ${[...unconfirmed.values()].join(', ')}`,
+      ),
     )
 }
