@@ -4,6 +4,9 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 
+/** The cache of `bin/runtime.sh`. Without it, each test file spends a second on compiling the sources that it imports. */
+const compiled = join(import.meta.dirname, '..', 'node_modules', '.cache', 'compiled')
+
 const lookEveryMs = 1_000
 /** A gap this long means that the machine was suspended; a busy machine causes shorter ones. */
 const stoodStillMs = 15_000
@@ -21,7 +24,11 @@ export async function runTests(
   const state = `--test-rerun-failures=${join(folder, 'passed.json')}`
   const run = async () => {
     const args = [...process.execArgv, '--test', state, ...options, ...files]
-    const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit', env }), 'exit')
+    const child = spawn(process.execPath, args, {
+      stdio: 'inherit',
+      env: { NODE_COMPILE_CACHE: compiled, ...env },
+    })
+    const [code] = await once(child, 'exit')
     return (code as number | null) ?? 1
   }
   try {
