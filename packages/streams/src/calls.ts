@@ -1,5 +1,5 @@
 import { serialize } from 'node:v8'
-import type { Timer } from '@vivarium/platform'
+import { Fifo, type Timer } from '@vivarium/platform'
 import type { KeptRecord, RecordInfo } from './task-context.ts'
 
 /** Most calls of one key that are accepted at once. They wait for each other, and a transaction must end in limited time. */
@@ -50,7 +50,7 @@ interface Call {
 export class Calls {
   readonly #limits: CallLimits
   readonly #host: CallHost
-  readonly #waiting: Call[] = []
+  readonly #waiting = new Fifo<Call>()
   readonly #rows = new Map<unknown, { last: Promise<void>; length: number }>()
   readonly #end = new AbortController()
   #fullRows = 0
@@ -71,12 +71,12 @@ export class Calls {
 
   /** Whether `handOn` has an answer to pass on. */
   get isReady(): boolean {
-    return this.#waiting.length > 0 && this.#waiting[0]!.outcome !== null
+    return this.#waiting.length > 0 && this.#waiting.peek()!.outcome !== null
   }
 
   /** Resolves once `handOn` has an answer to pass on. */
   get next(): Promise<void> {
-    return this.#waiting[0]?.done ?? Promise.resolve()
+    return this.#waiting.peek()?.done ?? Promise.resolve()
   }
 
   begin(
@@ -106,12 +106,12 @@ export class Calls {
   /** Cancels all calls, because their answers are no longer needed. */
   stop(): void {
     this.#end.abort()
-    this.#waiting.length = 0
+    this.#waiting.clear()
   }
 
   #settle(call: Call, outcome: Call['outcome']): void {
     call.outcome = outcome
-    if (call === this.#waiting[0]) this.#host.wake()
+    if (call === this.#waiting.peek()) this.#host.wake()
   }
 
   /** Runs the calls of one key one after another. */

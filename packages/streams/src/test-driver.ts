@@ -1,5 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
-import type { Timer } from '@vivarium/platform'
+import { Fifo, type Timer } from '@vivarium/platform'
 import type { App } from './app.ts'
 import type { Table } from './dsl/table.ts'
 import { type Duration, toMs } from './duration.ts'
@@ -35,7 +35,7 @@ export class TestDriver {
   readonly #patterns = new Map<RegExp, Task>()
   readonly #written = new Map<string, Sent[]>()
   readonly #offsets = new Map<string, number>()
-  readonly #queue: { topic: string; sent: Sent }[] = []
+  readonly #queue = new Fifo<{ topic: string; sent: Sent }>()
   #nowMs: number
 
   constructor(application: App, options: { startMs?: number } = {}) {

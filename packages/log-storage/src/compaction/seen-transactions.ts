@@ -1,4 +1,5 @@
 import { type BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
+import { Fifo } from '@vivarium/platform'
 import type { AbortedTransaction } from '../aborted-transactions.ts'
 
 /**
@@ -7,15 +8,15 @@ import type { AbortedTransaction } from '../aborted-transactions.ts'
  */
 export class SeenTransactions {
   /** By producer, oldest first. */
-  readonly #aborted = new Map<number, AbortedTransaction[]>()
+  readonly #aborted = new Map<number, Fifo<AbortedTransaction>>()
   /** Producers whose data was found after their last marker. */
   readonly #withData = new Set<number>()
 
   constructor(aborted: readonly AbortedTransaction[]) {
     for (const transaction of aborted) {
-      const known = this.#aborted.get(transaction.producerId)
-      if (known === undefined) this.#aborted.set(transaction.producerId, [transaction])
-      else known.push(transaction)
+      const own = this.#aborted.get(transaction.producerId) ?? new Fifo()
+      own.push(transaction)
+      this.#aborted.set(transaction.producerId, own)
     }
   }
 
@@ -42,8 +43,8 @@ export class SeenTransactions {
 
   #abortedAt(producerId: number, offset: number): AbortedTransaction | null {
     const own = this.#aborted.get(producerId)
-    while (own !== undefined && own.length > 0 && own[0]!.lastOffset < offset) own.shift()
-    const next = own?.[0]
+    while (own !== undefined && own.length > 0 && own.peek()!.lastOffset < offset) own.shift()
+    const next = own?.peek()
     return next !== undefined && next.firstOffset <= offset ? next : null
   }
 }

@@ -1,4 +1,5 @@
 import { type Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
+import { Fifo } from '@vivarium/platform'
 
 /** Offsets at which a partition begins and ends. */
 export interface Extent {
@@ -39,7 +40,7 @@ async function readBack(
   { distance, count, isReadCommitted }: { distance: number; count: number; isReadCommitted: boolean },
 ): Promise<ReceivedRecord[][]> {
   const lists = new Map(
-    partitions.map(({ topic, partition }) => [`${topic}-${partition}`, [] as ReceivedRecord[]]),
+    partitions.map(({ topic, partition }) => [`${topic}-${partition}`, new Fifo<ReceivedRecord>()]),
   )
   const from = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, list]) => ({
     topic,
@@ -51,7 +52,7 @@ async function readBack(
       list.push(record)
       if (list.length > count) list.shift()
     }
-  return [...lists.values()]
+  return [...lists.values()].map(list => list.takeAll())
 }
 
 /** Merges the lists by time, without changing the order within a list. */
