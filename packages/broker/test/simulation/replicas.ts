@@ -22,7 +22,7 @@ export async function recordsOf(
   const contents = await during(
     world,
     'the logs are read',
-    Promise.all(replicas.map(({ log }) => readAll(tieredStorageOf(brokers, log), log, start))),
+    Promise.all(replicas.map(({ log }) => readAll(brokers, log, start))),
   )
   const [first] = replicas
   for (const [at, { log }] of replicas.entries()) {
@@ -57,13 +57,15 @@ function tieredStorageOf(brokers: readonly SimulatedBroker[], log: Log): Tiered 
     .broker!.tiered
 }
 
-async function readAll(tiered: Tiered, log: Log, start: number): Promise<Buffer> {
+async function readAll(brokers: readonly SimulatedBroker[], log: Log, start: number): Promise<Buffer> {
   const pieces: Buffer[] = []
   const options = { maxBytes: 100_000, wantsAborted: false }
+  const readRemote = (at: number) =>
+    afterOldFailures(brokers.length, () => tieredStorageOf(brokers, log)!.reads.read(log, at, options))
   for (let at = start; at < log.logEndOffset; ) {
     const read =
       at < log.localLogStartOffset
-        ? ((await readRemote(tiered!, log, at, options))?.bytes ?? Buffer.alloc(0))
+        ? ((await readRemote(at))?.bytes ?? Buffer.alloc(0))
         : Buffer.concat(await log.read(at, options.maxBytes, log.logEndOffset))
     assert.ok(read.length > 0, `${log.name} can be read at ${at}`)
     const first = at
@@ -77,9 +79,12 @@ async function readAll(tiered: Tiered, log: Log, start: number): Promise<Buffer>
   return Buffer.concat(pieces)
 }
 
-/** Readers share requests. One that began before remote storage was repaired may still fail, but the next must not. */
-function readRemote({ reads }: NonNullable<Tiered>, ...place: Parameters<typeof reads.read>) {
-  return reads.read(...place).catch(() => reads.read(...place))
+/**
+ * Readers share requests and connections. Those that began before the repair may still fail: one to remote storage, and one to each
+ * other broker, because the list of segments can move meanwhile (seed 195407694). After that, the read must succeed.
+ */
+async function afterOldFailures<T>(mostFailures: number, read: () => Promise<T>): Promise<T> {
+  return mostFailures === 0 ? read() : read().catch(() => afterOldFailures(mostFailures - 1, read))
 }
 
 /** Whether each object in remote storage belongs to a segment that readers may use. */
