@@ -38,15 +38,18 @@ const shared =
         'packages/zookeeper-client/test/real-servers.test.ts',
       ]
 const files = [...scenarios.filter((_, i) => wanted.length === 0 || wanted.includes(names[i]!)), ...shared]
-// One file at a time, because each starts a cluster and often JVMs as well. `--test-force-exit` ends a file whose failed test
-// left something running.
-process.exitCode = await runTests(
-  ['--test-concurrency=1', '--test-timeout=600000', '--test-force-exit'],
-  files,
-  {
-    ...(values.lag ? withLag(process.env) : process.env),
-    APACHE_ZOOKEEPER_CLASSPATH: classpath('apache-3.9'),
-  },
-)
+const env = {
+  ...(values.lag ? withLag(process.env) : process.env),
+  APACHE_ZOOKEEPER_CLASSPATH: classpath('apache-3.9'),
+}
+// The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because each starts a cluster and
+// often JVMs as well.
+const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
+for (const [concurrency, group] of byConcurrency) {
+  // `--test-force-exit` ends a file whose failed test left something running.
+  const options = [`--test-concurrency=${concurrency}`, '--test-timeout=600000', '--test-force-exit']
+  const code = await runTests(options, group, env)
+  process.exitCode ||= code
+}
 if (missing.length > 0)
   console.error(`\nNot tested, because the download failed:\n${missing.map(line => `  ${line}\n`).join('')}`)
