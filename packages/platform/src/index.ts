@@ -44,6 +44,7 @@ export { nodeCrypto } from './node-crypto.ts'
 export { type Property, parseProperties } from './properties.ts'
 export { Quantiles } from './quantiles.ts'
 export type { Random } from './random.ts'
+export { type BackoffPolicy, backoff, sleep } from './retry.ts'
 export {
   type DirectorySetting,
   explainDiskError,
