@@ -13,7 +13,8 @@ import {
   offsetCommitValue,
   offsetFetch,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { replayAll } from '../src/coordination/coordinator-runtime.ts'
 import { CommittedOffsets } from '../src/groups/committed-offsets.ts'
 import type { LiveGroup } from '../src/groups/consumer/live-group.ts'

@@ -3,7 +3,8 @@ import { test } from 'node:test'
 import { buildBatch, createTopics, encodeRequest, errorCode, produce } from '@vivarium/kafka-protocol'
 import { ConfigError } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { checkSettings } from '../src/settings.ts'
 
 const timeoutMs = 15_000

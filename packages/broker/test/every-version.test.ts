@@ -12,7 +12,8 @@ import {
   errorCode,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
 const topic = 'versions'

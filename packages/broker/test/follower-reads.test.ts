@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Consumer, MessagesStreamModes } from '@platformatic/kafka'
 import { buildBatch, createTopics, electLeaders, errorCode, fetch, produce } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
 
@@ -23,8 +24,8 @@ async function createTopic(cluster: TestCluster, name: string, replicas: number[
   await leaderIs(cluster, name, replicas[0]!)
 }
 
-function leaderIs(cluster: TestCluster, topic: string, leader: number): Promise<void> {
-  return until(
+async function leaderIs(cluster: TestCluster, topic: string, leader: number): Promise<void> {
+  await until(
     () =>
       [...cluster.brokers.values()].every(({ metadata, replicas }) => {
         const partition = metadata.partition(topic, 0)

@@ -8,7 +8,8 @@ import {
   findCoordinator,
   offsetCommit,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 export const timeoutMs = 15_000
 

@@ -13,7 +13,8 @@ import {
   listGroups,
   syncGroup,
 } from '@vivarium/kafka-protocol'
-import { type TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import type { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { all, Member, start, timeoutMs } from './group-members.ts'
 
 /** A consumer with the classic protocol. It gives up its partitions before it joins again. */

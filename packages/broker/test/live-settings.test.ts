@@ -6,7 +6,8 @@ import {
   incrementalAlterConfigs,
   listConfigResources,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { coordinated, describe, Member, start } from './group-members.ts'
 
 const timeoutMs = 15_000

@@ -3,7 +3,8 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, Producer } from '../../kafka-client/src/index.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
 test('syncs of logs are counted, and partitions that cannot be compacted', async () => {

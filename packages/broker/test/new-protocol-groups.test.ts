@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { deleteGroups, errorCode, joinGroup, listGroups, offsetFetch } from '@vivarium/kafka-protocol'
-import { until } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { registerApacheBroker } from './apache-broker.ts'
 import { all, coordinated, createTopic, describe, Member, settle, start, timeoutMs } from './group-members.ts'
 

@@ -3,7 +3,8 @@ import { after, before, test } from 'node:test'
 import { createTopics, oauthTokens } from '@vivarium/kafka-protocol'
 import { Cluster, Producer } from '../../kafka-client/src/index.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 let cluster: TestCluster
 let provider: OAuthProvider

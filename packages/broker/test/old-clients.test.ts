@@ -12,7 +12,8 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { damagedBatches, damagedMessages, rawMessage } from '../../test-support/src/damaged-batches.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
 const topic = 'old'

@@ -14,7 +14,8 @@ import {
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import { handlers } from '../src/handlers/index.ts'
 import { isForEverybody, partsOf, type Right } from '../src/requests/permissions.ts'

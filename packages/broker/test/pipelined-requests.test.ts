@@ -13,7 +13,8 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
 const topic = 'orders'

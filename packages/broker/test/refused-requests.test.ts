@@ -16,7 +16,8 @@ import {
   produce,
   syncGroup,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 // tools/interop/same-broker-answers.test.ts compares many more requests with Apache's broker.
 

@@ -6,7 +6,8 @@ import { connect } from 'node:tls'
 import { describeConfigs, errorCode, incrementalAlterConfigs } from '@vivarium/kafka-protocol'
 import type { TlsIdentity } from '@vivarium/platform'
 import { type Certified, makeCertificate } from '@vivarium/platform/certificates'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { replacementProblem } from '../src/security/replaced-identity.ts'
 
 const timeoutMs = 15_000

@@ -11,7 +11,8 @@ import {
   fetch,
   produce,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
 

@@ -7,7 +7,8 @@ import {
   incrementalAlterConfigs,
   produce,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
 const timeoutMs = 15_000

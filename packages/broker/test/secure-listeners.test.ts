@@ -13,7 +13,8 @@ import {
 } from '@vivarium/kafka-protocol'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
 const from = new Date(Date.now() - 86_400_000)

@@ -10,7 +10,8 @@ import {
   errorCode,
   type Fields,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { offsetResetOf } from '../src/settings/group-settings.ts'
 import { registerApacheBroker } from './apache-broker.ts'
 import { coordinated, createTopic } from './group-members.ts'

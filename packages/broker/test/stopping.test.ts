@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createTopics } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 
 test('a stopping broker reports which partitions others take over, and how many logs it has closed', async () => {
   await using cluster = await TestCluster.start(2)

@@ -8,7 +8,8 @@ import {
   errorCode,
   incrementalAlterConfigs,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import type { KafkaBroker } from '../src/index.ts'
 
 const patient = { timeoutMs: 20_000 }

@@ -15,7 +15,8 @@ import {
   txnOffsetCommit,
 } from '@vivarium/kafka-protocol'
 import { Cluster, committedOffsets, createTopics, readTopics } from '../../kafka-client/src/index.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { registerApacheBroker } from './apache-broker.ts'
 
 // Producers of Kafka 4 announce no partitions, and get a new epoch with the end of each transaction (KIP-890).

@@ -23,7 +23,8 @@ import {
   readTopics,
   TransactionalProducer,
 } from '../../kafka-client/src/index.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import type { ProducerIdentity } from '../src/transactions/transaction.ts'
 
@@ -63,8 +64,8 @@ async function valuesOf(topic: string, isReadCommitted: boolean): Promise<string
 }
 
 /** The end for consumers of committed records moves when the markers have arrived. */
-function committed(topic: string, values: readonly string[]): Promise<void> {
-  return until(
+async function committed(topic: string, values: readonly string[]): Promise<void> {
+  await until(
     async () => `${await valuesOf(topic, true)}` === `${values}`,
     () => `the records do not become visible:\n${servers.log()}`,
   )

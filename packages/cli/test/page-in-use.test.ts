@@ -16,7 +16,7 @@ import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { Browser, Page } from 'playwright-core'
-import { until } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import {
   barriers,
   keepPicture,

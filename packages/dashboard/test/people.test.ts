@@ -8,7 +8,8 @@ import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import type { AuditEntry } from '../src/api/people.ts'
 
 // Each test sends requests as one of these people.

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, changeConfigs, JobQueue, Producer } from '@vivarium/kafka-client'
-import { until } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import { Groups } from '../src/server/groups.ts'
 

@@ -5,7 +5,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { Topics } from '../src/server/topics.ts'
 
 test('the partitions of a topic with remote storage tell where its records are', async () => {

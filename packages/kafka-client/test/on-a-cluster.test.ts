@@ -9,7 +9,8 @@ import {
   decodeStored,
   describeProducers,
 } from '@vivarium/kafka-protocol'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import {
   Cluster,
   committedOffsets,

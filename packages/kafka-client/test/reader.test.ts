@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Network } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import {
   Cluster,

@@ -6,7 +6,8 @@ import { test } from 'node:test'
 import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
 import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
-import { TestCluster, until } from '../../test-support/src/test-cluster.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { BrokerScraper } from '../src/collect/broker-scraper.ts'
 
 test('the monitor knows what a broker keeps in remote storage, and what it pays for that', async () => {

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
-import { until } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { app, describeApplication, json, topic, tumbling } from '../src/index.ts'
 import { type Brokers, startBrokers } from './brokers.ts'
 

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Cluster, createTopics, Producer, TransactionalProducer } from '@vivarium/kafka-client'
-import { until } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { app, type StartOptions, type StreamsEvent, text, topic } from '../src/index.ts'
 import { startBrokers } from './brokers.ts'
 

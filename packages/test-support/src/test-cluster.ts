@@ -2,7 +2,6 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import { createTopics, errorCode } from '@vivarium/kafka-protocol'
@@ -10,6 +9,7 @@ import { createLog, kafkaLayout } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { BrokerChannels } from '../../broker/src/cluster/broker-channels.ts'
 import { freePort } from './free-ports.ts'
+import { until } from './until.ts'
 
 const zooKeeperMain = fileURLToPath(new URL('../../zookeeper-server/src/main.ts', import.meta.url))
 
@@ -167,20 +167,5 @@ export class TestCluster implements AsyncDisposable {
     await Promise.all([...this.brokers.keys()].map(id => this.stopBroker(id)))
     this.killZooKeeper()
     await rm(this.folder, { recursive: true, force: true })
-  }
-}
-
-/**
- * Waits until a condition is true. After a minute, rejects with the text that `complaint` returns: on a busy machine, a coordination
- * server alone takes more than ten seconds to start.
- */
-export async function until(
-  condition: () => boolean | Promise<boolean>,
-  complaint: () => string,
-): Promise<void> {
-  const deadline = performance.now() + 60_000
-  while (!(await condition())) {
-    if (performance.now() > deadline) throw new Error(complaint())
-    await delay(20)
   }
 }

@@ -2,12 +2,12 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { fourLetterWord, ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
 import { freePorts } from './free-ports.ts'
 import { shortLived } from './java.ts'
+import { until } from './until.ts'
 
 const world = { network: nodeNetwork, clock: nodeClock, random: nodeRandom }
 
@@ -155,14 +155,5 @@ export class TestEnsemble implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([...this.#processes.keys()].map(index => this.kill(index)))
     await rm(this.#folder, { recursive: true, force: true })
-  }
-}
-
-/** Waits until `isTrue` returns true. Rejects with `reason` after 30 s. */
-export async function until(isTrue: () => Promise<boolean> | boolean, reason: () => string): Promise<void> {
-  const deadline = performance.now() + 30_000
-  while (!(await isTrue())) {
-    if (performance.now() > deadline) throw new Error(reason())
-    await delay(25)
   }
 }

@@ -2,7 +2,8 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { TestEnsemble, until } from '../../test-support/src/test-ensemble.ts'
+import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { until } from '../../test-support/src/until.ts'
 
 interface Event {
   getName(): string

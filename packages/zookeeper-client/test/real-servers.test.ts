@@ -3,7 +3,8 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { Connection, Network } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestEnsemble, until } from '../../test-support/src/test-ensemble.ts'
+import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { until } from '../../test-support/src/until.ts'
 import {
   errorCode,
   fourLetterWord,

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
 import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
-import { until } from '../../../test-support/src/test-cluster.ts'
+import { until } from '../../../test-support/src/until.ts'
 import { app, int64, json, type Running, type StartOptions, text, topic } from '../../src/index.ts'
 import { type Brokers, startBrokers } from '../brokers.ts'
 

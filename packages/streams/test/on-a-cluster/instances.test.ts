@@ -16,7 +16,7 @@ import {
   readTopics,
 } from '@vivarium/kafka-client'
 import { BusyProgram } from '../../../test-support/src/busy-program.ts'
-import { until } from '../../../test-support/src/test-cluster.ts'
+import { until } from '../../../test-support/src/until.ts'
 import {
   app,
   type CommitReport,

@@ -13,7 +13,7 @@ import {
   partitionOf,
   readTopics,
 } from '@vivarium/kafka-client'
-import { until } from '../../../test-support/src/test-cluster.ts'
+import { until } from '../../../test-support/src/until.ts'
 import { app, int64, json, type StartOptions, text, topic, tumbling, windowed } from '../../src/index.ts'
 import { type Brokers, startBrokers } from '../brokers.ts'
 import type { Order } from '../counting-app.ts'

@@ -2,7 +2,7 @@
 // Stored states depend on this file: add to a copy of it.
 import { inspect, isDeepStrictEqual } from 'node:util'
 import { type Cluster, Producer, readTopics } from '@vivarium/kafka-client'
-import { until } from '../../../test-support/src/test-cluster.ts'
+import { until } from '../../../test-support/src/until.ts'
 import * as present from '../../src/index.ts'
 
 type Library = typeof present
