@@ -20,7 +20,7 @@ import { CommittedOffsets } from '../src/groups/committed-offsets.ts'
 import type { LiveGroup } from '../src/groups/consumer/live-group.ts'
 import type { Group } from '../src/groups/group.ts'
 import { GroupsOfPartition } from '../src/groups/groups-of-partition.ts'
-import type { LiveShareGroup } from '../src/groups/share/live-share-group.ts'
+import type { LiveShareGroup } from '../src/groups/share/membership/live-share-group.ts'
 
 const timeoutMs = 15_000
 

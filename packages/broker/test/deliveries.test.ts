@@ -1,14 +1,14 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
-import { recordState, type StateBatch } from '../src/share-state/share-progress.ts'
 import {
   type AcquireLimits,
   acknowledgeType,
   type Change,
   Deliveries,
   type ReadBatch,
-} from '../src/sharing/deliveries.ts'
+} from '../src/groups/share/delivery/deliveries.ts'
+import { recordState, type StateBatch } from '../src/groups/share/state/share-progress.ts'
 
 // The rules by which members of a share group get the records of one partition (KIP-932).
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { ProgressOfPartition } from '../src/share-state/progress-of-partition.ts'
+import { ProgressOfPartition } from '../src/groups/share/state/progress-of-partition.ts'
 import {
   deletionOf,
   merged,
@@ -9,7 +9,7 @@ import {
   type StateBatch,
   snapshotOf,
   updateOf,
-} from '../src/share-state/share-progress.ts'
+} from '../src/groups/share/state/share-progress.ts'
 
 // The progress of share groups as `__share_group_state` keeps it.
 

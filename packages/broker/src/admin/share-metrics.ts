@@ -1,8 +1,8 @@
 import type { Metric, Sample } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
+import { acknowledgeType } from '../groups/share/delivery/deliveries.ts'
+import type { SharePartition } from '../groups/share/delivery/share-partition.ts'
 import type { DeadLetterCounts } from '../metrics/share-counts.ts'
-import { acknowledgeType } from '../sharing/deliveries.ts'
-import type { SharePartition } from '../sharing/share-partition.ts'
 
 type ShareMetric = Metric<{ readonly broker: Broker }>
 

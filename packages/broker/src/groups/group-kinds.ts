@@ -11,7 +11,7 @@ import type { Change } from './decisions.ts'
 import { Group } from './group.ts'
 import type { AnyGroup, GroupsOfPartition } from './groups-of-partition.ts'
 import { allowsSession } from './membership.ts'
-import { LiveShareGroup } from './share/live-share-group.ts'
+import { LiveShareGroup } from './share/membership/live-share-group.ts'
 
 /** Values of `group.consumer.migration.policy`: changes of kind that are allowed while a group has members. */
 type Policy = 'disabled' | 'upgrade' | 'downgrade' | 'bidirectional'

@@ -13,8 +13,8 @@ import type { ConsumerGroup } from './consumer/group-state.ts'
 import type { LiveGroup } from './consumer/live-group.ts'
 import { groupIdIn, isDeletion } from './consumer/stored-group.ts'
 import type { Group } from './group.ts'
-import type { LiveShareGroup } from './share/live-share-group.ts'
-import { isShareDeletion, shareGroupIdIn } from './share/stored-share-group.ts'
+import type { LiveShareGroup } from './share/membership/live-share-group.ts'
+import { isShareDeletion, shareGroupIdIn } from './share/membership/stored-share-group.ts'
 
 /** A group of any kind. */
 export type AnyGroup = Group | LiveGroup | LiveShareGroup

@@ -1,11 +1,11 @@
 import { errorCode, findCoordinator } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
 import { offsetsTopic } from '../groups/coordinator.ts'
+import { shareStateTopic } from '../groups/share/state/coordinator.ts'
 import { autoCreateTopic } from '../metadata/topic-creation.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 import type { Client } from '../security/client.ts'
-import { shareStateTopic } from '../share-state/coordinator.ts'
 import { transactionTopic } from '../transactions/coordinator.ts'
 
 export const permission: Permission = {

@@ -2,7 +2,7 @@ import { errorCode, type ShareGroupHeartbeatRequest, shareGroupHeartbeat } from 
 import type { Broker } from '../broker.ts'
 import { byTopic } from '../groups/consumer/stored-group.ts'
 import { topicsFor } from '../groups/consumer/topics.ts'
-import { joining, leaving } from '../groups/share/share-group.ts'
+import { joining, leaving } from '../groups/share/membership/share-group.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 

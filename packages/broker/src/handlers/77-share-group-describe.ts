@@ -1,7 +1,7 @@
 import { errorCode, shareGroupDescribe } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
 import { byTopic } from '../groups/consumer/stored-group.ts'
-import type { LiveShareGroup } from '../groups/share/live-share-group.ts'
+import type { LiveShareGroup } from '../groups/share/membership/live-share-group.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
 import type { Client } from '../security/client.ts'

@@ -1,11 +1,16 @@
 import { errorCode, type ShareFetchRequest, shareFetch } from '@vivarium/kafka-protocol'
 import type { Clock } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
+import type { Delivered, SharePartition } from '../groups/share/delivery/share-partition.ts'
+import {
+  finalEpoch,
+  firstEpoch,
+  moveToEnd,
+  type ShareSession,
+} from '../groups/share/delivery/share-sessions.ts'
+import type { SharePartitionId } from '../groups/share/state/share-progress.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
-import type { SharePartitionId } from '../share-state/share-progress.ts'
-import type { Delivered, SharePartition } from '../sharing/share-partition.ts'
-import { finalEpoch, firstEpoch, moveToEnd, type ShareSession } from '../sharing/share-sessions.ts'
 import { type Acknowledged, acknowledgeAll, answerTopics, memberProblem } from './shared-partitions.ts'
 
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Read Topic'] }

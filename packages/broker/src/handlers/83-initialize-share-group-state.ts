@@ -1,6 +1,6 @@
 import { initializeShareGroupState } from '@vivarium/kafka-protocol'
+import { initializeState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
-import { initializeState } from '../share-state/operations.ts'
 import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers

@@ -1,6 +1,6 @@
 import { readShareGroupState } from '@vivarium/kafka-protocol'
+import { readState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
-import { readState } from '../share-state/operations.ts'
 import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers

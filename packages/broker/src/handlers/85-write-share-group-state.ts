@@ -1,6 +1,6 @@
 import { writeShareGroupState } from '@vivarium/kafka-protocol'
+import { writeState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
-import { writeState } from '../share-state/operations.ts'
 import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers

@@ -1,6 +1,6 @@
 import { deleteShareGroupState } from '@vivarium/kafka-protocol'
+import { deleteState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
-import { deleteState } from '../share-state/operations.ts'
 import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers

@@ -1,6 +1,6 @@
 import { readShareGroupStateSummary } from '@vivarium/kafka-protocol'
+import { summarizeState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
-import { summarizeState } from '../share-state/operations.ts'
 import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers

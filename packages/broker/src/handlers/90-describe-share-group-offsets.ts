@@ -6,10 +6,10 @@ import {
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import { summarizeState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 import type { Client } from '../security/client.ts'
-import { summarizeState } from '../share-state/operations.ts'
 
 type Asked = DescribeShareGroupOffsetsRequest['groups'][number]
 

@@ -1,5 +1,5 @@
 import { deleteShareGroupOffsets, errorCode, ZERO_UUID } from '@vivarium/kafka-protocol'
-import type { SharedTopic } from '../groups/share/share-group.ts'
+import type { SharedTopic } from '../groups/share/membership/share-group.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 

@@ -1,7 +1,7 @@
 import type { Api } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import type { Answered, Asked, StateOperation } from '../groups/share/state/operations.ts'
 import type { Permission } from '../requests/permissions.ts'
-import type { Answered, Asked, StateOperation } from '../share-state/operations.ts'
 
 interface StatesRequest<P> {
   readonly groupId: string

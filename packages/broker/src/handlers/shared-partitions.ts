@@ -1,9 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import { acknowledgeType } from '../groups/share/delivery/deliveries.ts'
+import { acknowledgementsIn } from '../groups/share/delivery/requested-acknowledgements.ts'
+import type { SharePartitionId } from '../groups/share/state/share-progress.ts'
 import type { RequestContext } from '../requests/handler.ts'
-import type { SharePartitionId } from '../share-state/share-progress.ts'
-import { acknowledgeType } from '../sharing/deliveries.ts'
-import { acknowledgementsIn } from '../sharing/requested-acknowledgements.ts'
 
 // The parts that ShareFetch and ShareAcknowledge have in common.
 

@@ -7,7 +7,7 @@ import {
   shareGroupHeartbeat,
 } from '@vivarium/kafka-protocol'
 import { during, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
-import type { SharePartition } from '../../src/sharing/share-partition.ts'
+import type { SharePartition } from '../../src/groups/share/delivery/share-partition.ts'
 import { ClusterClient } from './client.ts'
 import { recordsOf } from './replicas.ts'
 

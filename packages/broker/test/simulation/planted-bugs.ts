@@ -98,12 +98,12 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: 'if (groups === undefined) return',
   },
   'lets the last leader of a share group go on': {
-    file: 'broker/src/share-state/coordinator.ts',
+    file: 'broker/src/groups/share/state/coordinator.ts',
     right: 'progress.leaderEpoch > leaderEpoch',
     wrong: 'progress.leaderEpoch > leaderEpoch + 9',
   },
   'counts a job as done before that is stored': {
-    file: 'broker/src/sharing/share-partition.ts',
+    file: 'broker/src/groups/share/delivery/share-partition.ts',
     right: 'await this.#store(change.batches)',
     wrong: '(void this.#store(change.batches), errorCode.NONE)',
   },

@@ -1,11 +1,11 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
-import type { ShareCounts } from '../metrics/share-counts.ts'
-import type { Partition } from '../replication/partition.ts'
-import { initializeState, readState, writeState } from '../share-state/operations.ts'
-import { merged, type SharePartitionId, type StateBatch } from '../share-state/share-progress.ts'
-import type { ShareStateStore } from '../share-state/store.ts'
-import type { RemoteReads } from '../tiering/remote-reads.ts'
+import type { ShareCounts } from '../../../metrics/share-counts.ts'
+import type { Partition } from '../../../replication/partition.ts'
+import type { RemoteReads } from '../../../tiering/remote-reads.ts'
+import { initializeState, readState, writeState } from '../state/operations.ts'
+import { merged, type SharePartitionId, type StateBatch } from '../state/share-progress.ts'
+import type { ShareStateStore } from '../state/store.ts'
 import type { DeadLetterWriter } from './dead-letters.ts'
 import {
   type Acknowledgement,

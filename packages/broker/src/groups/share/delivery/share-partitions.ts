@@ -1,9 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { background } from '@vivarium/platform'
-import type { MetadataCache } from '../metadata/metadata-cache.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
-import { shareKey } from '../share-state/progress-of-partition.ts'
-import type { SharePartitionId } from '../share-state/share-progress.ts'
+import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
+import type { ReplicaManager } from '../../../replication/replica-manager.ts'
+import { shareKey } from '../state/progress-of-partition.ts'
+import type { SharePartitionId } from '../state/share-progress.ts'
 import { SharePartition, type SharingHost } from './share-partition.ts'
 
 interface PartitionsHost extends SharingHost {

@@ -14,8 +14,8 @@ import {
   shareGroupTopicsValue,
   shareGroupValue,
 } from '@vivarium/kafka-protocol'
-import { byTopic, setOf } from '../consumer/stored-group.ts'
-import type { Change } from '../decisions.ts'
+import { byTopic, setOf } from '../../consumer/stored-group.ts'
+import type { Change } from '../../decisions.ts'
 import {
   emptyShareGroup,
   isSameSet,

@@ -1,6 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { deleteState, initializeState } from '../../share-state/operations.ts'
-import type { ShareStateStore } from '../../share-state/store.ts'
+import { deleteState, initializeState } from '../state/operations.ts'
+import type { ShareStateStore } from '../state/store.ts'
 import type { StateToCreate } from './live-share-group.ts'
 import type { SharedTopic } from './share-group.ts'
 

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { push, recordState, type StateBatch } from '../share-state/share-progress.ts'
+import { push, recordState, type StateBatch } from '../state/share-progress.ts'
 
 const { available, acquired, accepted, archiving, archived } = recordState
 

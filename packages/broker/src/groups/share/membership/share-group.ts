@@ -1,7 +1,7 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Partitions } from '../consumer/assignors.ts'
-import type { Topic } from '../consumer/group-state.ts'
-import { isSame as isSameList } from '../consumer/targets.ts'
+import type { Partitions } from '../../consumer/assignors.ts'
+import type { Topic } from '../../consumer/group-state.ts'
+import { isSame as isSameList } from '../../consumer/targets.ts'
 import { sharedTargets } from './simple-assignor.ts'
 
 /** Epoch in the first heartbeat of a member, and in its last. */

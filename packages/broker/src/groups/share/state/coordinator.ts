@@ -1,11 +1,11 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
-import { coordinatorErrors } from '../coordination/append-errors.ts'
-import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
-import type { MetadataCache } from '../metadata/metadata-cache.ts'
-import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
-import type { BrokerSettings } from '../settings.ts'
+import { coordinatorErrors } from '../../../coordination/append-errors.ts'
+import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'
+import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
+import type { BrokerMetrics } from '../../../metrics/broker-metrics.ts'
+import type { ReplicaManager } from '../../../replication/replica-manager.ts'
+import type { BrokerSettings } from '../../../settings.ts'
 import { type KnownProgress, ProgressOfPartition, shareKey } from './progress-of-partition.ts'
 import {
   deletionOf,

@@ -1,4 +1,4 @@
-import type { Partitions } from '../consumer/assignors.ts'
+import type { Partitions } from '../../consumer/assignors.ts'
 
 /** A member as the assignor sees it. */
 export interface ShareSubscriber {

@@ -1,5 +1,5 @@
 import type { AbortedTransaction, PartitionLog } from '@vivarium/log-storage'
-import type { RemoteReads } from '../tiering/remote-reads.ts'
+import type { RemoteReads } from '../../../tiering/remote-reads.ts'
 
 export interface Wanted {
   readonly fromOffset: number

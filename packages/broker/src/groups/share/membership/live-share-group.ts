@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { type Change, Decisions } from '../decisions.ts'
+import { type Change, Decisions } from '../../decisions.ts'
 import {
   emptyShareGroup,
   type FindTopic,

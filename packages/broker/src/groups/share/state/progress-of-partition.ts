@@ -1,5 +1,5 @@
 import type { DecodedRecord } from '@vivarium/kafka-protocol'
-import type { CoordinatorState } from '../coordination/coordinator-runtime.ts'
+import type { CoordinatorState } from '../../../coordination/coordinator-runtime.ts'
 import {
   type ProgressChange,
   progressAfter,

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { SharePartitionId } from '../share-state/share-progress.ts'
+import type { SharePartitionId } from '../state/share-progress.ts'
 
 /** Epochs in requests that open or close a session. */
 export const firstEpoch = 0
