@@ -75,7 +75,7 @@ const pure = [
   /^packages\/zookeeper-server\/src\/(tree|sessions|writes)\//,
   /^packages\/log-storage\/src\/(log-catalogue|segment-info|open-transactions|leader-epochs|producer-state)/,
   /^packages\/broker\/src\/groups\/group\.ts$/,
-  /^packages\/kafka-client\/src\/group\/(assignors|classic-membership|places)/,
+  /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions)/,
   /^packages\/monitor\/src\/rules\/(engine|lifecycle|view)/,
   /^packages\/registry\/src\/(store|operations)\//,
 ]
@@ -129,7 +129,15 @@ test('tests of several packages share code through test-support', () => {
 })
 
 /** Packages whose files depend on each other in one direction only. */
-const withoutCircles = ['broker', 'bytes', 'kafka-protocol', 'platform', 'zab', 'zookeeper-server']
+const withoutCircles = [
+  'broker',
+  'bytes',
+  'kafka-client',
+  'kafka-protocol',
+  'platform',
+  'zab',
+  'zookeeper-server',
+]
 
 test('no files import each other in a circle', () => {
   const isDone = new Map<string, boolean>()
@@ -166,7 +174,7 @@ test('the dashboard imports only types from the monitor', () => {
 
 test('only the entry points of programs import the real clock, disk and network', () => {
   const composing =
-    /^packages\/(cli\/src\/|testing\/src\/|test-support\/src\/|platform\/src\/node\/|(?:zookeeper|kafka)-client\/src\/machine\.ts|[^/]+\/src\/main\.ts)/
+    /^packages\/(cli\/src\/|testing\/src\/|test-support\/src\/|platform\/src\/node\/|zookeeper-client\/src\/machine\.ts|kafka-client\/src\/cluster\/machine\.ts|[^/]+\/src\/main\.ts)/
   for (const path of sources.filter(p => !composing.test(p))) {
     assert.ok(
       !importsOf(path).includes('@vivarium/platform/node'),
@@ -184,8 +192,12 @@ test('pure decisions use no clock, file, socket or random number, and never wait
   }
 })
 
-/** Lists of requests, each of which declares its own names. */
-const requestLists = ['packages/kafka-protocol/src/index.ts', 'packages/kafka-protocol/src/messages/index.ts']
+/** Entries that pass on whole lists, each of which declares its own names: requests, and the client's deprecated aliases. */
+const requestLists = [
+  'packages/kafka-client/src/index.ts',
+  'packages/kafka-protocol/src/index.ts',
+  'packages/kafka-protocol/src/messages/index.ts',
+]
 
 test('every export is named', () => {
   for (const path of sources.filter(one => !requestLists.includes(one))) {

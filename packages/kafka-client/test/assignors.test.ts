@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Candidate, cooperativeSticky, range } from '../src/group/assignors.ts'
+import { type Candidate, cooperativeSticky, range } from '../src/consumer/membership/assignors.ts'
 
 // Members are written as `topics / owned partitions @ generation`, shares as lists of partitions.
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseBootstrapServers } from '../src/bootstrap-servers.ts'
+import { parseBootstrapServers } from '../src/cluster/bootstrap-servers.ts'
 import { KafkaError } from '../src/index.ts'
 
 test('addresses of brokers are accepted as an array or a text, separated by commas or semicolons', () => {

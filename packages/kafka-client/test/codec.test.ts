@@ -2,8 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch, decodeRecords, messageSetFromBatches } from '@vivarium/kafka-protocol'
 import fc from 'fast-check'
-import { BatchWriter } from '../src/batch-writer.ts'
 import { type Header, KafkaError, partitionOf, RecordCursor } from '../src/index.ts'
+import { BatchWriter } from '../src/producer/batch-writer.ts'
 
 const stamp = { producerId: 7, producerEpoch: 1, baseSequence: 0, isTransactional: false }
 

@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch } from '@vivarium/kafka-protocol'
-import { batchesOf, verdict } from '../src/queue/acknowledgements.ts'
-import type { LeaderSession } from '../src/queue/leader-session.ts'
-import { divide, type Leader } from '../src/queue/leaders.ts'
-import { SharedPartition } from '../src/queue/shared-partition.ts'
+import { batchesOf, verdict } from '../src/share/acknowledgements.ts'
+import type { LeaderSession } from '../src/share/leader-session.ts'
+import { divide, type Leader } from '../src/share/leaders.ts'
+import { SharedPartition } from '../src/share/shared-partition.ts'
 
 const topicId = 'AAAAAAAAAAAAAAAAAAAAAQ'
 const lock = { sentMs: 0, lockMs: 10_000, warn: assert.fail }

@@ -3,8 +3,8 @@ import {
   deleteAcls as deleteAclsApi,
   describeAcls,
 } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check, KafkaError } from '../errors.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, KafkaError } from '../common/errors.ts'
 
 /** Kafka's names and numbers. */
 const words = {

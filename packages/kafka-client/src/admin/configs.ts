@@ -3,15 +3,15 @@ import {
   describeConfigs as describeConfigsApi,
   errorCode,
   incrementalAlterConfigs,
-  listConfigResources,
+  listConfigResources as listConfigResourcesApi,
 } from '@vivarium/kafka-protocol'
-import { describe } from '../checks.ts'
-import type { Cluster } from '../cluster.ts'
-import { check, KafkaError } from '../errors.ts'
-import { untilSpread } from './spreading.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { describe } from '../common/checks.ts'
+import { check, KafkaError } from '../common/errors.ts'
+import { untilPropagated } from './propagation.ts'
 
 /** Something that has settings. A broker's name is its id; the empty name means all brokers. */
-export interface ConfigOwner {
+export interface ConfigResource {
   type: keyof typeof types
   name: string
 }
@@ -59,12 +59,12 @@ const ownSources = {
   'broker-logger': 'DYNAMIC_BROKER_LOGGER_CONFIG',
   group: 'DYNAMIC_GROUP_CONFIG',
 } as const
-const topicsAtOnce = 1_000
+const topicsPerRequest = 1_000
 
 /** Returns all settings, or only some of them. */
 export async function describeConfigs(
   cluster: Cluster,
-  owner: ConfigOwner,
+  owner: ConfigResource,
   names: readonly string[] | null = null,
 ): Promise<ConfigEntry[]> {
   const body = requestFor([owner], names)
@@ -83,8 +83,8 @@ export async function describeTopicConfigs(
   names: readonly string[] | null = null,
 ): Promise<Map<string, ConfigEntry[]>> {
   const found = new Map<string, ConfigEntry[]>()
-  for (let at = 0; at < topics.length; at += topicsAtOnce) {
-    const owners = topics.slice(at, at + topicsAtOnce).map(name => ({ type: 'topic', name }) as const)
+  for (let at = 0; at < topics.length; at += topicsPerRequest) {
+    const owners = topics.slice(at, at + topicsPerRequest).map(name => ({ type: 'topic', name }) as const)
     const { results } = await cluster.any(describeConfigsApi, requestFor(owners, names))
     for (const { resourceName: name, errorCode: code, errorMessage, configs } of results) {
       if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
@@ -96,7 +96,7 @@ export async function describeTopicConfigs(
   return found
 }
 
-function requestFor(owners: readonly ConfigOwner[], names: readonly string[] | null) {
+function requestFor(owners: readonly ConfigResource[], names: readonly string[] | null) {
   const resources = owners.map(({ type, name }) => ({
     resourceType: types[type],
     resourceName: name,
@@ -106,7 +106,7 @@ function requestFor(owners: readonly ConfigOwner[], names: readonly string[] | n
 }
 
 function entriesOf(
-  { type, name: ownerName }: ConfigOwner,
+  { type, name: ownerName }: ConfigResource,
   configs: DescribeConfigsResponse['results'][number]['configs'],
 ): ConfigEntry[] {
   const own = type === 'broker' && ownerName === '' ? 'DYNAMIC_DEFAULT_BROKER_CONFIG' : ownSources[type]
@@ -129,20 +129,24 @@ function entriesOf(
   })
 }
 
-/** The ids of all groups that have settings of their own. Needs Kafka 4.1. */
-export async function listConfiguredGroups(cluster: Cluster): Promise<string[]> {
-  const answer = await cluster.any(listConfigResources, { resourceTypes: [types.group] })
-  check(answer.errorCode, 'listing groups with settings')
+export async function listConfigResources(cluster: Cluster, type: ConfigResource['type']): Promise<string[]> {
+  const answer = await cluster.any(listConfigResourcesApi, { resourceTypes: [types[type]] })
+  check(answer.errorCode, `listing ${type} configurations`)
   return answer.configResources.map(({ resourceName }) => resourceName).sort()
+}
+
+/** The ids of all groups that have a configuration of their own. Needs Kafka 4.1. */
+export function listConfiguredGroups(cluster: Cluster): Promise<string[]> {
+  return listConfigResources(cluster, 'group')
 }
 
 /**
  * Changes settings, and waits until the brokers report the new values, unless `awaitsBrokers` is false. The value null removes a
  * setting, so that the default applies again. Other settings do not change.
  */
-export async function changeConfigs(
+export async function alterConfigs(
   cluster: Cluster,
-  owner: ConfigOwner,
+  owner: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
   { awaitsBrokers = true } = {},
 ): Promise<void> {
@@ -167,11 +171,11 @@ export async function changeConfigs(
 
 function untilReported(
   cluster: Cluster,
-  owner: ConfigOwner,
+  owner: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
   const body = requestFor([owner], Object.keys(changes))
-  return untilSpread(cluster, `the change to the settings of ${titleOf(owner)}`, async id => {
+  return untilPropagated(cluster, `the change to the settings of ${titleOf(owner)}`, async id => {
     if (isSingleBroker(owner) && id !== Number(owner.name)) return true
     const { errorCode: code, configs } = (await cluster.broker(id, describeConfigsApi, body)).results[0]!
     if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return false
@@ -198,10 +202,10 @@ export function checkSettings(settings: Readonly<Record<string, unknown>>): void
 }
 
 /** Only the broker itself knows its configuration file. */
-function isSingleBroker({ type, name }: ConfigOwner): boolean {
+function isSingleBroker({ type, name }: ConfigResource): boolean {
   return type === 'broker-logger' || (type === 'broker' && name !== '')
 }
 
-function titleOf({ type, name }: ConfigOwner): string {
+function titleOf({ type, name }: ConfigResource): string {
   return name === '' ? `all ${type}s` : `${type} ${name}`
 }

@@ -1,7 +1,7 @@
 import { apiVersions, updateFeatures } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { software } from '../connection.ts'
-import { check } from '../errors.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { software } from '../cluster/connection.ts'
+import { check } from '../common/errors.ts'
 
 /** An extension that all brokers of a cluster must have before it is used, such as `transaction.version`. */
 export interface Feature {
@@ -37,7 +37,7 @@ const types = { upgrade: 1, safeDowngrade: 2 } as const
  * Changes the level of a feature; 0 switches it off. With ZooKeeper, brokers choose the levels themselves and refuse this. A lower level
  * needs `isDowngrade`, and is refused if data would be lost.
  */
-export async function changeFeature(
+export async function updateFeature(
   cluster: Cluster,
   name: string,
   level: number,

@@ -1,7 +1,7 @@
-import type { Cluster } from '../cluster.ts'
-import { offsetsOf } from '../log-offsets.ts'
-import { committedOffsets } from '../offsets.ts'
-import type { PlacedPartition } from '../reader.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { committedOffsets } from '../cluster/group-offsets.ts'
+import { offsetsOf } from '../cluster/log-offsets.ts'
+import type { PartitionOffset } from '../common/records.ts'
 import { describeGroup } from './groups.ts'
 import { shareGroupProgress } from './share-groups.ts'
 
@@ -9,17 +9,17 @@ import { shareGroupProgress } from './share-groups.ts'
  * Returns how far a group of any type has got: its committed offsets. A share group finishes records in any order. Its offsets are as far
  * from the ends as there are unfinished jobs.
  */
-export async function groupProgress(cluster: Cluster, groupId: string): Promise<PlacedPartition[]> {
+export async function groupProgress(cluster: Cluster, groupId: string): Promise<PartitionOffset[]> {
   const { type } = await describeGroup(cluster, groupId)
   if (type !== 'share') return committedOffsets(cluster, groupId, null, { awaitsTransactions: false })
   const all = await shareGroupProgress(cluster, groupId)
   // The progress may outlive its topic.
   const topics = await cluster.refresh([...new Set(all.map(({ topic }) => topic))])
   const existing = new Set(topics.map(({ name }) => name))
-  const places = all.filter(({ topic }) => existing.has(topic))
-  const ends = await offsetsOf(cluster, places, 'latest')
+  const offsets = all.filter(({ topic }) => existing.has(topic))
+  const ends = await offsetsOf(cluster, offsets, 'latest')
   const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
-  return places.flatMap(({ topic, partition, offset, lag }) => {
+  return offsets.flatMap(({ topic, partition, offset, lag }) => {
     const done = lag === null ? offset : endOf.get(`${topic} ${partition}`)! - lag
     return done < 0 ? [] : [{ topic, partition, offset: done }]
   })

@@ -9,12 +9,16 @@ import {
   offsetDelete,
   shareGroupDescribe,
 } from '@vivarium/kafka-protocol'
-import { anyBroker } from '../any-broker.ts'
-import type { Cluster } from '../cluster.ts'
-import { check, isRetriable, PartitionsError, ServerError } from '../errors.ts'
-import { decodeAssignment, encodeAssignment, encodeSubscription } from '../group/subscription.ts'
-import type { TopicPartition } from '../reader.ts'
-import { shareGroupVersions } from '../share-groups.ts'
+import { anyBroker } from '../cluster/any-broker.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { shareGroupVersions } from '../cluster/share-support.ts'
+import { check, isRetriable, PartitionsError, ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
+import {
+  decodeAssignment,
+  encodeAssignment,
+  encodeSubscription,
+} from '../consumer/membership/subscription.ts'
 
 export type GroupType = 'classic' | 'consumer' | 'share'
 

@@ -1,7 +1,7 @@
 import { alterReplicaLogDirs, describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check, PartitionsError, ServerError } from '../errors.ts'
-import type { TopicPartition } from '../reader.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, PartitionsError, ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
 
 /** A broker's copy of a partition. */
 export interface StoredReplica extends TopicPartition {

@@ -1,6 +1,6 @@
 import { alterClientQuotas, describeClientQuotas } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check } from '../errors.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check } from '../common/errors.ts'
 
 /** The clients to which a quota applies. The name null means the default for all that have no quota of their own. */
 export type QuotaEntity = { readonly [type in 'user' | 'client-id' | 'ip']?: string | null }
@@ -29,7 +29,7 @@ export async function listQuotas(cluster: Cluster, entity: QuotaEntity = {}): Pr
 }
 
 /** Sets limits. The value null removes one. */
-export async function changeQuotas(
+export async function alterQuotas(
   cluster: Cluster,
   entity: QuotaEntity,
   limits: Readonly<Record<string, number | null>>,

@@ -1,11 +1,11 @@
 import { deleteRecords } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { PartitionsError, ServerError } from '../errors.ts'
-import { findMissing, noLeader } from '../log-offsets.ts'
-import type { PlacedPartition } from '../reader.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { findMissing, noLeader } from '../cluster/log-offsets.ts'
+import { PartitionsError, ServerError } from '../common/errors.ts'
+import type { PartitionOffset } from '../common/records.ts'
 
 interface Refused {
-  place: PlacedPartition
+  entry: PartitionOffset
   error: ServerError
 }
 
@@ -15,20 +15,20 @@ interface Refused {
  */
 export async function deleteRecordsBefore(
   cluster: Cluster,
-  places: readonly PlacedPartition[],
-): Promise<PlacedPartition[]> {
-  const refusals = await findMissing(cluster, places)
+  offsets: readonly PartitionOffset[],
+): Promise<PartitionOffset[]> {
+  const refusals = await findMissing(cluster, offsets)
   const missing = new Set(refusals.map(({ topic, partition }) => `${topic} ${partition}`))
-  const done: PlacedPartition[] = []
-  let left = places.filter(({ topic, partition }) => !missing.has(`${topic} ${partition}`))
+  const done: PartitionOffset[] = []
+  let left = offsets.filter(({ topic, partition }) => !missing.has(`${topic} ${partition}`))
   await cluster.retry(async () => {
     const refused = await deleteOnce(cluster, left, done)
     const temporary = refused.filter(({ error }) => error.isRetriable)
-    left = temporary.map(({ place }) => place)
-    for (const { place, error } of refused) if (!error.isRetriable) refusals.push(refusalOf(place, error))
+    left = temporary.map(({ entry }) => entry)
+    for (const { entry, error } of refused) if (!error.isRetriable) refusals.push(refusalOf(entry, error))
     if (temporary.length > 0)
       throw new PartitionsError([
-        ...temporary.map(({ place, error }) => refusalOf(place, error)),
+        ...temporary.map(({ entry, error }) => refusalOf(entry, error)),
         ...refusals,
       ])
   })
@@ -36,24 +36,24 @@ export async function deleteRecordsBefore(
   return done
 }
 
-function refusalOf({ topic, partition }: PlacedPartition, error: ServerError) {
+function refusalOf({ topic, partition }: PartitionOffset, error: ServerError) {
   return { topic, partition, error }
 }
 
 /** Adds the partitions that succeed to `done`, and returns the others. */
 async function deleteOnce(
   cluster: Cluster,
-  places: readonly PlacedPartition[],
-  done: PlacedPartition[],
+  offsets: readonly PartitionOffset[],
+  done: PartitionOffset[],
 ): Promise<Refused[]> {
-  if (places.length === 0) return []
+  if (offsets.length === 0) return []
   // Another broker may have become the leader.
-  await cluster.refresh([...new Set(places.map(({ topic }) => topic))])
+  await cluster.refresh([...new Set(offsets.map(({ topic }) => topic))])
   const refused: Refused[] = []
-  const byLeader = Map.groupBy(places, ({ topic, partition }) => cluster.leaderOf(topic, partition))
+  const byLeader = Map.groupBy(offsets, ({ topic, partition }) => cluster.leaderOf(topic, partition))
   for (const [leader, list] of byLeader) {
     if (leader === null) {
-      refused.push(...list.map(place => ({ place, error: noLeader(place) })))
+      refused.push(...list.map(entry => ({ entry, error: noLeader(entry) })))
       continue
     }
     const answer = await cluster.broker(leader, deleteRecords, {
@@ -63,13 +63,13 @@ async function deleteOnce(
       })),
       timeoutMs: cluster.requestTimeoutMs,
     })
-    const placeOf = new Map(list.map(place => [`${place.topic} ${place.partition}`, place]))
+    const entryOf = new Map(list.map(entry => [`${entry.topic} ${entry.partition}`, entry]))
     for (const { name: topic, partitions } of answer.topics)
       for (const { partitionIndex: partition, errorCode: code, lowWatermark: offset } of partitions) {
-        const place = placeOf.get(`${topic} ${partition}`)!
+        const entry = entryOf.get(`${topic} ${partition}`)!
         const what = `deleting records of ${topic}-${partition}`
         if (code === 0) done.push({ topic, partition, offset })
-        else refused.push({ place, error: new ServerError(code, what) })
+        else refused.push({ entry, error: new ServerError(code, what) })
       }
   }
   return refused

@@ -6,10 +6,10 @@ import {
   listGroups,
   shareGroupDescribe,
 } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check } from '../errors.ts'
-import type { PlacedPartition, TopicPartition } from '../reader.ts'
-import { needShareGroups } from '../share-groups.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { needShareGroups } from '../cluster/share-support.ts'
+import { check } from '../common/errors.ts'
+import type { PartitionOffset, TopicPartition } from '../common/records.ts'
 
 /** A share group: the programs that share the jobs of a queue. */
 export interface ShareGroupInfo {
@@ -117,10 +117,10 @@ export async function shareGroupProgress(cluster: Cluster, groupId: string): Pro
 export async function resetShareGroup(
   cluster: Cluster,
   groupId: string,
-  places: readonly PlacedPartition[],
+  offsets: readonly PartitionOffset[],
 ): Promise<void> {
   await needShareGroups(cluster)
-  const topics = [...Map.groupBy(places, ({ topic }) => topic)].map(([topicName, list]) => ({
+  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topicName, list]) => ({
     topicName,
     partitions: list.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
   }))

@@ -4,8 +4,8 @@ import {
   expireDelegationToken as expireTokenApi,
   renewDelegationToken as renewTokenApi,
 } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check, KafkaError } from '../errors.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, KafkaError } from '../common/errors.ts'
 
 /** A secret with which jobs log in as its owner. Principals are written like `User:anna`. */
 export interface DelegationToken {

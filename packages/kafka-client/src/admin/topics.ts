@@ -5,12 +5,13 @@ import {
   errorCode,
   metadata,
 } from '@vivarium/kafka-protocol'
-import { anyBroker } from '../any-broker.ts'
-import { checkList } from '../checks.ts'
-import type { Cluster } from '../cluster.ts'
-import { check, KafkaError, ServerError } from '../errors.ts'
+import { anyBroker } from '../cluster/any-broker.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { TopicInfo } from '../cluster/known-topics.ts'
+import { checkList, checkNames } from '../common/checks.ts'
+import { check, KafkaError, ServerError } from '../common/errors.ts'
 import { checkSettings, describeConfigs } from './configs.ts'
-import { untilSpread } from './spreading.ts'
+import { untilPropagated } from './propagation.ts'
 
 /** The brokers of each partition, by partition. The first of each leads. */
 export type Replicas = readonly (readonly number[])[]
@@ -33,6 +34,21 @@ export interface CreateOptions {
   awaitsLeaders?: boolean
 }
 
+/** Describes topics in the given order, or all sorted by name. Rejects if one does not exist. */
+export async function describeTopics(
+  cluster: Cluster,
+  names: readonly string[] | null,
+): Promise<TopicInfo[]> {
+  if (names === null) return (await cluster.refresh(null)).toSorted((a, b) => (a.name < b.name ? -1 : 1))
+  checkNames(names, 'topic names')
+  const found = new Map((await cluster.refresh(names)).map(topic => [topic.name, topic]))
+  return names.map(name => {
+    const topic = found.get(name)
+    if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
+    return topic
+  })
+}
+
 /** Creates topics and waits until their partitions have leaders. Existing topics are not changed. */
 export async function createTopics(
   cluster: Cluster,
@@ -44,10 +60,10 @@ export async function createTopics(
   for (const { configs = {} } of topics) checkSettings(configs)
   // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is created again.
   let missing = topics
-  let isRepetition = false
+  let isRetry = false
   await cluster.retry(async () => {
-    if (missing.length > 0) await create(cluster, missing, mustBeNew && !isRepetition)
-    isRepetition = true
+    if (missing.length > 0) await create(cluster, missing, mustBeNew && !isRetry)
+    isRetry = true
     if (!awaitsLeaders) return
     const found = await cluster.refresh(topics.map(({ name }) => name))
     missing = topics.filter(({ name }) => found.every(topic => topic.name !== name))
@@ -67,7 +83,7 @@ function untilKnown(
 ): Promise<void> {
   const body = { topics: names.map(name => ({ name })), allowAutoTopicCreation: false }
   const subject = names.length === 1 ? `topic ${names[0]}` : `${names.length} topics`
-  return untilSpread(cluster, `${change} of ${subject}`, async id => {
+  return untilPropagated(cluster, `${change} of ${subject}`, async id => {
     const { topics } = await cluster.broker(id, metadata, body)
     return topics.every(({ partitions }) => isRight(partitions.length))
   })
@@ -151,6 +167,7 @@ export async function addPartitions(
 
 /** Deletes topics with all their records, and waits until the brokers no longer list them. Ignores those that do not exist. */
 export async function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
+  checkNames(names, 'topic names')
   if (names.length === 0) return
   const answer = await cluster.controller(
     deleteTopicsApi,

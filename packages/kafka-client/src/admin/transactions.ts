@@ -4,10 +4,10 @@ import {
   listTransactions as listTransactionsApi,
   writeTxnMarkers,
 } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../cluster.ts'
-import { check, ServerError } from '../errors.ts'
-import { findMissing, noLeader } from '../log-offsets.ts'
-import type { TopicPartition } from '../reader.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { findMissing, noLeader } from '../cluster/log-offsets.ts'
+import { check, ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
 
 export interface ListedTransaction {
   transactionalId: string

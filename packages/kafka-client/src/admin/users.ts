@@ -8,8 +8,8 @@ import {
   scramHashes,
 } from '@vivarium/kafka-protocol'
 import { nodeCrypto } from '@vivarium/platform'
-import type { Cluster } from '../cluster.ts'
-import { check, KafkaError } from '../errors.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, KafkaError } from '../common/errors.ts'
 
 /** Kafka's numbers. */
 const mechanisms: Readonly<Record<ScramMechanism, number>> = { 'SCRAM-SHA-256': 1, 'SCRAM-SHA-512': 2 }

@@ -1,4 +1,4 @@
-import { KafkaError } from '../errors.ts'
+import { KafkaError } from '../common/errors.ts'
 import type { FetchAnswer, FetchRequest } from './fetch-answer.ts'
 
 export interface RegistryOptions {

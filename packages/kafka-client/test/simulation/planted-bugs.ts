@@ -1,7 +1,6 @@
 import { type Mistake, misplaced, plant } from '@vivarium/simulator'
 
 const client = 'kafka-client/src'
-const group = `${client}/group`
 
 /**
  * Bugs to test the simulation itself: `npm run sim -- clients --planted` inserts each into the real client, which once had most
@@ -9,7 +8,7 @@ const group = `${client}/group`
  */
 const mistakes: Readonly<Record<string, Mistake>> = {
   'leaves half of an invalid record in a batch': {
-    file: `${client}/batch-writer.ts`,
+    file: `${client}/producer/batch-writer.ts`,
     right: 'checkRecord(key, value, timestampMs, headers)\n    const timeMs',
     wrong: `try {
       checkRecord(key, value, timestampMs, headers)
@@ -20,46 +19,46 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     const timeMs`,
     also: [
       {
-        file: `${client}/producer.ts`,
+        file: `${client}/producer/producer.ts`,
         right: '    checkRecord(key, value, timestampMs, headers)\n',
         wrong: '',
       },
     ],
   },
   'never commits offsets at intervals': {
-    file: `${group}/offset-commits.ts`,
+    file: `${client}/consumer/progress/offset-commits.ts`,
     right: 'intervalMs === null ? null :',
     wrong: 'intervalMs !== 0 ? null :',
   },
   'does not commit where it starts': {
-    file: `${group}/group-reader.ts`,
+    file: `${client}/consumer/group-reader.ts`,
     right: 'if (open.length > 0 && this.options.commits !== false) this.#commits.inBackground()',
     wrong: '',
   },
   'repeats the work in hand after a rebalance': {
-    file: `${group}/group-reader.ts`,
+    file: `${client}/consumer/group-reader.ts`,
     right: 'this.#isClosing ||\n      this.#isTransactionStuck',
     wrong: 'true ||\n      this.#isTransactionStuck',
   },
   'never notices added partitions': {
-    file: `${group}/topic-watch.ts`,
+    file: `${client}/cluster/topic-watch.ts`,
     right: 'if (before === null) return counts',
     wrong: 'if (before !== counts) return counts',
   },
   'never notices that a topic to write to has more partitions': {
-    file: `${client}/known-topics.ts`,
+    file: `${client}/cluster/known-topics.ts`,
     right: 'nowMs - known.learnedMs <= this.#maxAgeMs',
     wrong: 'nowMs >= known.learnedMs',
     also: [
       {
-        file: `${client}/known-topics.ts`,
+        file: `${client}/cluster/known-topics.ts`,
         right: 'nowMs - known.learnedMs > this.#maxAgeMs * renewalShare',
         wrong: 'nowMs < known.learnedMs',
       },
     ],
   },
   'changes the producer id of all partitions when it gives up a batch': {
-    file: `${client}/sender.ts`,
+    file: `${client}/producer/sender.ts`,
     right: 'const batch = outbox.giveUp()',
     wrong: `const batch = outbox.giveUp()
     if (this.#terms.transactionalId === null) {
@@ -68,68 +67,68 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     }`,
   },
   'lets a fenced producer take its transactional id back': {
-    file: `${client}/transactions.ts`,
+    file: `${client}/producer/transactional-producer.ts`,
     right: 'isCommitted = !(await this.#abort())',
     wrong: 'this.sender.identity = await this.#transaction.identify()',
   },
   'adds records to a later transaction if nobody awaits them': {
-    file: `${client}/producer.ts`,
+    file: `${client}/producer/producer.ts`,
     right: 'if (isKnown) this.#place(records, delivery)',
     wrong: 'if (isKnown) await this.cluster.pause(0).then(() => this.#place(records, delivery))',
   },
   'does not wait in flush and close for records without a partition': {
-    file: `${client}/producer.ts`,
+    file: `${client}/producer/producer.ts`,
     right: 'const problem = await this.placed()',
     wrong: 'const problem = null',
   },
   'commits records that nobody has handled when a block ends with an error': {
-    file: `${client}/group-consumer.ts`,
+    file: `${client}/consumer/group-consumer.ts`,
     right: '[Symbol.asyncDispose](): Promise<void> {',
     wrong: '[Symbol.asyncDispose](): Promise<void> {\n    this.#reader.finishAll()',
   },
   'skips the records of a fetch that is damaged': {
-    file: `${group}/inbox.ts`,
-    right: 'this.#fetchAgain(place)',
-    wrong: 'place.next = part.records.nextOffset\n        this.#fetchAgain(place)',
+    file: `${client}/consumer/inbox.ts`,
+    right: 'this.#fetchAgain(position)',
+    wrong: 'position.next = part.records.nextOffset\n        this.#fetchAgain(position)',
   },
   'reads a new topic from the offset of its namesake': {
-    file: `${client}/reader.ts`,
+    file: `${client}/consumer/partition-reader.ts`,
     right: 'if (isNew) reading.position = 0',
     wrong: 'void isNew',
   },
   'skips the first records of a partition that was added before it joined': {
-    file: `${group}/starts.ts`,
+    file: `${client}/consumer/progress/starts.ts`,
     right: 'Math.min(found.get(topic)!, topics.firstCount(topic))',
     wrong: 'topics.firstCount(topic)',
   },
   'goes on behind the records of an aborted transaction': {
-    file: `${group}/exactly-once.ts`,
+    file: `${client}/consumer/processing/exactly-once.ts`,
     right: 'await this.#insist(() => this.#reader.startOver())',
     wrong: '',
   },
   'commits offsets outside of its transactions, too': {
-    file: `${group}/offset-commits.ts`,
+    file: `${client}/consumer/progress/offset-commits.ts`,
     right: 'if (this.#transact !== null) return this.#transact()',
     wrong: '',
   },
   'gives up when a broker is away': {
-    file: `${client}/cluster.ts`,
+    file: `${client}/cluster/cluster.ts`,
     right: 'throw new ConnectionError(`broker',
     wrong: 'throw new KafkaError(`broker',
   },
   'believes a broker that has just started that a topic is gone': {
-    file: `${client}/known-topics.ts`,
+    file: `${client}/cluster/known-topics.ts`,
     right: 'disbeliefMs = 5_000',
     wrong: 'disbeliefMs = 0',
-    also: [{ file: `${client}/cluster.ts`, right: 'newTopicMs = 1_000', wrong: 'newTopicMs = 0' }],
+    also: [{ file: `${client}/cluster/cluster.ts`, right: 'newTopicMs = 1_000', wrong: 'newTopicMs = 0' }],
   },
   'gives up a commit after a temporary error': {
-    file: `${group}/offset-commits.ts`,
+    file: `${client}/consumer/progress/offset-commits.ts`,
     right: 'error instanceof LostError || !(isOutdated(error) || isRetriable(error))',
     wrong: 'error instanceof Error',
     also: [
       {
-        file: `${client}/offsets.ts`,
+        file: `${client}/cluster/group-offsets.ts`,
         right: 'a => a.topics[0]?.partitions[0]?.errorCode ?? 0,\n  )',
         wrong: 'a => a.topics[0]?.partitions[0]?.errorCode ?? 0,\n    { retryForMs: 0 },\n  )',
       },

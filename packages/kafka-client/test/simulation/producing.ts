@@ -1,6 +1,6 @@
 import { metadataMaxAgeMs, type Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { type OutgoingRecord, Producer } from '../../src/index.ts'
-import { partitionOf } from '../../src/partitioner.ts'
+import { partitionOf } from '../../src/producer/partitioner.ts'
 import type { VisibleLog } from './logs.ts'
 import { copiesTopic, fleetingTopic, type Site, topics } from './site.ts'
 

@@ -1,0 +1,350 @@
+import type { ScramMechanism } from '@vivarium/kafka-protocol'
+import type { BrokerInfo, Cluster } from '../cluster/cluster.ts'
+import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts'
+import type { TopicInfo } from '../cluster/known-topics.ts'
+import { listOffsets, type OffsetSpec } from '../cluster/log-offsets.ts'
+import { checkNames } from '../common/checks.ts'
+import type { PartitionOffset, TopicPartition } from '../common/records.ts'
+import * as acls from './acls.ts'
+import * as configs from './configs.ts'
+import * as features from './features.ts'
+import * as groups from './groups.ts'
+import * as logDirs from './log-directories.ts'
+import * as quotas from './quotas.ts'
+import * as reassignments from './reassignments.ts'
+import { deleteRecordsBefore } from './records.ts'
+import * as shareGroups from './share-groups.ts'
+import * as tokens from './tokens.ts'
+import * as topics from './topics.ts'
+import * as transactions from './transactions.ts'
+import * as users from './users.ts'
+
+export interface ClusterInfo {
+  clusterId: string | null
+  /** −1 while the cluster has no controller. */
+  controllerId: number
+  /** The live brokers, sorted by id. */
+  brokers: (BrokerInfo & { id: number })[]
+}
+
+/**
+ * Administers a cluster. The methods are named after those of Java's `Admin`. They retry temporary errors, and reject with a
+ * `ServerError`; if brokers refuse only some partitions, it is a `PartitionsError`, and the other partitions are done.
+ *
+ * It uses the connections of its `Cluster`, so there is nothing to close.
+ */
+export class Admin {
+  readonly #cluster: Cluster
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  // Cluster
+
+  async describeCluster(): Promise<ClusterInfo> {
+    await this.#cluster.refresh([])
+    const { clusterId, controllerId, brokers } = this.#cluster
+    const list = [...brokers].map(([id, broker]) => ({ id, ...broker }))
+    return { clusterId, controllerId, brokers: list.sort((a, b) => a.id - b.id) }
+  }
+
+  describeFeatures(): Promise<features.Feature[]> {
+    return features.describeFeatures(this.#cluster)
+  }
+
+  /** Sets the levels of features; 0 turns one off. Lowering a level needs `isDowngrade`. Brokers with ZooKeeper refuse this. */
+  async updateFeatures(
+    levels: Readonly<Record<string, number>>,
+    options: { isDowngrade?: boolean } = {},
+  ): Promise<void> {
+    for (const [name, level] of Object.entries(levels))
+      await features.updateFeature(this.#cluster, name, level, options)
+  }
+
+  // Topics and records
+
+  /** Returns the sorted names of all topics. `listInternal` includes Kafka's own, such as `__consumer_offsets`. */
+  async listTopics({ listInternal = false } = {}): Promise<string[]> {
+    const found = await this.#cluster.refresh(null)
+    return found.flatMap(({ name, isInternal }) => (isInternal && !listInternal ? [] : [name])).sort()
+  }
+
+  /** Returns the leaders, replicas and ISR of some topics, or of all. Rejects if one does not exist. */
+  describeTopics(names: readonly string[] | null = null): Promise<TopicInfo[]> {
+    return topics.describeTopics(this.#cluster, names)
+  }
+
+  /** Creates topics and waits until their partitions have leaders. Existing topics are left as they are, unless `mustBeNew`. */
+  createTopics(newTopics: readonly topics.NewTopic[], options?: topics.CreateOptions): Promise<void> {
+    return topics.createTopics(this.#cluster, newTopics, options)
+  }
+
+  /** Deletes topics, and waits until no broker lists them. Ignores those that do not exist. */
+  deleteTopics(names: readonly string[]): Promise<void> {
+    return topics.deleteTopics(this.#cluster, names)
+  }
+
+  /** Raises the number of partitions to `totalCount`. Keys may then map to other partitions. `replicas` places the new ones. */
+  createPartitions(
+    topic: string,
+    totalCount: number,
+    options?: { replicas?: topics.Replicas | null },
+  ): Promise<void> {
+    return topics.addPartitions(this.#cluster, topic, totalCount, options)
+  }
+
+  /** Looks up an offset in each partition. Omits partitions that have none, such as those without records since a timestamp. */
+  listOffsets(
+    partitions: readonly TopicPartition[],
+    at: OffsetSpec,
+    options?: { isReadCommitted?: boolean },
+  ): Promise<PartitionOffset[]> {
+    return listOffsets(this.#cluster, partitions, at, options)
+  }
+
+  /** Deletes all records before these offsets; −1 stands for the end. Returns the new log start offsets. */
+  deleteRecords(before: readonly PartitionOffset[]): Promise<PartitionOffset[]> {
+    return deleteRecordsBefore(this.#cluster, before)
+  }
+
+  // Configuration
+
+  /** Returns the configuration of a topic, broker, broker logger or group: all entries, or those with these names. */
+  describeConfigs(
+    resource: configs.ConfigResource,
+    names: readonly string[] | null = null,
+  ): Promise<configs.ConfigEntry[]> {
+    return configs.describeConfigs(this.#cluster, resource, names)
+  }
+
+  /** Like `describeConfigs` for many topics, with few requests. Omits topics that do not exist. */
+  describeTopicConfigs(
+    topicNames: readonly string[],
+    names: readonly string[] | null = null,
+  ): Promise<Map<string, configs.ConfigEntry[]>> {
+    return configs.describeTopicConfigs(this.#cluster, topicNames, names)
+  }
+
+  /**
+   * Changes only the given entries, like Java's `incrementalAlterConfigs`; null restores the default. Waits until the brokers report
+   * the new values, unless `awaitsBrokers` is false.
+   */
+  alterConfigs(
+    resource: configs.ConfigResource,
+    changes: Readonly<Record<string, string | null>>,
+    options?: { awaitsBrokers?: boolean },
+  ): Promise<void> {
+    return configs.alterConfigs(this.#cluster, resource, changes, options)
+  }
+
+  /** Returns the names of the resources of one type; of groups, those that have a configuration. Needs Kafka 4.1. */
+  listConfigResources(type: configs.ConfigResource['type']): Promise<string[]> {
+    return configs.listConfigResources(this.#cluster, type)
+  }
+
+  // Groups
+
+  /** Lists the groups of all types, sorted by id. */
+  listGroups(filter?: groups.GroupFilter): Promise<groups.ListedGroup[]> {
+    return groups.findGroups(this.#cluster, filter)
+  }
+
+  /** Describes groups of any type, with their members. A group that does not exist has the state `Dead`. */
+  async describeConsumerGroups(groupIds: readonly string[]): Promise<groups.GroupInfo[]> {
+    checkNames(groupIds, 'group ids')
+    return Promise.all(groupIds.map(id => groups.describeGroup(this.#cluster, id)))
+  }
+
+  /** Deletes groups of any type, with their offsets. They must have no members. */
+  async deleteConsumerGroups(groupIds: readonly string[]): Promise<void> {
+    checkNames(groupIds, 'group ids')
+    for (const id of groupIds) await groups.deleteGroup(this.#cluster, id)
+  }
+
+  /** Removes members, for example after a crash, so that the others get their partitions at once. Needs Kafka 2.4. */
+  removeMembersFromConsumerGroup(
+    groupId: string,
+    members: readonly Pick<groups.GroupMemberInfo, 'memberId' | 'instanceId'>[],
+  ): Promise<void> {
+    return groups.removeMembers(this.#cluster, groupId, members)
+  }
+
+  /** Returns the committed offsets in some partitions, or in all. `requireStable` waits for open transactions that contain them. */
+  listConsumerGroupOffsets(
+    groupId: string,
+    partitions: readonly TopicPartition[] | null = null,
+    { requireStable = false } = {},
+  ): Promise<PartitionOffset[]> {
+    return committedOffsets(this.#cluster, groupId, partitions, { awaitsTransactions: requireStable })
+  }
+
+  /** Resets the offsets of a group that has no members. */
+  alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    return commitOffsets(this.#cluster, offsets, { groupId })
+  }
+
+  /** Deletes committed offsets. No member may be subscribed to their topics. */
+  deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void> {
+    return groups.deleteOffsets(this.#cluster, groupId, partitions)
+  }
+
+  // Share groups, which `JobQueue` uses
+
+  async describeShareGroups(groupIds: readonly string[]): Promise<shareGroups.ShareGroupInfo[]> {
+    checkNames(groupIds, 'group ids')
+    return Promise.all(groupIds.map(id => shareGroups.describeShareGroup(this.#cluster, id)))
+  }
+
+  /** Returns the start offset and lag of a share group in each partition that it reads or has read. */
+  listShareGroupOffsets(groupId: string): Promise<shareGroups.ShareGroupProgress[]> {
+    return shareGroups.shareGroupProgress(this.#cluster, groupId)
+  }
+
+  /** Resets the start offsets of a share group that has no members. */
+  alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void> {
+    return shareGroups.resetShareGroup(this.#cluster, groupId, offsets)
+  }
+
+  /** Deletes the offsets that a share group without members has in some topics. */
+  deleteShareGroupOffsets(groupId: string, topicNames: readonly string[]): Promise<void> {
+    return shareGroups.deleteShareGroupOffsets(this.#cluster, groupId, topicNames)
+  }
+
+  // Replicas
+
+  /** Starts or cancels reassignments. `listPartitionReassignments` shows those that are still running. */
+  alterPartitionReassignments(changes: readonly reassignments.PartitionReassignment[]): Promise<void> {
+    return reassignments.reassignPartitions(this.#cluster, changes)
+  }
+
+  listPartitionReassignments(): Promise<reassignments.OngoingReassignment[]> {
+    return reassignments.listReassignments(this.#cluster)
+  }
+
+  /**
+   * Elects the preferred leaders of some partitions, or of all, and returns the result for each. With `isUnclean`, elects any replica
+   * where there is no leader; records that it lacks are lost.
+   */
+  electLeaders(
+    partitions: readonly TopicPartition[] | null,
+    options?: { isUnclean?: boolean },
+  ): Promise<reassignments.Election[]> {
+    return reassignments.electLeaders(this.#cluster, partitions, options)
+  }
+
+  /** Lists a broker's log directories, with its replicas of some partitions, or of all. */
+  describeLogDirs(
+    brokerId: number,
+    partitions: readonly TopicPartition[] | null = null,
+    options?: { timeoutMs?: number },
+  ): Promise<logDirs.LogDirectory[]> {
+    return logDirs.logDirectories(this.#cluster, brokerId, partitions, options)
+  }
+
+  /** Moves a broker's replicas to another of its log directories. The copies are listed as `isFuture` until they are complete. */
+  alterReplicaLogDirs(brokerId: number, path: string, partitions: readonly TopicPartition[]): Promise<void> {
+    return logDirs.moveToDirectory(this.#cluster, brokerId, path, partitions)
+  }
+
+  // Security
+
+  createAcls(bindings: readonly acls.Acl[]): Promise<void> {
+    return acls.createAcls(this.#cluster, bindings)
+  }
+
+  describeAcls(filter?: acls.AclFilter): Promise<acls.Acl[]> {
+    return acls.listAcls(this.#cluster, filter)
+  }
+
+  /** Deletes all ACLs that match, and returns them. */
+  deleteAcls(filter: acls.AclFilter): Promise<acls.Acl[]> {
+    return acls.deleteAcls(this.#cluster, filter)
+  }
+
+  /** Lists the quotas whose entity matches all the given names. */
+  describeClientQuotas(entity?: quotas.QuotaEntity): Promise<quotas.Quota[]> {
+    return quotas.listQuotas(this.#cluster, entity)
+  }
+
+  /** Sets limits such as `producer_byte_rate`; null removes one. */
+  alterClientQuotas(
+    entity: quotas.QuotaEntity,
+    limits: Readonly<Record<string, number | null>>,
+  ): Promise<void> {
+    return quotas.alterQuotas(this.#cluster, entity, limits)
+  }
+
+  /** Lists the SCRAM credentials of some users, or of all. Omits users without any. */
+  describeUserScramCredentials(names: readonly string[] | null = null): Promise<users.ScramUser[]> {
+    return users.listUsers(this.#cluster, names)
+  }
+
+  /** Sets a user's password, or deletes it (null). Only its salted hash is sent. The default mechanism is SCRAM-SHA-512. */
+  alterUserScramCredentials(
+    user: string,
+    password: string | null,
+    options: { mechanism?: ScramMechanism; iterations?: number } = {},
+  ): Promise<void> {
+    return password === null
+      ? users.deletePassword(this.#cluster, user, options.mechanism ?? 'SCRAM-SHA-512')
+      : users.setPassword(this.#cluster, user, password, options)
+  }
+
+  /** Creates a token for this client's user, or for another `owner`. By default, it lives as long as the brokers allow. */
+  createDelegationToken(options?: {
+    owner?: string | null
+    renewers?: readonly string[]
+    maxLifetimeMs?: number
+  }): Promise<tokens.DelegationToken> {
+    return tokens.createDelegationToken(this.#cluster, options)
+  }
+
+  /** Lists the tokens that this client's user may see, or those of some owners. */
+  describeDelegationToken(owners: readonly string[] | null = null): Promise<tokens.DelegationToken[]> {
+    return tokens.listDelegationTokens(this.#cluster, owners)
+  }
+
+  /** Renews a token for `periodMs`, by default for as long as the brokers allow. Returns its expiry time. */
+  renewDelegationToken(hmac: Buffer, periodMs?: number): Promise<number> {
+    return tokens.renewDelegationToken(this.#cluster, hmac, periodMs)
+  }
+
+  /** Lets a token expire in `periodMs`, by default now. Returns its expiry time. */
+  expireDelegationToken(hmac: Buffer, periodMs?: number): Promise<number> {
+    return tokens.expireDelegationToken(this.#cluster, hmac, periodMs)
+  }
+
+  // Transactions
+
+  /** Lists transactional ids with their last transactions. `olderThanMs` needs Kafka 3.8. */
+  listTransactions(filter?: {
+    states?: readonly string[]
+    producerIds?: readonly number[]
+    olderThanMs?: number
+  }): Promise<transactions.ListedTransaction[]> {
+    return transactions.listTransactions(this.#cluster, filter)
+  }
+
+  /** Rejects with TRANSACTIONAL_ID_NOT_FOUND if no producer has used one of the ids. */
+  async describeTransactions(transactionalIds: readonly string[]): Promise<transactions.TransactionInfo[]> {
+    checkNames(transactionalIds, 'transactional ids')
+    return Promise.all(transactionalIds.map(id => transactions.describeTransaction(this.#cluster, id)))
+  }
+
+  /** Lists the producers known to the leaders of partitions, or to their replicas on `broker`. */
+  describeProducers(
+    partitions: readonly TopicPartition[],
+    options?: { broker?: number | null },
+  ): Promise<transactions.ProducerInfo[]> {
+    return transactions.describeProducers(this.#cluster, partitions, options)
+  }
+
+  /** Aborts a hanging transaction in one partition, without its coordinator. `describeProducers` shows the producer. */
+  abortTransaction(
+    partition: TopicPartition,
+    producer: Pick<transactions.ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>,
+  ): Promise<void> {
+    return transactions.abortTransaction(this.#cluster, partition, producer)
+  }
+}

@@ -1,0 +1,118 @@
+import {
+  alterPartitionReassignments,
+  electLeaders as electLeadersApi,
+  errorCode,
+  listPartitionReassignments,
+} from '@vivarium/kafka-protocol'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, PartitionsError, ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
+
+/** The brokers to which a partition moves; the first becomes its leader. Null cancels a move. */
+export interface PartitionReassignment extends TopicPartition {
+  replicas: readonly number[] | null
+}
+
+/** A move in progress. */
+export interface OngoingReassignment extends TopicPartition {
+  replicas: number[]
+  adding: number[]
+  removing: number[]
+}
+
+/** Kafka's numbers. */
+const types = { preferred: 0, unclean: 1 } as const
+
+/**
+ * Starts to move partitions to other brokers. `listReassignments` lists those that have not ended. If it rejects with a PartitionsError, the
+ * other partitions move.
+ */
+export async function reassignPartitions(
+  cluster: Cluster,
+  moves: readonly PartitionReassignment[],
+): Promise<void> {
+  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, list]) => ({
+    name,
+    partitions: list.map(({ partition, replicas }) => ({
+      partitionIndex: partition,
+      replicas: replicas === null ? null : [...replicas],
+    })),
+  }))
+  const answer = await cluster.controller(
+    alterPartitionReassignments,
+    { topics, timeoutMs: cluster.requestTimeoutMs },
+    ({ errorCode: code }) => [code],
+  )
+  check(answer.errorCode, 'moving replicas', answer.errorMessage)
+  const refusals = answer.responses.flatMap(({ name: topic, partitions }) =>
+    partitions.flatMap(({ partitionIndex: partition, errorCode: code, errorMessage }) => {
+      const what = `moving replicas of ${topic}-${partition}`
+      return code === 0 ? [] : [{ topic, partition, error: new ServerError(code, what, errorMessage) }]
+    }),
+  )
+  if (refusals.length > 0) throw new PartitionsError(refusals)
+}
+
+export async function listReassignments(cluster: Cluster): Promise<OngoingReassignment[]> {
+  const answer = await cluster.controller(
+    listPartitionReassignments,
+    { topics: null, timeoutMs: cluster.requestTimeoutMs },
+    ({ errorCode: code }) => [code],
+  )
+  check(answer.errorCode, 'listing moves of replicas', answer.errorMessage)
+  return answer.topics.flatMap(({ name, partitions }) =>
+    partitions.map(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => ({
+      topic: name,
+      partition: partitionIndex,
+      replicas,
+      adding: addingReplicas,
+      removing: removingReplicas,
+    })),
+  )
+}
+
+/** The result for one partition. */
+export interface Election extends TopicPartition {
+  /** Null if it has a new leader. ELECTION_NOT_NEEDED: the right replica leads it already. */
+  error: ServerError | null
+}
+
+/**
+ * Makes the first replica the leader of partitions, or of all (null), if it is in sync. With `isUnclean`, elects any replica for those
+ * without a leader; records that it lacks are lost.
+ */
+export async function electLeaders(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[] | null,
+  { isUnclean = false } = {},
+): Promise<Election[]> {
+  const topicPartitions =
+    partitions === null
+      ? null
+      : [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, list]) => ({
+          topic,
+          partitions: list.map(({ partition }) => partition),
+        }))
+  const electionType = isUnclean ? types.unclean : types.preferred
+  const answer = await cluster.controller(
+    electLeadersApi,
+    { electionType, topicPartitions, timeoutMs: cluster.requestTimeoutMs },
+    ({ errorCode: code }) => [code],
+  )
+  check(answer.errorCode, 'electing leaders')
+  return answer.replicaElectionResults.flatMap(({ topic, partitionResult }) =>
+    partitionResult.map(({ partitionId: partition, errorCode: code, errorMessage }) => {
+      const what = `electing the leader of ${topic}-${partition}`
+      return { topic, partition, error: code === 0 ? null : new ServerError(code, what, errorMessage) }
+    }),
+  )
+}
+
+/** Makes the first replica the leader of each partition, if it is in sync. Rejects with the first error. */
+export async function electPreferredLeaders(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<void> {
+  for (const { error } of await electLeaders(cluster, partitions))
+    if (error !== null && error.code !== errorCode.ELECTION_NOT_NEEDED) throw error
+}

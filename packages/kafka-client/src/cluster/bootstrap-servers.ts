@@ -1,0 +1,29 @@
+import { KafkaError } from '../common/errors.ts'
+import type { Address } from './connection.ts'
+
+const example = "such as 'localhost:9092'"
+
+/** Parses addresses in an array or separated by commas; people also write semicolons. IPv6 addresses need brackets, such as `[::1]:9092`. */
+export function parseBootstrapServers(options: { bootstrapServers: string | readonly string[] }): Address[] {
+  const { bootstrapServers: servers } = options ?? {}
+  if (typeof servers !== 'string' && !Array.isArray(servers)) {
+    const hint = 'brokers' in (options ?? {}) ? '; `brokers` is its name in kafkajs' : ''
+    const problem = servers === undefined ? 'is missing' : `is ${servers}`
+    throw new KafkaError(
+      `the option bootstrapServers ${problem}: give some brokers' addresses, ${example}${hint}`,
+    )
+  }
+  const entries = [servers].flat().flatMap(some => `${some}`.split(/[,;]/).map(entry => entry.trim()))
+  const addresses = entries.filter(entry => entry !== '').map(parseAddress)
+  if (addresses.length === 0)
+    throw new KafkaError(`no broker is named: give bootstrapServers host:port, ${example}`)
+  return addresses
+}
+
+/** Like Java's client, ignores a protocol such as `PLAINTEXT://`, because people copy addresses from a broker's `listeners`. */
+function parseAddress(entry: string): Address {
+  const [, host, port] = /^(?:\w+:\/\/)?\[?([^[\]/@\s]+?)\]?:(\d{1,5})$/.exec(entry) ?? []
+  if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
+    throw new KafkaError(`'${entry}' is no broker address; it takes host:port`)
+  return { host, port: Number(port) }
+}

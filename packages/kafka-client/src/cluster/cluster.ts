@@ -1,0 +1,440 @@
+import {
+  type Api,
+  type Encodable,
+  errorCode,
+  type Fields,
+  findCoordinator,
+  type Infer,
+  metadata,
+} from '@vivarium/kafka-protocol'
+import { type Clock, formatAddress, type Random } from '@vivarium/platform'
+import { checkNumbers } from '../common/checks.ts'
+import { diagnostics } from '../common/diagnostics.ts'
+import { ConnectionError, check, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import { parseBootstrapServers } from './bootstrap-servers.ts'
+import type { Address, BrokerConnection, ConnectionSettings, VersionRange } from './connection.ts'
+import { ConnectionPool, type Lane } from './connection-pool.ts'
+import { disbeliefMs, KnownTopics, type TopicInfo } from './known-topics.ts'
+import { machine } from './machine.ts'
+
+export interface ClusterOptions extends Partial<ConnectionSettings> {
+  /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
+  bootstrapServers: string | readonly string[]
+  /** Time limit for one request. */
+  requestTimeoutMs?: number
+  /** Time for which a request with a temporary error is repeated. */
+  retryForMs?: number
+  /** Age at which metadata is read again, which shows new topics and partitions. Default: 5 minutes. */
+  metadataMaxAgeMs?: number
+  /** Tests can replace random numbers, as well as network and clock. */
+  random?: Random
+}
+
+export interface BrokerInfo extends Address {
+  /** Null if the broker has none. */
+  rack: string | null
+}
+
+interface RequestOptions {
+  lane?: Lane | undefined
+  timeoutMs?: number | undefined
+  /** Versions of the request to choose from; by default the usual ones. */
+  versions?: VersionRange | undefined
+}
+
+const firstPauseMs = 20
+const longestPauseMs = 1_000
+/** All brokers know a new topic after this time. */
+const newTopicMs = 1_000
+const recheckMs = 100
+/** After this time without any broker, a warning gives the reason. The client keeps trying, because brokers may be starting. */
+const silentMs = 3_000
+/** The same warning is not repeated within this time. */
+const sameWarningMs = 5_000
+
+/**
+ * A client's view of a cluster. Finds leaders, coordinators and the controller, reconnects when connections break, and repeats
+ * requests that fail with a temporary error. All other classes of this package use it.
+ */
+export class Cluster implements AsyncDisposable {
+  readonly clientId: string
+  readonly requestTimeoutMs: number
+  readonly retryForMs: number
+  readonly metadataMaxAgeMs: number
+  /** Clock for all classes that use this cluster. */
+  readonly clock: Clock
+  readonly random: Random
+  readonly #bootstrap: readonly Address[]
+  readonly #pool: ConnectionPool
+  readonly #topics: KnownTopics
+  /** Addresses that failed last time. Others are tried first. */
+  readonly #suspects = new Set<string>()
+  readonly #coordinators = new Map<string, number>()
+  readonly #closing = new AbortController()
+  #brokers = new Map<number, BrokerInfo>()
+  /** Time at which this client first found no broker; null once one has answered, or after the warning. */
+  #searchingSinceMs: number | null = Number.POSITIVE_INFINITY
+  #isUnreachable = false
+  #controllerId = -1
+  #clusterId: string | null = null
+  /** Times of the latest warnings, by their text. */
+  readonly #warnings = new Map<string, number>()
+  #refreshing = new Map<string, Promise<TopicInfo[]>>()
+
+  constructor(options: ClusterOptions) {
+    this.#bootstrap = parseBootstrapServers(options)
+    checkNumbers(options, { requestTimeoutMs: 0, connectTimeoutMs: 0, retryForMs: 0, metadataMaxAgeMs: 0 })
+    this.requestTimeoutMs = options.requestTimeoutMs ?? 30_000
+    this.retryForMs = options.retryForMs ?? 60_000
+    this.metadataMaxAgeMs = options.metadataMaxAgeMs ?? 300_000
+    const { network = machine.network, clock = machine.clock, random = machine.random } = options
+    this.clock = clock
+    this.random = random
+    this.#topics = new KnownTopics(this.metadataMaxAgeMs)
+    this.clientId = options.clientId ?? 'vivarium'
+    this.#pool = new ConnectionPool({
+      clientId: this.clientId,
+      connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
+      tls: options.tls,
+      sasl: options.sasl,
+      network,
+      clock,
+    })
+  }
+
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted
+  }
+
+  /** Aborted when this client closes. */
+  get closing(): AbortSignal {
+    return this.#closing.signal
+  }
+
+  /** Whether the last search for any broker has failed. */
+  get isUnreachable(): boolean {
+    return this.#isUnreachable
+  }
+
+  get clusterId(): string | null {
+    return this.#clusterId
+  }
+
+  get controllerId(): number {
+    return this.#controllerId
+  }
+
+  /** The brokers by id, from the last metadata. */
+  get brokers(): ReadonlyMap<number, BrokerInfo> {
+    return this.#brokers
+  }
+
+  /** The level of an extension that all brokers have, such as `transaction.version`; 0 if it is off. */
+  levelOf(feature: string): number {
+    return this.#pool.features.levels.get(feature) ?? 0
+  }
+
+  /** Reads the metadata of some topics, or of all (null). Omits topics that do not exist, and does not create them. */
+  refresh(names: readonly string[] | null): Promise<TopicInfo[]> {
+    const key = names === null ? '*' : [...names].sort().join(' ')
+    const running = this.#refreshing.get(key)
+    if (running !== undefined) return running
+    const asked = this.#askMetadata(names).finally(() => this.#refreshing.delete(key))
+    this.#refreshing.set(key, asked)
+    return asked
+  }
+
+  async #askMetadata(names: readonly string[] | null): Promise<TopicInfo[]> {
+    const topics = names === null ? null : names.map(name => ({ name }))
+    const answer = await this.#ask(metadata, { topics, allowAutoTopicCreation: false }, ({ brokers }) => {
+      if (brokers.length === 0) throw new ConnectionError('it has just started and knows no other broker')
+    })
+    this.#brokers = new Map(answer.brokers.map(({ nodeId, ...broker }) => [nodeId, broker]))
+    this.#controllerId = answer.controllerId
+    this.#clusterId = answer.clusterId
+    return this.#topics.learn(answer, names === null, this.clock.monotonicMs())
+  }
+
+  /**
+   * Returns a topic with at least one partition. Looks it up if it is not known, or was last described too long ago. Throws ServerError
+   * if it does not exist.
+   */
+  async topic(name: string): Promise<TopicInfo> {
+    if (this.isCurrent(name)) return this.#topics.get(name)!
+    const timeoutMs = this.#topics.get(name) === undefined ? newTopicMs : disbeliefMs
+    const find = async () => {
+      const [found] = await this.refresh([name])
+      if (found === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
+      if (found.partitions.length === 0)
+        throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, `topic ${name}`)
+      return found
+    }
+    try {
+      return await find()
+    } catch (error) {
+      if (!isRetriable(error)) throw error
+    }
+    // The time begins with the first answer: until then, all brokers may have been down.
+    return this.retry(find, Math.min(this.retryForMs, timeoutMs))
+  }
+
+  /**
+   * Reads the metadata of some topics, or of all (null), as `refresh` does, but does not assume at once that a missing topic is
+   * deleted: a broker that has just started does not know all topics. Consumers compare these answers to notice new topics and
+   * partitions.
+   */
+  async topics(names: readonly string[] | null): Promise<TopicInfo[]> {
+    for (;;) {
+      const found = await this.refresh(names)
+      if (!this.#topics.hasDoubts(names)) return found
+      await this.pause(recheckMs)
+    }
+  }
+
+  /** A topic as the last metadata describes it. */
+  known(name: string): TopicInfo | undefined {
+    return this.#topics.get(name)
+  }
+
+  /** Whether a topic was described recently enough to trust its number of partitions. Looks it up again before it gets too old. */
+  isCurrent(name: string): boolean {
+    const nowMs = this.clock.monotonicMs()
+    if (this.#topics.isDueForRenewal(name, nowMs))
+      // Callers continue with the known metadata. After a failure, the next call tries again.
+      this.refresh([name]).catch(() => {})
+    return this.#topics.isCurrent(name, nowMs)
+  }
+
+  /** Forgets topics that this client has deleted. */
+  forget(names: readonly string[]): void {
+    this.#topics.forget(names)
+  }
+
+  /** The id of a partition's leader from the last metadata, or null. */
+  leaderOf(topic: string, partition: number): number | null {
+    const leader = this.known(topic)?.partitions[partition]?.leader ?? -1
+    return leader < 0 || !this.#brokers.has(leader) ? null : leader
+  }
+
+  /**
+   * The epoch of a partition's leader from the last metadata. Requests name it, so that a replica that no longer leads does not answer
+   * them (KIP-320). -1 if it is unknown.
+   */
+  leaderEpochOf(topic: string, partition: number): number {
+    return this.known(topic)?.partitions[partition]?.leaderEpoch ?? -1
+  }
+
+  /** Sends a request to any broker that can be reached. Retries while no broker can be reached. */
+  any<Q extends Fields, R extends Fields>(api: Api<Q, R>, body: Encodable<Infer<Q>>): Promise<Infer<R>> {
+    return this.#ask(api, body, () => {})
+  }
+
+  /** Tries all brokers in turn. `verify` throws if an answer is unusable. */
+  #ask<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    verify: (answer: Infer<R>) => void,
+  ): Promise<Infer<R>> {
+    return this.retry(async () => {
+      const problems: string[] = []
+      for (const address of this.#addresses()) {
+        const name = formatAddress(address)
+        try {
+          const connection = await this.#pool.connect(address, 'control')
+          const answer = await connection.request(api, body, this.requestTimeoutMs)
+          verify(answer)
+          this.#suspects.delete(name)
+          this.#searchingSinceMs = null
+          this.#isUnreachable = false
+          return answer
+        } catch (error) {
+          if (!isRetriable(error)) throw error
+          this.#suspects.add(name)
+          problems.push((error as Error).message)
+        }
+      }
+      const error = new ConnectionError(`No broker is reachable: ${problems.join('; ')}`)
+      this.#isUnreachable = true
+      this.#explainSilence(error)
+      throw error
+    })
+  }
+
+  /** Warns once why no broker has answered yet. The cause may be a wrong port or missing TLS. */
+  #explainSilence(error: Error): void {
+    if (this.#searchingSinceMs === null) return
+    const nowMs = this.clock.monotonicMs()
+    this.#searchingSinceMs = Math.min(this.#searchingSinceMs, nowMs)
+    if (nowMs - this.#searchingSinceMs < silentMs) return
+    this.#searchingSinceMs = null
+    if (!diagnostics.warning.hasSubscribers) process.emitWarning(error.message, 'KafkaWarning')
+  }
+
+  /** Informs subscribers of a problem that this client tries to solve. Reports one that lasts every few seconds, not with each attempt. */
+  warn(error: Error): void {
+    const { warning } = diagnostics
+    if (!warning.hasSubscribers) return
+    const nowMs = this.clock.monotonicMs()
+    for (const [message, atMs] of this.#warnings)
+      if (nowMs - atMs >= sameWarningMs) this.#warnings.delete(message)
+    if (this.#warnings.has(error.message)) return
+    this.#warnings.set(error.message, nowMs)
+    warning.publish({ clientId: this.clientId, message: error.message, error })
+  }
+
+  /** Remembers that a broker does not answer in time, so that requests to any broker try the others first. */
+  suspect(id: number): void {
+    const address = this.#brokers.get(id)
+    if (address !== undefined) this.#suspects.add(formatAddress(address))
+  }
+
+  /** All known addresses. Those that failed last are at the end. */
+  #addresses(): Address[] {
+    const byName = new Map(
+      [...this.#brokers.values(), ...this.#bootstrap].map(address => [formatAddress(address), address]),
+    )
+    const isSuspect = ([name]: [string, Address]) => Number(this.#suspects.has(name))
+    return [...byName].sort((a, b) => isSuspect(a) - isSuspect(b)).map(([, address]) => address)
+  }
+
+  /** Sends a request to one broker, without retries. */
+  async broker<Q extends Fields, R extends Fields>(
+    id: number,
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    options: RequestOptions = {},
+  ): Promise<Infer<R>> {
+    const connection = await this.connection(id, options.lane)
+    return connection.request(api, body, options.timeoutMs ?? this.requestTimeoutMs, options.versions)
+  }
+
+  async connection(id: number, lane: Lane = 'control'): Promise<BrokerConnection> {
+    if (!this.#brokers.has(id)) await this.refresh([])
+    const address = this.#brokers.get(id)
+    // The broker may be restarting.
+    if (address === undefined) throw new ConnectionError(`broker ${id} is not available`)
+    try {
+      return await this.#pool.connect(address, lane)
+    } catch (error) {
+      // The broker may have returned at another address, which the next attempt looks up.
+      if (this.#brokers.get(id) === address) this.#brokers.delete(id)
+      throw error
+    }
+  }
+
+  /**
+   * Sends a request to the controller, and retries while another broker takes that role. `codesOf` returns a response's error
+   * codes.
+   */
+  controller<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    codesOf: (answer: Infer<R>) => readonly number[],
+  ): Promise<Infer<R>> {
+    return this.retry(async () => {
+      if (!this.#brokers.has(this.#controllerId)) await this.refresh([])
+      if (this.#controllerId < 0)
+        throw new ServerError(errorCode.NOT_CONTROLLER, 'the controller', 'The cluster has no controller.')
+      try {
+        const answer = await this.broker(this.#controllerId, api, body)
+        if (codesOf(answer).includes(errorCode.NOT_CONTROLLER))
+          throw new ServerError(errorCode.NOT_CONTROLLER, api.name)
+        return answer
+      } catch (error) {
+        this.#controllerId = -1
+        throw error
+      }
+    })
+  }
+
+  /**
+   * Sends a request to the coordinator of a group or transactional id. If the response says that the coordinator has moved, looks
+   * for the new one and retries. Other errors are left to the caller.
+   */
+  coordinator<Q extends Fields, R extends Fields>(
+    kind: 'group' | 'transaction',
+    key: string,
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    codeOf: (answer: Infer<R>) => number,
+    options: RequestOptions & { retryForMs?: number } = {},
+  ): Promise<Infer<R>> {
+    const name = `${kind} ${key}`
+    return this.retry(async () => {
+      try {
+        const id = this.#coordinators.get(name) ?? (await this.#findCoordinator(kind, key))
+        const answer = await this.broker(id, api, body, options)
+        const code = codeOf(answer)
+        if (
+          code === errorCode.NOT_COORDINATOR ||
+          code === errorCode.COORDINATOR_NOT_AVAILABLE ||
+          code === errorCode.COORDINATOR_LOAD_IN_PROGRESS
+        )
+          throw new ServerError(code, `${api.name} for ${name}`)
+        return answer
+      } catch (error) {
+        this.#coordinators.delete(name)
+        throw error
+      }
+    }, options.retryForMs)
+  }
+
+  async #findCoordinator(kind: 'group' | 'transaction', key: string): Promise<number> {
+    const answer = await this.any(findCoordinator, { key, keyType: kind === 'group' ? 0 : 1 })
+    check(answer.errorCode, `finding the coordinator of ${kind} ${key}`, answer.errorMessage)
+    const { nodeId: id, host, port } = answer
+    this.#brokers.set(id, { host, port, rack: this.#brokers.get(id)?.rack ?? null })
+    this.#coordinators.set(`${kind} ${key}`, id)
+    return id
+  }
+
+  /** Finds the broker that coordinates a group or transactional id. */
+  coordinatorOf(kind: 'group' | 'transaction', key: string): Promise<BrokerInfo & { id: number }> {
+    return this.retry(async () => {
+      const known = this.#coordinators.get(`${kind} ${key}`) ?? -1
+      const id = this.#brokers.has(known) ? known : await this.#findCoordinator(kind, key)
+      return { id, ...this.#brokers.get(id)! }
+    })
+  }
+
+  /** Repeats `attempt` with growing pauses while it fails with a temporary error, for at most `forMs`. */
+  async retry<T>(attempt: () => Promise<T>, forMs: number = this.retryForMs): Promise<T> {
+    const deadlineMs = this.clock.monotonicMs() + forMs
+    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+      if (this.isClosed) throw new KafkaError('the client is closed')
+      try {
+        return await attempt()
+      } catch (error) {
+        if (!isRetriable(error) || this.isClosed || this.clock.monotonicMs() + pauseMs > deadlineMs)
+          throw error
+        this.warn(error as Error)
+      }
+      await this.pause(pauseMs)
+    }
+  }
+
+  /** Waits for `ms`, or until the client is closed. */
+  pause(ms: number): Promise<void> {
+    const { signal } = this.#closing
+    if (signal.aborted) return Promise.resolve()
+    return new Promise(resolve => {
+      const end = () => {
+        timer.cancel()
+        signal.removeEventListener('abort', end)
+        resolve()
+      }
+      const timer = this.clock.after(ms, end)
+      signal.addEventListener('abort', end)
+    })
+  }
+
+  /** Closes all connections. Unanswered requests are rejected. */
+  async close(): Promise<void> {
+    this.#closing.abort()
+    await this.#pool.close()
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+}

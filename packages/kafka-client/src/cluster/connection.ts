@@ -1,0 +1,363 @@
+import type { ConnectionOptions as TlsOptions } from 'node:tls'
+import { MalformedBytesError } from '@vivarium/bytes'
+import {
+  type Api,
+  apiVersions,
+  decodeResponse,
+  type Encodable,
+  encodeRequestPieces,
+  errorCode,
+  type Fields,
+  type Infer,
+  MissingFieldError,
+  produce,
+  type Sasl,
+  SaslError,
+  saslAuthenticate,
+  saslHandshake,
+  saslLogin,
+} from '@vivarium/kafka-protocol'
+import { type Clock, type Connection, type Network, receiveInto, type Timer } from '@vivarium/platform'
+import { diagnostics } from '../common/diagnostics.ts'
+import { ConnectionError, check, KafkaError, ServerError } from '../common/errors.ts'
+import { Frames } from './frames.ts'
+import { connectTls } from './machine.ts'
+
+export interface Address {
+  host: string
+  port: number
+}
+
+export interface ConnectionSettings {
+  clientId: string
+  connectTimeoutMs: number
+  /** `true` for TLS with Node's defaults. */
+  tls?: TlsOptions | true | undefined
+  sasl?: Sasl | undefined
+  /** Tests can replace network and clock. Connections with TLS always use Node's network. */
+  network: Network
+  clock: Clock
+}
+
+const maxResponseBytes = 256 * 1024 * 1024
+/** Brokers with this version of Produce answer at once and expect the client to wait, instead of waiting themselves (KIP-219). */
+const firstQuietProduce = 6
+const longestQuietMs = 60_000
+/** Part of a login's lifetime in which its connection is used (KIP-368). */
+const usableShare = 0.85
+
+/**
+ * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch 13, OffsetCommit
+ * 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to the newer kind of transactions.
+ */
+const highestVersions: Readonly<Record<string, number>> = {
+  Produce: 11,
+  Fetch: 12,
+  Metadata: 12,
+  OffsetCommit: 9,
+  OffsetFetch: 7,
+  FindCoordinator: 3,
+  LeaveGroup: 2,
+  DeleteTopics: 5,
+  InitProducerId: 5,
+  AddPartitionsToTxn: 3,
+  AddOffsetsToTxn: 3,
+  EndTxn: 3,
+  TxnOffsetCommit: 3,
+}
+
+/** Extensions that all brokers of a cluster have, and their levels (KIP-584). The epoch grows with each change. */
+export interface ClusterFeatures {
+  readonly epoch: number
+  readonly levels: ReadonlyMap<string, number>
+}
+
+/** Lowest and highest version of a request. */
+export type VersionRange = readonly [number, number]
+
+interface Waiting {
+  resolve: (frame: Buffer) => void
+  reject: (error: Error) => void
+  timer: Timer
+}
+
+/** How this client introduces itself to brokers. */
+export const software = { clientSoftwareName: 'vivarium', clientSoftwareVersion: '0.1.0' }
+
+/** A connection to a broker. Chooses the newest version of each request that both sides support. */
+export class BrokerConnection {
+  readonly address: Address
+  /** Lowest and highest version of each API key. */
+  readonly versions = new Map<number, VersionRange>()
+  /** The extensions that were on in the cluster when this connection was opened. */
+  features: ClusterFeatures = { epoch: -1, levels: new Map() }
+  readonly #connection: Connection
+  readonly #clientId: string
+  readonly #clock: Clock
+  readonly #waiting = new Map<number, Waiting>()
+  #nextCorrelationId = 0
+  /** Whether the versions are known and the login is complete. */
+  #isReady = false
+  /** Whether the broker has answered any request other than those that open a connection. */
+  #hasServed = false
+  #closed: Error | null = null
+  /** The client's quota is exceeded until this time, so the broker serves no request before it (KIP-219). */
+  #quietUntilMs = 0
+  /** Callbacks that end the waiting of requests. */
+  readonly #quiet = new Set<() => void>()
+  /** Brokers close connections whose login has ended. So after this time, new requests use another connection. */
+  #replaceAfterMs = Number.POSITIVE_INFINITY
+
+  private constructor(address: Address, connection: Connection, { clientId, clock }: ConnectionSettings) {
+    this.address = address
+    this.#connection = connection
+    this.#clientId = clientId
+    this.#clock = clock
+    const frames = new Frames(maxResponseBytes, frame => this.#take(frame))
+    let room = frames.room()
+    receiveInto(connection, {
+      room: () => {
+        room = frames.room()
+        return room
+      },
+      received: byteCount => {
+        if (this.versions.size === 0 && isTlsAlert(room.subarray(0, byteCount)))
+          return this.#fail(new KafkaError(`${this.#name} expects TLS: give the option \`tls\``))
+        try {
+          frames.received(byteCount)
+        } catch (error) {
+          const problem = this.versions.size === 0 ? 'is not a Kafka broker' : 'sent an invalid response'
+          this.#fail(new ConnectionError(`${this.#name} ${problem}`, error))
+        }
+      },
+    })
+    connection.onClose = error => {
+      const problem = error === null ? ' closed the connection' : `: ${error.message}`
+      this.#fail(new ConnectionError(`${this.#name}${problem}${this.#hint}`, error ?? undefined))
+    }
+  }
+
+  static async open(address: Address, settings: ConnectionSettings): Promise<BrokerConnection> {
+    const broker = new BrokerConnection(address, await connect(address, settings), settings)
+    try {
+      await broker.#learnVersions(settings.connectTimeoutMs)
+      if (settings.sasl !== undefined) await broker.#authenticate(settings.sasl, settings.connectTimeoutMs)
+    } catch (error) {
+      broker.close()
+      throw error
+    }
+    broker.#isReady = true
+    broker.#tell(true)
+    return broker
+  }
+
+  get isClosed(): boolean {
+    return this.#closed !== null
+  }
+
+  /** Whether the login ends soon and no response is outstanding, so that another connection should be opened. */
+  get isOutdated(): boolean {
+    return this.#clock.monotonicMs() > this.#replaceAfterMs && this.#waiting.size === 0
+  }
+
+  /** The newest version that both sides support, or null. */
+  versionOf(
+    api: { key: number; name: string; versions: VersionRange },
+    wanted: VersionRange = [0, highestVersions[api.name] ?? 99],
+  ): number | null {
+    const theirs = this.versions.get(api.key)
+    if (theirs === undefined) return null
+    const highest = Math.min(api.versions[1], theirs[1], wanted[1])
+    return highest < Math.max(api.versions[0], theirs[0], wanted[0]) ? null : highest
+  }
+
+  request<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    timeoutMs: number,
+    versions?: VersionRange,
+  ): Promise<Infer<R>> {
+    const { request } = diagnostics
+    if (!request.hasSubscribers) return this.#request(api, body, timeoutMs, versions)
+    const trace = { clientId: this.#clientId, broker: this.#name, api: api.name }
+    return request.tracePromise(() => this.#request(api, body, timeoutMs, versions), trace)
+  }
+
+  async #request<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    timeoutMs: number,
+    versions?: VersionRange,
+  ): Promise<Infer<R>> {
+    const version = this.versionOf(api, versions)
+    if (version === null) throw this.#lacks(api)
+    if (this.#quietUntilMs > 0) await this.#keepQuiet()
+    try {
+      const frame = await this.#exchange(api, version, body, timeoutMs)
+      this.#hasServed ||= api.key !== saslHandshake.key && api.key !== saslAuthenticate.key
+      const answer = decodeResponse(api, version, frame).body
+      this.#obey(answer)
+      return answer
+    } catch (error) {
+      if (error instanceof MissingFieldError) throw this.#lacks(api, `${error.field} of `)
+      if (!(error instanceof MalformedBytesError)) throw error
+      throw new ConnectionError(`${this.#name} sent a malformed ${api.name} response`, error)
+    }
+  }
+
+  /** Waits until the broker serves requests again, or the connection is closed. */
+  async #keepQuiet(): Promise<void> {
+    const leftMs = this.#quietUntilMs - this.#clock.monotonicMs()
+    if (leftMs <= 0 || this.#closed !== null) return
+    await new Promise<void>(resolve => {
+      const end = () => {
+        timer.cancel()
+        this.#quiet.delete(end)
+        resolve()
+      }
+      const timer = this.#clock.after(leftMs, end)
+      this.#quiet.add(end)
+    })
+  }
+
+  /** Sends no requests for the time that the broker asks for. Older brokers wait themselves before they answer. */
+  #obey(answer: { throttleTimeMs?: number }): void {
+    const { throttleTimeMs = 0 } = answer
+    if (throttleTimeMs <= 0 || (this.versions.get(produce.key)?.[1] ?? 0) < firstQuietProduce) return
+    this.#quietUntilMs = this.#clock.monotonicMs() + Math.min(throttleTimeMs, longestQuietMs)
+  }
+
+  /** Sends a request that the broker does not answer (Produce with acks=0). */
+  send<Q extends Fields, R extends Fields>(api: Api<Q, R>, body: Encodable<Infer<Q>>): void {
+    if (this.#closed !== null) throw this.#closed
+    const version = this.versionOf(api)
+    if (version === null) throw this.#lacks(api)
+    const header = { correlationId: this.#nextCorrelationId++, clientId: this.#clientId }
+    this.#write(encodeRequestPieces(api, version, header, body))
+  }
+
+  #lacks({ name }: { name: string }, part = ''): ServerError {
+    const detail = `${this.#name} does not support ${part}${name}`
+    return new ServerError(errorCode.UNSUPPORTED_VERSION, name, detail)
+  }
+
+  close(): void {
+    this.#fail(new ConnectionError(`the connection to ${this.#name} was closed by this client`))
+  }
+
+  #tell(isOpen: boolean, error?: Error): void {
+    const { connection } = diagnostics
+    if (connection.hasSubscribers)
+      connection.publish({ clientId: this.#clientId, broker: this.#name, isOpen, ...(error && { error }) })
+  }
+
+  /** The likely reason why a broker closes a connection without an answer. */
+  get #hint(): string {
+    if (this.#hasServed || this.#waiting.size === 0) return ''
+    return this.versions.size === 0
+      ? ' before it answered; it may expect TLS (option `tls`)'
+      : ' after the first request; it may expect a login (option `sasl`)'
+  }
+
+  get #name(): string {
+    return `${this.address.host}:${this.address.port}`
+  }
+
+  async #learnVersions(timeoutMs: number): Promise<void> {
+    const frame = await this.#exchange(apiVersions, 3, software, timeoutMs)
+    // A broker that does not support this version of ApiVersions answers in version 0 (KIP-511).
+    const isOldest = frame.readInt16BE(4) === errorCode.UNSUPPORTED_VERSION
+    const answer = isOldest
+      ? decodeResponse(apiVersions, 0, await this.#exchange(apiVersions, 0, {}, timeoutMs)).body
+      : decodeResponse(apiVersions, 3, frame).body
+    for (const { apiKey, minVersion, maxVersion } of answer.apiKeys)
+      this.versions.set(apiKey, [minVersion, maxVersion])
+    const levels = answer.finalizedFeatures.map(
+      ({ name, maxVersionLevel }) => [name, maxVersionLevel] as const,
+    )
+    this.features = { epoch: answer.finalizedFeaturesEpoch, levels: new Map(levels) }
+  }
+
+  async #authenticate(sasl: Sasl, timeoutMs: number): Promise<void> {
+    const offer = await this.request(saslHandshake, { mechanism: sasl.mechanism }, timeoutMs)
+    check(offer.errorCode, `SASL handshake with ${this.#name}`, `it offers ${offer.mechanisms.join(', ')}`)
+    const user = 'username' in sasl ? ` as ${sasl.username}` : ''
+    try {
+      await saslLogin(sasl, async message => {
+        const reply = await this.request(saslAuthenticate, { authBytes: message }, timeoutMs)
+        check(reply.errorCode, `authentication at ${this.#name}${user}`, reply.errorMessage)
+        if (reply.sessionLifetimeMs > 0)
+          this.#replaceAfterMs = this.#clock.monotonicMs() + reply.sessionLifetimeMs * usableShare
+        return reply.authBytes
+      })
+    } catch (error) {
+      throw error instanceof SaslError ? new KafkaError(`${this.#name}: ${error.message}`) : error
+    }
+  }
+
+  #exchange<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    version: number,
+    body: Encodable<Infer<Q>>,
+    timeoutMs: number,
+  ): Promise<Buffer> {
+    if (this.#closed !== null) return Promise.reject(this.#closed)
+    const correlationId = this.#nextCorrelationId
+    this.#nextCorrelationId = (correlationId + 1) & 0x7fff_ffff
+    const pieces = encodeRequestPieces(api, version, { correlationId, clientId: this.#clientId }, body)
+    return new Promise((resolve, reject) => {
+      const timer = this.#clock.after(timeoutMs, () =>
+        this.#fail(new ConnectionError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`)),
+      )
+      this.#waiting.set(correlationId, { resolve, reject, timer })
+      this.#write(pieces)
+    })
+  }
+
+  #write(pieces: readonly Buffer[]): void {
+    if (pieces.length === 1) this.#connection.writeNow(pieces[0]!)
+    else for (const piece of pieces) this.#connection.write(piece)
+  }
+
+  #take(frame: Buffer): void {
+    const waiting = frame.length < 6 ? undefined : this.#waiting.get(frame.readInt32BE(0))
+    if (waiting === undefined) {
+      this.#fail(new ConnectionError(`${this.#name} answered a request that was not sent`))
+      return
+    }
+    this.#waiting.delete(frame.readInt32BE(0))
+    waiting.timer.cancel()
+    waiting.resolve(frame)
+  }
+
+  #fail(error: Error): void {
+    if (this.#closed !== null) return
+    this.#closed = error
+    this.#connection.destroy()
+    if (this.#isReady) this.#tell(false, error)
+    for (const { reject, timer } of this.#waiting.values()) {
+      timer.cancel()
+      reject(error)
+    }
+    this.#waiting.clear()
+    for (const end of this.#quiet) end()
+  }
+}
+
+async function connect(address: Address, settings: ConnectionSettings): Promise<Connection> {
+  const { network, tls, connectTimeoutMs: timeoutMs } = settings
+  if (tls !== undefined) return connectTls(address, tls, timeoutMs)
+  try {
+    return await network.connect(address, { timeoutMs })
+  } catch (error) {
+    throw new ConnectionError(`${address.host}:${address.port}: ${(error as Error).message}`, error)
+  }
+}
+
+/**
+ * A server that expects TLS answers other bytes with an alert. Its first byte is 21, the second is the protocol's major
+ * version.
+ */
+function isTlsAlert(bytes: Buffer): boolean {
+  return bytes[0] === 21 && bytes[1] === 3
+}

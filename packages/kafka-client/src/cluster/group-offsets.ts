@@ -1,0 +1,105 @@
+import { errorCode, offsetCommit, offsetFetch } from '@vivarium/kafka-protocol'
+import { check, ServerError } from '../common/errors.ts'
+import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
+import type { Cluster } from './cluster.ts'
+
+/** Commits offsets for a group. Throws ServerError if the group has rebalanced since. */
+export async function commitOffsets(
+  cluster: Cluster,
+  offsets: readonly PartitionOffset[],
+  member: Membership | { groupId: string },
+): Promise<void> {
+  let left = offsets
+  await cluster.retry(async () => {
+    const result = await commitOnce(cluster, left, member)
+    left = result.left
+    if (result.error !== null) throw result.error
+  })
+}
+
+/**
+ * Commits offsets. A broker that has just started may not know a topic yet, and refuses only its partitions. Returns these,
+ * with the error. Throws if it refuses others.
+ */
+export async function commitOnce(
+  cluster: Cluster,
+  offsets: readonly PartitionOffset[],
+  member: Membership | { groupId: string },
+): Promise<{ left: PartitionOffset[]; error: ServerError | null }> {
+  if (offsets.length === 0) return { left: [], error: null }
+  const isMember = 'memberId' in member
+  const answer = await cluster.coordinator(
+    'group',
+    member.groupId,
+    offsetCommit,
+    {
+      groupId: member.groupId,
+      generationIdOrMemberEpoch: isMember ? member.generationId : -1,
+      memberId: isMember ? member.memberId : '',
+      groupInstanceId: isMember ? member.groupInstanceId : null,
+      topics: [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, list]) => ({
+        name,
+        partitions: list.map(({ partition, offset, metadata = '' }) => ({
+          partitionIndex: partition,
+          committedOffset: offset,
+          committedMetadata: metadata,
+        })),
+      })),
+    },
+    a => a.topics[0]?.partitions[0]?.errorCode ?? 0,
+  )
+  const refused = new Set<string>()
+  let error: ServerError | null = null
+  for (const { name, partitions } of answer.topics)
+    for (const { partitionIndex, errorCode: code } of partitions) {
+      if (code === errorCode.NONE) continue
+      error = new ServerError(code, `committing the offset of ${name}-${partitionIndex}`)
+      if (!error.isRetriable) throw error
+      refused.add(`${name} ${partitionIndex}`)
+    }
+  return { left: offsets.filter(({ topic, partition }) => refused.has(`${topic} ${partition}`)), error }
+}
+
+/**
+ * Reads a group's committed offsets. Omits partitions without one. Waits for open transactions that contain offsets of the same
+ * partitions, unless `awaitsTransactions` is false: members need the final offsets, whereas others only want to see the group's
+ * progress.
+ */
+export async function committedOffsets(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[] | null,
+  { awaitsTransactions = true } = {},
+): Promise<PartitionOffset[]> {
+  if (partitions?.length === 0) return []
+  const topics =
+    partitions === null
+      ? null
+      : [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, list]) => ({
+          name,
+          partitionIndexes: list.map(({ partition }) => partition),
+        }))
+  const ask = (requireStable: boolean) =>
+    cluster.coordinator('group', groupId, offsetFetch, { groupId, topics, requireStable }, a => a.errorCode)
+  return cluster.retry(async () => {
+    const answer = await ask(awaitsTransactions).catch(error => {
+      // The request of brokers before Kafka 2.5 lacks this field: they do not wait for open transactions.
+      if (error instanceof ServerError && error.message.includes('requireStable')) return ask(false)
+      throw error
+    })
+    check(answer.errorCode, `the offsets of group ${groupId}`)
+    const found: PartitionOffset[] = []
+    for (const { name, partitions: list } of answer.topics)
+      for (const { partitionIndex, committedOffset, metadata, errorCode: code } of list) {
+        if (code !== errorCode.NONE) throw new ServerError(code, `the offset of ${name}-${partitionIndex}`)
+        if (committedOffset >= 0)
+          found.push({
+            topic: name,
+            partition: partitionIndex,
+            offset: committedOffset,
+            metadata: metadata ?? '',
+          })
+      }
+    return found
+  })
+}

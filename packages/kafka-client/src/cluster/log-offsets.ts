@@ -1,0 +1,171 @@
+import { errorCode, listOffsets as listOffsetsApi } from '@vivarium/kafka-protocol'
+import { checkChoice } from '../common/checks.ts'
+import { type Refusal, ServerError } from '../common/errors.ts'
+import type { PartitionOffset, TopicPartition } from '../common/records.ts'
+import type { Cluster } from './cluster.ts'
+
+/** Time that brokers may need to learn of new topics and partitions. */
+export const missingMs = 5_000
+const recheckMs = 50
+
+/** Returns an error if a partition does not exist, according to the last metadata. */
+export function missingPartition(cluster: Cluster, { topic, partition }: TopicPartition): ServerError | null {
+  const count = cluster.known(topic)?.partitions.length ?? 0
+  if (partition < count) return null
+  const what = count === 0 ? `topic ${topic}` : `partition ${partition} of topic ${topic}, which has ${count}`
+  return new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `there is no ${what}`)
+}
+
+/** Waits a little for partitions that were just created. Returns those that still do not exist, with an error for each. */
+export async function findMissing(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<Refusal[]> {
+  const missing = () =>
+    partitions.flatMap(({ topic, partition }) => {
+      const error = missingPartition(cluster, { topic, partition })
+      return error === null ? [] : [{ topic, partition, error }]
+    })
+  let found = missing()
+  if (found.length === 0) return []
+  const names = [...new Set(partitions.map(({ topic }) => topic))]
+  const deadlineMs = cluster.clock.monotonicMs() + Math.min(cluster.retryForMs, missingMs)
+  for (;;) {
+    await cluster.refresh(names)
+    found = missing()
+    if (found.length === 0 || cluster.isClosed || cluster.clock.monotonicMs() >= deadlineMs) return found
+    await cluster.pause(recheckMs)
+  }
+}
+
+/** Throws a ServerError that names a partition if it does not exist. */
+async function needAll(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<void> {
+  const [missing] = await findMissing(cluster, partitions)
+  if (missing !== undefined) throw missing.error
+}
+
+/** With this replica id, brokers also return records that no follower has yet. */
+const debuggingConsumer = -2
+
+/**
+ * Returns the first or last offset of partitions, or the offset of the first record since a time (the last offset, if there is
+ * none). With `isReadCommitted`, the last offset is that before the first open transaction.
+ *
+ * `latest` is the end for consumers, which excludes records that only the leader has. `written` includes these.
+ */
+export async function offsetsOf(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest' | 'written' | number,
+  isReadCommitted = false,
+): Promise<PartitionOffset[]> {
+  const timestamp = at === 'written' ? specialTimes.latest : typeof at === 'string' ? specialTimes[at] : at
+  const offsets = await listedOffsets(cluster, partitions, timestamp, {
+    replicaId: at === 'written' ? debuggingConsumer : -1,
+    isReadCommitted,
+  })
+  const beyond = offsets.filter(({ offset }) => offset < 0)
+  if (beyond.length === 0) return offsets
+  const ends = await offsetsOf(cluster, beyond, 'latest', isReadCommitted)
+  return [...offsets.filter(({ offset }) => offset >= 0), ...ends]
+}
+
+/** Tells where the records of a partition are whose topic has remote storage (KIP-405). */
+export interface RemoteOffsets extends TopicPartition {
+  /** First offset on the disk of the leader. Earlier records are only in remote storage. */
+  localStart: number
+  /** Offset after the last record in remote storage; null if there is none. */
+  remoteEnd: number | null
+}
+
+export async function remoteOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+): Promise<RemoteOffsets[]> {
+  const [starts, ends] = await Promise.all(
+    [specialTimes.earliestLocal, specialTimes.latestTiered].map(timestamp =>
+      listedOffsets(cluster, partitions, timestamp),
+    ),
+  )
+  const lastOf = new Map(ends!.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+  return starts!.map(({ topic, partition, offset }) => {
+    const last = lastOf.get(`${topic} ${partition}`) ?? -1
+    return { topic, partition, localStart: offset, remoteEnd: last < 0 ? null : last + 1 }
+  })
+}
+
+/** Kafka's numbers. */
+const specialTimes = {
+  latest: -1,
+  earliest: -2,
+  maxTimestamp: -3,
+  earliestLocal: -4,
+  latestTiered: -5,
+} as const
+
+/** An offset to look up: one of Kafka's special ones, or the first at or after a timestamp in milliseconds. */
+export type OffsetSpec = keyof typeof specialTimes | number
+
+/**
+ * Like `offsetsOf`, but omits partitions without such an offset: all their records are older, or none is in remote storage. Also finds the
+ * record with the highest timestamp, the first on the leader's disk, and the last in remote storage.
+ */
+export async function listOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: OffsetSpec,
+  { isReadCommitted = false } = {},
+): Promise<PartitionOffset[]> {
+  if (typeof at !== 'number') checkChoice('at', at, Object.keys(specialTimes))
+  const timestamp = typeof at === 'string' ? specialTimes[at] : at
+  const offsets = await listedOffsets(cluster, partitions, timestamp, { isReadCommitted })
+  return offsets.filter(({ offset }) => offset >= 0)
+}
+
+export function noLeader({ topic, partition }: TopicPartition): ServerError {
+  const detail = `Partition ${topic}-${partition} has no leader.`
+  return new ServerError(errorCode.LEADER_NOT_AVAILABLE, `the leader of ${topic}-${partition}`, detail)
+}
+
+/** Returns the offset at a time, or at one of the special timestamps; −1 if there is none. */
+async function listedOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  timestamp: number,
+  { replicaId = -1, isReadCommitted = false } = {},
+): Promise<PartitionOffset[]> {
+  await needAll(cluster, partitions)
+  return cluster.retry(async () => {
+    const topics = [...new Set(partitions.map(({ topic }) => topic))]
+    if (partitions.some(({ topic, partition }) => cluster.leaderOf(topic, partition) === null))
+      await cluster.refresh(topics)
+    const byLeader = Map.groupBy(partitions, ({ topic, partition }) => cluster.leaderOf(topic, partition))
+    const found = await Promise.all(
+      [...byLeader].map(async ([leader, list]) => {
+        if (leader === null) throw noLeader(list[0]!)
+        const answer = await cluster.broker(leader, listOffsetsApi, {
+          replicaId,
+          isolationLevel: isReadCommitted ? 1 : 0,
+          topics: [...Map.groupBy(list, ({ topic }) => topic)].map(([name, parts]) => ({
+            name,
+            partitions: parts.map(({ partition }) => ({
+              partitionIndex: partition,
+              currentLeaderEpoch: cluster.leaderEpochOf(name, partition),
+              timestamp,
+            })),
+          })),
+        })
+        return answer.topics.flatMap(({ name, partitions: parts }) =>
+          parts.map(({ partitionIndex, errorCode: code, offset }) => {
+            if (code !== 0) {
+              void cluster.refresh(topics).catch(() => {})
+              throw new ServerError(code, `offsets of ${name}-${partitionIndex}`)
+            }
+            return { topic: name, partition: partitionIndex, offset }
+          }),
+        )
+      }),
+    )
+    return found.flat()
+  })
+}

@@ -1,0 +1,47 @@
+import { isIP } from 'node:net'
+import type { ConnectionOptions as TlsOptions } from 'node:tls'
+import type { Address, Connection } from '@vivarium/platform'
+import { connectionOver, nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
+import { ConnectionError, KafkaError } from '../common/errors.ts'
+
+/** Default network, clock and random numbers. */
+export const machine = { network: nodeNetwork, clock: nodeClock, random: nodeRandom }
+
+/** Connects with TLS. Accepts all of Node's options, unlike `Network`. */
+export function connectTls(
+  { host, port }: Address,
+  tls: TlsOptions | true,
+  timeoutMs: number,
+): Promise<Connection> {
+  // Loaded only for connections with TLS, so that programs without them start faster.
+  const { connect } = process.getBuiltinModule('node:tls')
+  return new Promise((resolve, reject) => {
+    const socket = connect({
+      host,
+      port,
+      // Servers choose their certificate by this name, which cannot be an address.
+      ...(isIP(host) === 0 && { servername: host }),
+      ...(tls === true ? {} : tls),
+    })
+    const refuse = (error: Error) => {
+      clearTimeout(timer)
+      socket.destroy()
+      // Trying again would not change the certificate.
+      reject(
+        socket.authorizationError
+          ? new KafkaError(`the certificate of ${host}:${port} is refused: ${error.message}`, {
+              cause: error,
+            })
+          : new ConnectionError(`${host}:${port}: ${error.message}`, error),
+      )
+    }
+    const timer = setTimeout(() => refuse(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs)
+    socket.once('error', refuse)
+    socket.once('secureConnect', () => {
+      clearTimeout(timer)
+      socket.off('error', refuse)
+      socket.setNoDelay(true)
+      resolve(connectionOver(socket))
+    })
+  })
+}

@@ -1,0 +1,25 @@
+import { shareGroupHeartbeat } from '@vivarium/kafka-protocol'
+import { KafkaError } from '../common/errors.ts'
+import { anyBroker } from './any-broker.ts'
+import type { Cluster } from './cluster.ts'
+
+/** Lowest and highest version of the requests for share groups since Kafka 4.1. Older ones were for previews. */
+export const shareGroupVersions = [1, 99] as const
+
+/** Throws an error that says what to do if the cluster is too old for share groups. */
+export async function needShareGroups(cluster: Cluster): Promise<void> {
+  const broker = await anyBroker(cluster)
+  if (broker.versionOf(shareGroupHeartbeat, shareGroupVersions) !== null) return
+  throw new KafkaError(
+    'this cluster has no share groups, which queues need: upgrade it to Apache Kafka 4.2 or newer, or read with a GroupConsumer',
+  )
+}
+
+export function switchedOff(cluster: Cluster): KafkaError {
+  // Only Apache's clusters without ZooKeeper have this feature.
+  const fix =
+    cluster.levelOf('metadata.version') > 0
+      ? 'run `kafka-features.sh --bootstrap-server … upgrade --feature share.version=1`'
+      : 'all its live brokers must be of Vivarium, and their `group.coordinator.rebalance.protocols` must name `share`'
+  return new KafkaError(`share groups, which queues need, are switched off in this cluster: ${fix}`)
+}

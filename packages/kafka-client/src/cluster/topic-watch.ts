@@ -1,0 +1,116 @@
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from './cluster.ts'
+import type { TopicInfo } from './known-topics.ts'
+
+/** Interval between searches for topics that do not exist yet. */
+const missingTopicMs = 2_000
+/** Interval at which the member that assigns the partitions of a group looks for new ones. */
+const assigningMs = 3_000
+
+/** Tracks the topics that a consumer reads, and their numbers of partitions. Topics are given by name or by a pattern. */
+export class TopicWatch {
+  readonly #cluster: Cluster
+  readonly #wanted: readonly (string | RegExp)[]
+  readonly #onChange: (mustAssign: boolean) => void
+  #counts: ReadonlyMap<string, number> | null = null
+  /** Numbers of partitions that this member has assigned, by topic. Includes topics that only other members read. */
+  #assigned: ReadonlyMap<string, number> = new Map()
+  /** The topics at the start of the program. Partitions added later contain only records that are newer than the program. */
+  #first: ReadonlyMap<string, TopicInfo> = new Map()
+  #timer: Timer | null = null
+  #isClosed = false
+
+  constructor(
+    cluster: Cluster,
+    wanted: readonly (string | RegExp)[],
+    /**
+     * Called when topics were added or deleted, or have more partitions. `mustAssign`: a group needs this member to join again, because
+     * its own topics have other names, or it has not assigned all partitions.
+     */
+    onChange: (mustAssign: boolean) => void,
+  ) {
+    this.#cluster = cluster
+    this.#wanted = wanted
+    this.#onChange = onChange
+  }
+
+  /** The names of the topics to read. Includes those that are given by name but do not exist yet. */
+  async names(): Promise<string[]> {
+    const counts = await this.counts()
+    const named = this.#wanted.filter(topic => typeof topic === 'string')
+    return [...new Set([...named, ...counts.keys()])]
+  }
+
+  /** Numbers of partitions by topic. */
+  async counts(): Promise<ReadonlyMap<string, number>> {
+    return this.#counts ?? (await this.#look())
+  }
+
+  /** Number of partitions that a topic had when this program started to read; 0 if it was created later. */
+  firstCount(topic: string): number {
+    const first = this.#first.get(topic)
+    return first !== undefined && first.topicId === this.#cluster.known(topic)?.topicId
+      ? first.partitions.length
+      : 0
+  }
+
+  /** Notes which partitions this member has assigned to its group, which depends on it to notice new ones. None: another did. */
+  assigned(counts: ReadonlyMap<string, number>): void {
+    this.#assigned = counts
+    if (this.#counts !== null) this.#lookLater()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  async #look(): Promise<ReadonlyMap<string, number>> {
+    const names = [...new Set([...(this.#wanted as string[]), ...this.#assigned.keys()])]
+    const found = await this.#cluster.topics(this.#hasPattern ? null : names)
+    const topics = found.filter(topic => this.#isWanted(topic))
+    const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
+    const before = this.#counts
+    this.#counts = counts
+    if (before === null) this.#first = new Map(topics.map(topic => [topic.name, topic]))
+    this.#lookLater()
+    if (before === null) return counts
+    const hasOtherNames = before.size !== counts.size || [...before.keys()].some(name => !counts.has(name))
+    const mustAssign = this.#isAssignmentOutdated() || hasOtherNames
+    if (mustAssign || [...before].some(([name, count]) => counts.get(name) !== count))
+      this.#onChange(mustAssign)
+    return counts
+  }
+
+  /** Whether this member would assign other partitions now. Returns true only once for each change. */
+  #isAssignmentOutdated(): boolean {
+    const before = this.#assigned
+    const topics = [...before.keys()]
+      .map(name => this.#cluster.known(name))
+      .filter(topic => topic !== undefined)
+    this.#assigned = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
+    return [...before].some(([name, count]) => this.#assigned.get(name) !== count)
+  }
+
+  get #hasPattern(): boolean {
+    return this.#wanted.some(topic => typeof topic !== 'string')
+  }
+
+  #isWanted({ name, isInternal }: TopicInfo): boolean {
+    return this.#wanted.some(topic =>
+      typeof topic === 'string' ? topic === name : !isInternal && name.search(topic) >= 0,
+    )
+  }
+
+  #lookLater(): void {
+    if (this.#isClosed) return
+    this.#timer?.cancel()
+    const isMissing = this.#wanted.some(topic => typeof topic === 'string' && !this.#counts?.has(topic))
+    // For a pattern, brokers describe all topics, which may be many.
+    const mustHurry = this.#assigned.size > 0 && !this.#hasPattern
+    const maxMs = isMissing ? missingTopicMs : mustHurry ? assigningMs : Number.POSITIVE_INFINITY
+    const ms = Math.min(maxMs, this.#cluster.metadataMaxAgeMs)
+    // If no broker answers, the next search finds the changes.
+    this.#timer = this.#cluster.clock.after(ms, () => void this.#look().catch(() => this.#lookLater()))
+  }
+}

@@ -1,0 +1,57 @@
+import { KafkaError } from './errors.ts'
+
+// Type checkers find most wrong arguments, but not those that come from JSON, from the environment or from JavaScript.
+
+/** Describes a wrong value in an error. */
+export function describe(value: unknown): string {
+  if (value === undefined || value === null) return `${value}`
+  if (Array.isArray(value)) return 'an array'
+  if (typeof value === 'object') return `an object of the class ${value.constructor?.name ?? 'null'}`
+  return `the ${typeof value} ${String(value).slice(0, 40)}`
+}
+
+/** Throws a KafkaError if an option has a value that it does not take. */
+export function checkChoice(option: string, value: unknown, choices: readonly (string | number)[]): void {
+  if (value === undefined || choices.includes(value as string | number)) return
+  throw new KafkaError(`the option ${option} is ${describe(value)}; it takes ${choices.join(' or ')}`)
+}
+
+/**
+ * Throws a KafkaError if an option is less than its value in `least`, or is no number. `Number(process.env.UNSET)` would otherwise
+ * switch off a limit, or stall the program without a word.
+ */
+export function checkNumbers<T extends object>(options: T, least: { [Option in keyof T]?: number }): void {
+  for (const [option, limit] of Object.entries(least) as [keyof T & string, number][]) {
+    const value = options[option] ?? limit
+    if (!(Number(value) >= limit))
+      throw new KafkaError(`the option ${option} is ${describe(value)}; it takes a number from ${limit}`)
+  }
+}
+
+/** Checks the options that members of all kinds of groups have. */
+export function checkReader(options: { groupId: unknown; topics: unknown; startAt?: unknown }): void {
+  const { groupId, topics, startAt } = options
+  if (typeof groupId !== 'string')
+    throw new KafkaError(`the option groupId is ${describe(groupId)}; it takes a text`)
+  const isTopic = (topic: unknown) => typeof topic === 'string' || topic instanceof RegExp
+  if (!Array.isArray(topics) || !topics.every(isTopic))
+    throw new KafkaError(`the option topics is ${describe(topics)}; it takes an array of names and patterns`)
+  checkChoice('startAt', startAt, ['earliest', 'latest'])
+}
+
+/** Throws a KafkaError unless `list` is an array of objects that have this text. `example` shows the right form. */
+export function checkList(list: unknown, key: string, example: string): void {
+  const hasText = (item: unknown) =>
+    typeof (item as Record<string, unknown> | null | undefined)?.[key] === 'string'
+  if (!Array.isArray(list))
+    throw new KafkaError(`expected an array such as ${example}, not ${describe(list)}`)
+  const at = list.findIndex(item => !hasText(item))
+  if (at >= 0)
+    throw new KafkaError(`expected an array such as ${example}; item ${at} is ${describe(list[at])}`)
+}
+
+/** Throws a KafkaError unless `names` is an array of strings. A single string would be taken letter by letter. */
+export function checkNames(names: unknown, what: string): void {
+  if (!Array.isArray(names) || names.some(name => typeof name !== 'string'))
+    throw new KafkaError(`expected an array of ${what}, not ${describe(names)}`)
+}

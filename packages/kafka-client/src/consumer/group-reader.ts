@@ -1,0 +1,409 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { committedOffsets } from '../cluster/group-offsets.ts'
+import { TopicWatch } from '../cluster/topic-watch.ts'
+import { KafkaError } from '../common/errors.ts'
+import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
+import { TimeSlicer } from '../common/time-slicer.ts'
+import { type Batch, Inbox } from './inbox.ts'
+import type { GroupMemberOptions } from './membership/classic-member.ts'
+import { PartitionReader } from './partition-reader.ts'
+import { PollWatchdog } from './poll-watchdog.ts'
+import { OffsetCommits } from './progress/offset-commits.ts'
+import { type Position, Positions } from './progress/positions.ts'
+import { startsOf } from './progress/starts.ts'
+
+export interface GroupReaderOptions extends GroupMemberOptions {
+  /** Names of topics, or patterns for names. Includes topics that are created later. */
+  topics: readonly (string | RegExp)[]
+  /** Start in partitions for which the group has no committed offset. Partitions added later start at their first record. */
+  startAt?: 'earliest' | 'latest'
+  isReadCommitted?: boolean
+  /** Whether to commit offsets. Default: yes. */
+  commits?: boolean
+  commitIntervalMs?: number
+  /** Most records to return at once. Default: all that have been fetched. */
+  maxRecords?: number
+  /**
+   * Longest time that the program may work on records without asking for more. After that, other members get its partitions,
+   * until it asks again.
+   */
+  maxPollIntervalMs?: number
+  /** This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class` (KIP-392). */
+  rackId?: string
+  /** Called after each rebalance with the partitions that this consumer reads from then on. */
+  onAssigned?: (partitions: readonly TopicPartition[]) => void
+  /**
+   * Called before partitions are given up: after the program has processed their records, and before their offsets are
+   * committed.
+   */
+  onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
+}
+
+/** The reader's view of its membership. */
+export interface Member {
+  readonly membership: Membership | null
+  run(): Promise<void>
+  /** Called when the group must assign the partitions again. */
+  topicsChanged(): void
+  suspend(): void
+  resume(): void
+  close(): Promise<void>
+}
+
+/** Part of the time limit for a rebalance in which the program may finish its work. The rest is for the commit and for joining. */
+const shareForWork = 0.8
+const longestRebalanceMs = 30_000
+
+/**
+ * Reads the partitions that a group assigns to this member, and commits the program's progress. Gives up a partition only after
+ * the program has processed the records that it already has.
+ */
+export class GroupReader {
+  readonly positions = new Positions()
+  readonly topics: TopicWatch
+  readonly watch: PollWatchdog
+  readonly timeSlicer: TimeSlicer
+  readonly options: GroupReaderOptions
+  readonly #cluster: Cluster
+  readonly #reader: PartitionReader
+  readonly #inbox: Inbox
+  readonly #commits: OffsetCommits
+  readonly #member: Member
+  readonly #ends = new Map<Position, AbortController>()
+  /** Partitions that are not fetched, because their records wait in the inbox. */
+  readonly #stalled = new Set<Position>()
+  #failure: Error | null = null
+  #isClosing = false
+  #isInterrupted = false
+  /** Called when the program has finished work or begins to hang, and when the reader closes. */
+  readonly #onProgress = new Set<() => void>()
+
+  constructor(cluster: Cluster, options: GroupReaderOptions, memberOf: (reader: GroupReader) => Member) {
+    this.#cluster = cluster
+    this.options = options
+    this.timeSlicer = new TimeSlicer(cluster.clock)
+    const { isReadCommitted = false, startAt = 'latest', rackId } = options
+    this.#reader = new PartitionReader(cluster, {
+      ...{ isReadCommitted, outOfRange: startAt, rackId },
+      awaitsPartitions: true,
+    })
+    this.#inbox = new Inbox(this.positions, position => this.#readFrom(position, position.next))
+    this.topics = new TopicWatch(cluster, options.topics, mustAssign => {
+      if (mustAssign) this.#member.topicsChanged()
+    })
+    this.watch = new PollWatchdog(cluster.clock, hangs => {
+      if (hangs) this.#member.suspend()
+      else this.#member.resume()
+      this.#progressed()
+    })
+    this.watch.limit(options.maxPollIntervalMs)
+    const intervalMs = options.commits === false ? null : (options.commitIntervalMs ?? 5_000)
+    const membership = () => this.membership
+    this.#commits = new OffsetCommits(cluster, this.positions, membership, intervalMs, error =>
+      this.fail(error),
+    )
+    this.#member = memberOf(this)
+    this.#member.run().catch((error: Error) => this.fail(error))
+    cluster.closing.addEventListener('abort', this.#stop)
+  }
+
+  get membership(): Membership | null {
+    return this.#member.membership
+  }
+
+  fail(error: Error): void {
+    this.#failure ??= error
+    this.#reader.wake()
+  }
+
+  /** Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`. */
+  async take(timeoutMs: number, partitions = Number.POSITIVE_INFINITY): Promise<Batch[]> {
+    this.#isInterrupted = false
+    const most = { records: this.options.maxRecords ?? Number.POSITIVE_INFINITY, partitions }
+    const deadlineMs = this.#cluster.clock.monotonicMs() + timeoutMs
+    for (let isLate = false; ; ) {
+      if (this.#failure !== null) throw this.#failure
+      const batches = this.#inbox.take(most)
+      this.#resumeEmptied()
+      if (batches.length > 0 || isLate || this.#isClosing || this.#isInterrupted) return batches
+      // The program is busy with these records, so no more are fetched yet.
+      for (const position of this.#inbox.waiting) {
+        this.#stalled.add(position)
+        this.#reader.pause(position)
+      }
+      const leftMs = deadlineMs - this.#cluster.clock.monotonicMs()
+      isLate = leftMs <= 0
+      await this.#reader.wait(leftMs)
+      this.#inbox.add(this.#reader.take())
+    }
+  }
+
+  /** Fetches again for partitions whose records no longer wait in the inbox. */
+  #resumeEmptied(): void {
+    if (this.#stalled.size === 0) return
+    const waiting = new Set(this.#inbox.waiting)
+    for (const position of this.#stalled) {
+      if (waiting.has(position)) continue
+      this.#stalled.delete(position)
+      // The partition may have another position by now.
+      if (position.state !== 'gone')
+        this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+    }
+  }
+
+  /** Makes a waiting `take` return at once. */
+  interrupt(): void {
+    this.#isInterrupted = true
+    this.#reader.wake()
+  }
+
+  /** Leaves the group until `comeBack`. The program then receives again all records that it has not processed. */
+  async stepBack(): Promise<void> {
+    for (const position of this.positions.held)
+      if (position.done !== position.next) this.giveBack(position, position.done)
+    this.positions.forgetWork()
+    if (this.options.commits !== false) await this.#commits.last()
+    this.#member.suspend()
+  }
+
+  comeBack(): void {
+    this.#member.resume()
+  }
+
+  /** The program has processed everything that it received. */
+  finishAll(): void {
+    this.positions.finishAll()
+    this.#progressed()
+  }
+
+  /** The program has processed the records of a partition before this offset. */
+  finish(position: Position, offset: number): void {
+    position.done = offset
+    if (position.done !== position.next || position.state === 'gone') return
+    this.#progressed()
+    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+    this.#reader.wake()
+  }
+
+  /** Returns a partition's records from an offset on, to be received again. */
+  giveBack(position: Position, offset: number): void {
+    position.next = offset
+    position.done = Math.min(position.done, offset)
+    if (position.state !== 'gone') this.#readFrom(position, offset)
+    this.#progressed()
+  }
+
+  #progressed(): void {
+    for (const check of this.#onProgress) check()
+  }
+
+  /** Aborted when the partition may have another owner, or the program has moved to another offset. */
+  signalOf(position: Position): AbortSignal {
+    let end = this.#ends.get(position)
+    if (end === undefined) {
+      end = new AbortController()
+      if (position.state !== 'gone') this.#ends.set(position, end)
+      else end.abort()
+    }
+    return end.signal
+  }
+
+  #end(position: Position): void {
+    this.#ends.get(position)?.abort()
+    this.#ends.delete(position)
+  }
+
+  commit(): Promise<void> {
+    return this.options.commits === false ? Promise.resolve() : this.#commits.now()
+  }
+
+  setPaused(partitions: readonly TopicPartition[] | undefined, isPaused: boolean): void {
+    for (const { topic, partition } of partitions ?? this.positions.owned) {
+      const position = this.#owned(topic, partition)
+      position.isPaused = isPaused
+      this.#reader.pause(position, isPaused)
+    }
+    this.#reader.wake()
+  }
+
+  seek({ topic, partition, offset }: PartitionOffset): void {
+    const position = this.#owned(topic, partition)
+    position.movedTo = this.#moveTo(position, offset, position.committed)
+  }
+
+  #owned(topic: string, partition: number): Position {
+    const position = this.positions.get(topic, partition)
+    if (position === undefined || position.state === 'gone')
+      throw new KafkaError(`${topic}-${partition} is not assigned to this consumer`)
+    return position
+  }
+
+  /**
+   * Leaves the commits to transactions, which must contain all `uncommitted` offsets, and hides records of open and aborted
+   * transactions from now on.
+   */
+  async transact(commit: () => Promise<void>): Promise<void> {
+    const settled = this.#commits.leaveTo(commit)
+    if (this.options.isReadCommitted !== true) {
+      this.#reader.readCommitted()
+      for (const position of this.positions.held) this.#readFrom(position, position.next)
+    }
+    await settled
+  }
+
+  /** Commits without transactions again. */
+  async endTransactions(): Promise<void> {
+    await this.#commits.leaveTo(null)
+  }
+
+  get uncommitted(): PartitionOffset[] {
+    return this.#commits.uncommitted()
+  }
+
+  /** Discards the program's progress since the last commit, and returns to the committed offsets. */
+  async startOver(): Promise<void> {
+    // Also before the answer, because partitions can return in the meantime.
+    this.positions.forgetWork()
+    const held = this.positions.held
+    const committed = await committedOffsets(this.#cluster, this.options.groupId, held)
+    for (const position of held) {
+      const { topic, partition, done } = position
+      const found = committed.find(other => other.topic === topic && other.partition === partition)
+      if (position.state !== 'gone') this.#moveTo(position, found?.offset ?? done, found?.offset ?? null)
+    }
+    this.positions.forgetWork()
+    this.#progressed()
+  }
+
+  #moveTo(position: Position, offset: number, committed: number | null): Position {
+    this.#end(position)
+    const { topic, partition, state } = position
+    const fresh = this.positions.start({ topic, partition, offset }, committed)
+    fresh.state = state
+    this.#readFrom(fresh, offset)
+    return fresh
+  }
+
+  #readFrom(position: Position, offset: number): void {
+    position.next = offset
+    this.#inbox.remove(position)
+    this.#reader.add(position, offset)
+    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+  }
+
+  /** Waits for the end of a rebalance. Returns null if that takes too long. */
+  async currentMembership(): Promise<Membership | null> {
+    const deadlineMs = this.#cluster.clock.monotonicMs() + longestRebalanceMs
+    while (
+      this.membership === null &&
+      this.#cluster.clock.monotonicMs() < deadlineMs &&
+      !this.#cluster.isClosed
+    )
+      await this.#cluster.pause(20)
+    return this.membership
+  }
+
+  /**
+   * Waits until the program has finished its work on partitions, except records with which it hangs, and commits it. Without
+   * `partitions`, releases all. The group waits, but continues without this member if it takes too long.
+   */
+  async release(partitions?: readonly TopicPartition[]): Promise<void> {
+    const leaving =
+      partitions?.map(({ topic, partition }) => this.#owned(topic, partition)) ?? this.positions.held
+    for (const position of leaving) {
+      position.state = 'leaving'
+      this.#reader.pause(position)
+    }
+    await this.#workDone()
+    if (leaving.length > 0) await this.options.onRevoked?.(leaving.map(nameOf))
+    if (this.options.commits !== false && !this.#isTransactionStuck) await this.#commits.last()
+  }
+
+  /** Whether the open transaction cannot end, because it contains the work with which the program hangs. */
+  get #isTransactionStuck(): boolean {
+    return this.#commits.areTransactional && this.watch.isStuck
+  }
+
+  async #workDone(): Promise<void> {
+    const isDone = () =>
+      this.#isClosing ||
+      this.#isTransactionStuck ||
+      this.positions.unfinished.every(position => this.watch.isStuckIn(position))
+    if (isDone()) return
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const limitMs = (this.options.rebalanceTimeoutMs ?? 60_000) * shareForWork
+    const timer = this.#cluster.clock.after(limitMs, resolve)
+    const check = () => isDone() && resolve()
+    this.#onProgress.add(check)
+    await promise
+    timer.cancel()
+    this.#onProgress.delete(check)
+  }
+
+  /** Drops all other partitions, which may already have other owners. */
+  keepOnly(partitions: readonly TopicPartition[]): void {
+    const kept = new Set(partitions.map(({ topic, partition }) => this.positions.get(topic, partition)))
+    this.#drop(this.positions.held.filter(position => !kept.has(position)))
+  }
+
+  /** Reads exactly these partitions from now on. */
+  async assign(partitions: readonly TopicPartition[]): Promise<void> {
+    this.keepOnly(partitions)
+    const fresh = partitions.filter(
+      ({ topic, partition }) => this.positions.get(topic, partition)?.state !== 'owned',
+    )
+    const leaving = new Set(this.positions.held.filter(({ state }) => state === 'leaving'))
+    const committed = await committedOffsets(this.#cluster, this.options.groupId, fresh)
+    const open = this.positions.adopt(fresh, committed)
+    const { startAt = 'latest' } = this.options
+    const starts = await startsOf(this.#cluster, this.options.groupId, open, startAt, this.topics)
+    for (const position of starts) this.positions.start(position, null)
+    for (const { topic, partition } of fresh) {
+      const position = this.positions.get(topic, partition)!
+      if (leaving.has(position)) this.#reader.pause(position, position.isPaused)
+      else this.#readFrom(position, position.next)
+    }
+    // Without this commit, a group that starts at the end and reads no record would skip those written while it is stopped.
+    if (open.length > 0 && this.options.commits !== false) this.#commits.inBackground()
+    this.#reader.wake()
+    this.options.onAssigned?.(partitions)
+  }
+
+  /** Drops all partitions, which may already have other owners. */
+  lose(): void {
+    this.#drop(this.positions.held)
+  }
+
+  #drop(positions: readonly Position[]): void {
+    for (const position of positions) {
+      position.state = 'gone'
+      this.#reader.remove(position)
+      this.#inbox.remove(position)
+      this.#end(position)
+    }
+    this.#progressed()
+  }
+
+  /** Commits the processed records and leaves the group. */
+  async close(): Promise<void> {
+    this.#isClosing = true
+    this.#progressed()
+    this.#reader.wake()
+    await this.#member.close()
+    this.#cluster.closing.removeEventListener('abort', this.#stop)
+    this.#stop()
+  }
+
+  /** Ends all timers and connections that would keep the process alive. */
+  readonly #stop = (): void => {
+    if (this.#cluster.isClosed) this.fail(new KafkaError('the client is closed'))
+    this.#commits.stop()
+    this.watch.close()
+    this.topics.close()
+    this.#reader.close()
+  }
+}
+
+function nameOf({ topic, partition }: TopicPartition): TopicPartition {
+  return { topic, partition }
+}

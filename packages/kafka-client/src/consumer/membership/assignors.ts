@@ -1,0 +1,113 @@
+import type { TopicPartition } from '../../common/records.ts'
+import type { Holding } from './subscription.ts'
+
+export interface Candidate extends Holding {
+  topics: readonly string[]
+}
+
+/** Distributes the partitions of all subscribed topics over the members of a group. */
+export interface Assignor {
+  readonly name: string
+  /** Whether members keep reading their partitions while the group rebalances, and give up only those that move. */
+  readonly isCooperative: boolean
+  assign(
+    members: ReadonlyMap<string, Candidate>,
+    partitionCounts: ReadonlyMap<string, number>,
+  ): Map<string, TopicPartition[]>
+}
+
+/**
+ * Apache's RangeAssignor: divides each topic's partitions into equal ranges. Of 5 partitions, 2 members get 0–2 and 3–4. If
+ * topics have equally many partitions, those with the same number go to the same member.
+ */
+export const range: Assignor = {
+  name: 'range',
+  isCooperative: false,
+  assign(members, partitionCounts) {
+    const shares = new Map<string, TopicPartition[]>([...members.keys()].map(id => [id, []]))
+    for (const [topic, ids] of subscribersOf(members)) {
+      const count = partitionCounts.get(topic) ?? 0
+      let next = 0
+      for (const [i, id] of ids.entries()) {
+        const share = Math.floor(count / ids.length) + (i < count % ids.length ? 1 : 0)
+        for (let j = 0; j < share; j++) shares.get(id)!.push({ topic, partition: next++ })
+      }
+    }
+    return shares
+  },
+}
+
+/**
+ * Compatible with Apache's CooperativeStickyAssignor: members keep their partitions as long as the distribution stays even. A
+ * partition that moves is first taken from its owner. Its new owner gets it in the next rebalance, which the old one triggers.
+ */
+export const cooperativeSticky: Assignor = {
+  name: 'cooperative-sticky',
+  isCooperative: true,
+  assign(members, partitionCounts) {
+    const owners = ownersOf(members, partitionCounts)
+    const shares = new Map<string, TopicPartition[]>([...members.keys()].map(id => [id, []]))
+    for (const { id, ...place } of owners.values()) shares.get(id)!.push(place)
+    const subscribers = subscribersOf(members)
+    const least = (ids: readonly string[]) =>
+      ids.reduce((a, b) => (shares.get(b)!.length < shares.get(a)!.length ? b : a))
+    for (const [topic, ids] of subscribers)
+      for (let partition = 0; partition < (partitionCounts.get(topic) ?? 0); partition++)
+        if (!owners.has(`${topic} ${partition}`)) shares.get(least(ids))!.push({ topic, partition })
+    // Each move lowers the sum of the squared shares, so this loop ends.
+    for (let hasMoved = true; hasMoved; ) {
+      hasMoved = false
+      for (const share of shares.values())
+        for (let i = share.length - 1; i >= 0; i--) {
+          const to = least(subscribers.get(share[i]!.topic)!)
+          if (shares.get(to)!.length + 1 >= share.length) continue
+          shares.get(to)!.push(...share.splice(i, 1))
+          hasMoved = true
+        }
+    }
+    for (const [id, share] of shares)
+      shares.set(
+        id,
+        share.filter(({ topic, partition }) => (owners.get(`${topic} ${partition}`)?.id ?? id) === id),
+      )
+    return shares
+  },
+}
+
+export const assignors = { range, 'cooperative-sticky': cooperativeSticky } as const
+
+/** The members that read each topic, in the order of their ids. */
+function subscribersOf(members: ReadonlyMap<string, Candidate>): Map<string, string[]> {
+  const subscribers = new Map<string, string[]>()
+  for (const id of [...members.keys()].sort())
+    for (const topic of new Set(members.get(id)!.topics)) {
+      const ids = subscribers.get(topic)
+      if (ids === undefined) subscribers.set(topic, [id])
+      else ids.push(id)
+    }
+  return subscribers
+}
+
+/**
+ * Returns the present owner of each partition. If two members claim it, the one with the later generation owns it, or neither.
+ */
+function ownersOf(
+  members: ReadonlyMap<string, Candidate>,
+  partitionCounts: ReadonlyMap<string, number>,
+): Map<string, TopicPartition & { id: string }> {
+  const claims = new Map<string, TopicPartition & { id: string; generationId: number; isDisputed: boolean }>()
+  for (const [id, { owned, generationId, topics }] of members)
+    for (const { topic, partition } of owned) {
+      if (partition >= (partitionCounts.get(topic) ?? 0) || !topics.includes(topic)) continue
+      const key = `${topic} ${partition}`
+      const other = claims.get(key)
+      if (other === undefined || other.generationId < generationId)
+        claims.set(key, { id, topic, partition, generationId, isDisputed: false })
+      else if (other.generationId === generationId) other.isDisputed = true
+    }
+  return new Map(
+    [...claims]
+      .filter(([, { isDisputed }]) => !isDisputed)
+      .map(([key, { id, topic, partition }]) => [key, { id, topic, partition }]),
+  )
+}

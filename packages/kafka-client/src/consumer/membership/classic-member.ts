@@ -1,0 +1,314 @@
+import { heartbeat, joinGroup, leaveGroup, syncGroup } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { isRetriable, ServerError } from '../../common/errors.ts'
+import type { Membership } from '../../common/records.ts'
+import { ClassicMembership, type ClassicStep } from './classic-membership.ts'
+import { untilLeft } from './leave-group.ts'
+
+export interface GroupMemberOptions {
+  groupId: string
+  /** Time without heartbeats after which the group removes a member. */
+  sessionTimeoutMs?: number
+  /** Longest time that a rebalance waits for members to finish their work. */
+  rebalanceTimeoutMs?: number
+  heartbeatMs?: number
+  /** A fixed name for this member. If it restarts within the session timeout, it keeps its assignment (KIP-345). */
+  groupInstanceId?: string | null
+}
+
+/** Callbacks through which a membership controls the member's work. */
+export interface ClassicWork {
+  /** The assignors that this member offers, the preferred one first, each with its subscription. */
+  protocols(): Promise<{ name: string; metadata: Buffer }[]>
+  /** Assigns partitions to all members. Called only on the member that leads the group. */
+  assign(
+    assignor: string,
+    members: readonly { memberId: string; metadata: Buffer }[],
+  ): Promise<{ memberId: string; assignment: Buffer }[]>
+  /** Applies this member's assignment. Returns whether the group must rebalance again at once. */
+  assigned(assignment: Buffer, membership: Membership, assignor: string): Promise<boolean>
+  /** Called before the member joins again or leaves (`isLeaving`). Heartbeats continue in the meantime. */
+  release(isLeaving: boolean): Promise<void>
+  /** Called when the group has removed this member: its partitions may already have other owners. */
+  lost(): Promise<void>
+}
+
+const protocolType = 'consumer'
+const retryBackoffMs = 200
+
+/** Maintains the membership in a classic group: joins, sends heartbeats, and joins again for each rebalance. */
+export class ClassicMember {
+  readonly #cluster: Cluster
+  readonly #work: ClassicWork
+  readonly #options: Required<GroupMemberOptions>
+  /**
+   * A separate connection, because a join request waits for all members, and other users of this `Cluster` may need to commit.
+   */
+  readonly #lane: `join ${string}`
+  readonly #state: ClassicMembership
+  #membership: Membership | null = null
+  #isLeader = false
+  #mustRejoin = false
+  #isSuspended = false
+  #isClosed = false
+  /** Whether `close` has returned, so that the program expects no more calls. */
+  #hasLeft = false
+  #wake: (() => void) | null = null
+  #running: Promise<void> | null = null
+
+  constructor(cluster: Cluster, work: ClassicWork, options: GroupMemberOptions) {
+    this.#cluster = cluster
+    this.#lane = `join ${cluster.random.bytes(16).toString('hex')}`
+    this.#work = work
+    this.#options = {
+      groupId: options.groupId,
+      sessionTimeoutMs: options.sessionTimeoutMs ?? 45_000,
+      rebalanceTimeoutMs: options.rebalanceTimeoutMs ?? 60_000,
+      heartbeatMs: options.heartbeatMs ?? Math.min(1_000, (options.sessionTimeoutMs ?? 45_000) / 3),
+      groupInstanceId: options.groupInstanceId ?? null,
+    }
+    this.#state = new ClassicMembership(options.groupId)
+  }
+
+  /** This member's id and generation; null while the group is rebalancing. */
+  get membership(): Membership | null {
+    return this.#membership
+  }
+
+  /** Whether this member assigned the partitions in the last rebalance. */
+  get isLeader(): boolean {
+    return this.#isLeader
+  }
+
+  run(): Promise<void> {
+    this.#running ??= this.#live()
+    return this.#running
+  }
+
+  rejoin(): void {
+    this.#mustRejoin = true
+    this.#wake?.()
+  }
+
+  /** Leaves the group until `resume`. */
+  suspend(): void {
+    this.#isSuspended = true
+    this.#wake?.()
+  }
+
+  resume(): void {
+    if (!this.#isSuspended) return
+    this.#isSuspended = false
+    this.#wake?.()
+  }
+
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#wake?.()
+    await untilLeft(this.#cluster, this.#running, this.#state.memberId !== '')
+    this.#hasLeft = true
+  }
+
+  async #live(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#isSuspended) {
+        await this.#work.lost()
+        await this.#leave()
+        await this.#until(() => this.#isClosed || !this.#isSuspended)
+        continue
+      }
+      try {
+        await this.#takePart()
+      } catch (error) {
+        if (this.#isClosed) break
+        if (!isRetriable(error)) throw error
+        await this.#cluster.pause(retryBackoffMs)
+      }
+    }
+    await this.#leave()
+  }
+
+  /** Takes part in one generation of the group, from joining to the next rebalance. */
+  async #takePart(): Promise<void> {
+    this.#mustRejoin = false
+    const joined = await this.#join()
+    if (joined === null || this.#hasLeft) return
+    const { assignment, assignor } = joined
+    const { groupId, groupInstanceId } = this.#options
+    const { generationId, memberId } = this.#state
+    const membership = { groupId, generationId, memberId, groupInstanceId }
+    this.#membership = membership
+    const heartbeats = new Heartbeats(this.#cluster, this.#state, membership, this.#options)
+    try {
+      const isOver = await this.#work.assigned(assignment, membership, assignor)
+      const isInterrupted = () => this.#isClosed || this.#mustRejoin || this.#isSuspended
+      if (!isOver) await Promise.race([heartbeats.rebalance, this.#until(isInterrupted)])
+      if (!heartbeats.isLost) await this.#work.release(this.#isClosed || this.#isSuspended)
+      if (heartbeats.isLost || this.#isSuspended) {
+        this.#membership = null
+        await this.#work.lost()
+      }
+    } finally {
+      heartbeats.stop()
+      this.#membership = null
+    }
+    if (heartbeats.failure !== null) throw heartbeats.failure
+  }
+
+  /** Joins once. Returns null if it must be tried again. */
+  async #join(): Promise<{ assignment: Buffer; assignor: string } | null> {
+    const { groupId, sessionTimeoutMs, rebalanceTimeoutMs, groupInstanceId } = this.#options
+    const protocols = await this.#work.protocols()
+    const patience = { lane: this.#lane, timeoutMs: rebalanceTimeoutMs + this.#cluster.requestTimeoutMs }
+    const joined = await this.#cluster.coordinator(
+      'group',
+      groupId,
+      joinGroup,
+      {
+        groupId,
+        sessionTimeoutMs,
+        rebalanceTimeoutMs,
+        memberId: this.#state.memberId,
+        groupInstanceId,
+        protocolType,
+        protocols,
+      },
+      answer => answer.errorCode,
+      patience,
+    )
+    const names = protocols.map(({ name }) => name).join("' or '")
+    if (!(await this.#mayGoOn(this.#state.joined(joined, names)))) return null
+    const { generationId, memberId } = this.#state
+    this.#isLeader = joined.leader === memberId
+    const assignor = joined.protocolName ?? ''
+    const mustAssign = this.#isLeader && !joined.skipAssignment
+    const synced = await this.#cluster.coordinator(
+      'group',
+      groupId,
+      syncGroup,
+      {
+        groupId,
+        generationId,
+        memberId,
+        groupInstanceId,
+        protocolType,
+        protocolName: joined.protocolName,
+        assignments: mustAssign ? await this.#work.assign(assignor, joined.members) : [],
+      },
+      answer => answer.errorCode,
+      patience,
+    )
+    return (await this.#mayGoOn(this.#state.synced(synced.errorCode)))
+      ? { assignment: synced.assignment, assignor }
+      : null
+  }
+
+  /** Returns false if the member must join again. */
+  async #mayGoOn(step: ClassicStep): Promise<boolean> {
+    if (step === 'lose') await this.#work.lost()
+    return step === 'sync' || step === 'work'
+  }
+
+  /** Waits until calls of this object's methods have made a condition true. */
+  async #until(isSo: () => boolean): Promise<void> {
+    while (!isSo())
+      await new Promise<void>(resolve => {
+        this.#wake = resolve
+      })
+  }
+
+  async #leave(): Promise<void> {
+    const { memberId } = this.#state
+    const { groupId, groupInstanceId } = this.#options
+    if (memberId === '' || groupInstanceId !== null || this.#cluster.isClosed) return
+    this.#state.left()
+    try {
+      await this.#cluster.coordinator(
+        'group',
+        groupId,
+        leaveGroup,
+        { groupId, memberId },
+        answer => answer.errorCode,
+        { retryForMs: 1_000, timeoutMs: 5_000 },
+      )
+    } catch {
+      // Ignored: the group removes this member after the session timeout.
+    }
+  }
+}
+
+/** The heartbeats of one generation. They continue during a rebalance, so that members have time to finish their work. */
+class Heartbeats {
+  readonly #cluster: Cluster
+  readonly #state: ClassicMembership
+  readonly #membership: Membership
+  readonly #options: Required<GroupMemberOptions>
+  readonly #rebalance = Promise.withResolvers<void>()
+  #timer: Timer | null = null
+  #isOver = false
+  isLost = false
+  /** An error that cannot be solved by trying again. */
+  failure: Error | null = null
+
+  constructor(
+    cluster: Cluster,
+    state: ClassicMembership,
+    membership: Membership,
+    options: Required<GroupMemberOptions>,
+  ) {
+    this.#cluster = cluster
+    this.#state = state
+    this.#membership = membership
+    this.#options = options
+    this.#beatLater()
+  }
+
+  /** Resolves when the group rebalances or has removed this member. */
+  get rebalance(): Promise<void> {
+    return this.#rebalance.promise
+  }
+
+  stop(): void {
+    this.#isOver = true
+    this.#timer?.cancel()
+  }
+
+  #beatLater(): void {
+    if (!this.#isOver)
+      this.#timer = this.#cluster.clock.after(this.#options.heartbeatMs, () => void this.#beat())
+  }
+
+  async #beat(): Promise<void> {
+    const { groupId, generationId, memberId, groupInstanceId } = this.#membership
+    try {
+      const { errorCode: code } = await this.#cluster.coordinator(
+        'group',
+        groupId,
+        heartbeat,
+        { groupId, generationId, memberId, groupInstanceId },
+        answer => answer.errorCode,
+        { timeoutMs: this.#options.sessionTimeoutMs, retryForMs: 0 },
+      )
+      if (this.#isOver) return
+      const step = this.#state.heard(code)
+      if (step !== 'work') this.#rebalance.resolve()
+      if (step === 'lose') return this.#end()
+    } catch (error) {
+      if (this.#isOver) return
+      if (this.#cluster.isClosed || (error instanceof ServerError && !error.isRetriable)) {
+        this.failure = error as Error
+        return this.#end()
+      }
+      // The coordinator does not answer. Only it can assign the partitions to others, so this member keeps them until it is
+      // told otherwise.
+    }
+    this.#beatLater()
+  }
+
+  #end(): void {
+    this.isLost = true
+    this.stop()
+    this.#rebalance.resolve()
+  }
+}

@@ -1,0 +1,69 @@
+import { errorCode, errorName } from '@vivarium/kafka-protocol'
+import { KafkaError, ServerError } from '../../common/errors.ts'
+
+/**
+ * The next thing to do for a member of a classic group: join, get its assignment, work until the next rebalance, prepare for
+ * that one, or drop partitions that may already have other owners.
+ */
+export type ClassicStep = 'join' | 'sync' | 'work' | 'rebalance' | 'lose'
+
+/** Determines the state of a member in a classic group from the coordinator's answers. */
+export class ClassicMembership {
+  readonly #groupId: string
+  memberId = ''
+  generationId = -1
+
+  constructor(groupId: string) {
+    this.#groupId = groupId
+  }
+
+  joined(
+    answer: { errorCode: number; memberId: string; generationId: number },
+    assignors: string,
+  ): ClassicStep {
+    const { errorCode: code, memberId, generationId } = answer
+    if (code === errorCode.MEMBER_ID_REQUIRED) {
+      this.memberId = memberId
+      return 'join'
+    }
+    if (code === errorCode.INCONSISTENT_GROUP_PROTOCOL)
+      throw new KafkaError(
+        `group ${this.#groupId} has members of another kind (their assignor is not '${assignors}'); choose another group id or stop them`,
+      )
+    if (code !== errorCode.NONE) return this.#startOver(code)
+    this.memberId = memberId
+    this.generationId = generationId
+    return 'sync'
+  }
+
+  synced(code: number): ClassicStep {
+    return code === errorCode.NONE ? 'work' : this.#startOver(code)
+  }
+
+  /** Handles the answer to a heartbeat. */
+  heard(code: number): ClassicStep {
+    if (code === errorCode.NONE) return 'work'
+    if (code === errorCode.REBALANCE_IN_PROGRESS) return 'rebalance'
+    return this.#startOver(code)
+  }
+
+  /** The member has left the group, so that it needs a new id. */
+  left(): void {
+    this.memberId = ''
+    this.generationId = -1
+  }
+
+  #startOver(code: number): ClassicStep {
+    if (code === errorCode.UNKNOWN_MEMBER_ID) this.left()
+    // The id is still valid: if this member joined with a new one, the group would wait for the old one.
+    else if (code !== errorCode.ILLEGAL_GENERATION && code !== errorCode.REBALANCE_IN_PROGRESS)
+      throw new ServerError(code, `membership in group ${this.#groupId}`, hints[errorName(code)])
+    return code === errorCode.REBALANCE_IN_PROGRESS ? 'join' : 'lose'
+  }
+}
+
+const hints: Readonly<Record<string, string>> = {
+  FENCED_INSTANCE_ID: 'another member uses the same groupInstanceId',
+  INVALID_SESSION_TIMEOUT:
+    "sessionTimeoutMs is outside the brokers' group.min.session.timeout.ms and group.max.session.timeout.ms",
+}

@@ -1,0 +1,249 @@
+import { consumerGroupHeartbeat, errorCode, randomUuid } from '@vivarium/kafka-protocol'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { ConnectionError, check, isRetriable, KafkaError } from '../../common/errors.ts'
+import type { Membership, TopicPartition } from '../../common/records.ts'
+import type { GroupReader, Member } from '../group-reader.ts'
+import { untilLeft } from './leave-group.ts'
+import { missing } from './subscription.ts'
+
+type Assigned = readonly { topicId: string; partitions: readonly number[] }[]
+
+/** Member epochs with a special meaning. */
+const joining = 0
+const leaving = -1
+const pausing = -2
+
+const firstIntervalMs = 1_000
+const retryBackoffMs = 200
+
+/**
+ * A member of a group of the new kind (KIP-848). The coordinator assigns the partitions, and moves each one separately: another
+ * member gets it only after this one has given it up.
+ */
+export class ConsumerMember implements Member {
+  readonly #cluster: Cluster
+  readonly #reader: GroupReader
+  #memberId: string
+  #epoch = joining
+  #intervalMs = firstIntervalMs
+  /** The partitions that the coordinator has assigned to this member, and those that it owns now. */
+  #target: Assigned | null = null
+  #owned: Assigned = []
+  #isReconciling = false
+  /** Parts of the next heartbeat that the coordinator has not received yet. */
+  #mustTell = { topics: true, owned: true }
+  #isSuspended = false
+  /** Ends when the program has finished its work before this member leaves; null while it does not intend to leave. */
+  #releasing: Promise<void> | null = null
+  #isReleased = false
+  #isClosed = false
+  #wake: (() => void) | null = null
+  #running: Promise<void> | null = null
+
+  constructor(cluster: Cluster, reader: GroupReader) {
+    this.#cluster = cluster
+    this.#reader = reader
+    this.#memberId = randomUuid(count => cluster.random.bytes(count))
+  }
+
+  get membership(): Membership | null {
+    const { groupId, groupInstanceId = null } = this.#reader.options
+    return this.#epoch <= joining
+      ? null
+      : { groupId, generationId: this.#epoch, memberId: this.#memberId, groupInstanceId }
+  }
+
+  run(): Promise<void> {
+    this.#running ??= this.#live()
+    return this.#running
+  }
+
+  topicsChanged(): void {
+    this.#mustTell.topics = true
+    this.#wake?.()
+  }
+
+  suspend(): void {
+    this.#isSuspended = true
+    // Heartbeats continue in the meantime.
+    this.#releasing ??= this.#reader
+      .release()
+      .catch((error: Error) => this.#reader.fail(error))
+      .then(() => {
+        this.#isReleased = true
+        this.#wake?.()
+      })
+  }
+
+  resume(): void {
+    if (!this.#isSuspended) return
+    this.#isSuspended = false
+    this.#wake?.()
+  }
+
+  async close(): Promise<void> {
+    await this.#reader.release()
+    this.#isClosed = true
+    this.#wake?.()
+    // The last commit has had its time, so only the goodbye is left.
+    await untilLeft(this.#cluster, this.#running, false)
+  }
+
+  async #live(): Promise<void> {
+    while (!this.#isClosed) {
+      if (this.#isReleased) {
+        await this.#leave()
+        this.#isReleased = false
+        this.#releasing = null
+      }
+      if (this.#isSuspended && this.#releasing === null) {
+        await this.#wait(null)
+        continue
+      }
+      try {
+        await this.#beat()
+        if (this.#epoch !== joining && !this.#mustTell.topics && !this.#mustTell.owned)
+          await this.#wait(this.#intervalMs)
+      } catch (error) {
+        if (this.#isClosed) break
+        if (!isRetriable(error)) throw error
+        // The coordinator may have answered with new partitions.
+        this.#mustTell = { topics: true, owned: true }
+        await this.#cluster.pause(retryBackoffMs)
+      }
+    }
+    await this.#leave()
+  }
+
+  /** Waits until something has changed, but not longer than `ms`. */
+  async #wait(ms: number | null): Promise<void> {
+    if (this.#isClosed) return
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = ms === null ? null : this.#cluster.clock.after(ms, resolve)
+    this.#wake = resolve
+    await promise
+    timer?.cancel()
+    this.#wake = null
+  }
+
+  async #beat(): Promise<void> {
+    const {
+      groupId,
+      groupInstanceId = null,
+      rackId = null,
+      rebalanceTimeoutMs = 60_000,
+    } = this.#reader.options
+    const topics = await this.#reader.topics.names()
+    const isJoining = this.#epoch === joining
+    const tell = this.#mustTell
+    this.#mustTell = { topics: false, owned: false }
+    const isWhole = isJoining || (tell.topics && tell.owned)
+    const answer = await this.#cluster.coordinator(
+      'group',
+      groupId,
+      consumerGroupHeartbeat,
+      {
+        groupId,
+        memberId: this.#memberId,
+        memberEpoch: this.#epoch,
+        instanceId: isWhole ? groupInstanceId : null,
+        rackId: isWhole ? rackId : null,
+        rebalanceTimeoutMs: isWhole ? rebalanceTimeoutMs : -1,
+        subscribedTopicNames: isWhole || tell.topics ? topics : null,
+        topicPartitions: isJoining ? [] : isWhole || tell.owned ? this.#owned : null,
+      },
+      ({ errorCode: code }) => code,
+      { retryForMs: 0 },
+    )
+    const { errorCode: code, errorMessage, memberId, memberEpoch, heartbeatIntervalMs, assignment } = answer
+    if (code === errorCode.UNKNOWN_MEMBER_ID || code === errorCode.FENCED_MEMBER_EPOCH) return this.#lose()
+    if (code === errorCode.UNSUPPORTED_VERSION) throw unsupported()
+    check(code, `membership in group ${groupId}`, errorMessage)
+    if (memberId !== null) this.#memberId = memberId
+    this.#epoch = memberEpoch
+    this.#intervalMs = Math.min(heartbeatIntervalMs, this.#reader.options.heartbeatMs ?? heartbeatIntervalMs)
+    if (assignment === null) return
+    this.#target = assignment.topicPartitions
+    void this.#reconcile().catch((error: Error) => this.#reader.fail(error))
+  }
+
+  /** Gives up and takes partitions until this member has the assigned ones. Heartbeats continue in the meantime. */
+  async #reconcile(): Promise<void> {
+    if (this.#isReconciling) return
+    this.#isReconciling = true
+    try {
+      while (this.#target !== null && !this.#isClosed && this.#releasing === null)
+        try {
+          await this.#approach(this.#target)
+        } catch (error) {
+          if (!isRetriable(error)) throw error
+          await this.#cluster.pause(retryBackoffMs)
+        }
+    } finally {
+      this.#isReconciling = false
+    }
+  }
+
+  async #approach(target: Assigned): Promise<void> {
+    const wanted = await this.#named(target)
+    const leaving = missing(this.#reader.positions.owned, wanted)
+    if (leaving.length > 0) await this.#reader.release(leaving)
+    if (this.#target !== target || this.#releasing !== null) return
+    await this.#reader.assign(wanted)
+    if (this.#epoch === joining) this.#reader.lose()
+    if (this.#target !== target) return
+    this.#target = null
+    this.#owned = target
+    this.#mustTell.owned = true
+    this.#wake?.()
+  }
+
+  /** Converts the coordinator's topic ids to names. */
+  async #named(target: Assigned): Promise<TopicPartition[]> {
+    if (target.length === 0) return []
+    const found = await this.#cluster.refresh(await this.#reader.topics.names())
+    const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
+    return target.flatMap(({ topicId, partitions }) => {
+      const topic = names.get(topicId)
+      // The broker does not know the topic yet, or the topic is deleted, which the coordinator will notice.
+      if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
+      return partitions.map(partition => ({ topic, partition }))
+    })
+  }
+
+  /** The group has removed this member: its partitions may already have other owners. */
+  #lose(): void {
+    this.#epoch = joining
+    this.#target = null
+    this.#owned = []
+    this.#reader.lose()
+    this.#wake?.()
+  }
+
+  async #leave(): Promise<void> {
+    const { groupId, groupInstanceId = null } = this.#reader.options
+    const epoch = this.#epoch
+    this.#lose()
+    if (epoch === joining || this.#cluster.isClosed) return
+    const body = {
+      groupId,
+      memberId: this.#memberId,
+      instanceId: groupInstanceId,
+      memberEpoch: groupInstanceId === null ? leaving : pausing,
+    }
+    try {
+      await this.#cluster.coordinator('group', groupId, consumerGroupHeartbeat, body, a => a.errorCode, {
+        retryForMs: 1_000,
+        timeoutMs: 5_000,
+      })
+    } catch {
+      // Ignored: the group removes this member after the session timeout.
+    }
+  }
+}
+
+function unsupported(): KafkaError {
+  return new KafkaError(
+    "these brokers lack groups of the new kind; leave out `protocol: 'consumer'` to join a classic group",
+  )
+}

@@ -1,0 +1,84 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import type { Membership } from '../../common/records.ts'
+import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
+import {
+  type Assignment,
+  decodeAssignment,
+  decodeSubscription,
+  encodeAssignment,
+  encodeSubscription,
+  type Subscription,
+} from './subscription.ts'
+
+/** The callbacks of a group member. */
+export interface GroupRole {
+  /** Name of the assignor. All members of a group must use the same one. */
+  readonly assignorName: string
+  subscription(): Subscription | Promise<Subscription>
+  /** Assigns partitions to all members. Called only on the member that leads the group. */
+  assign(
+    members: ReadonlyMap<string, Subscription>,
+  ): Map<string, Assignment> | Promise<Map<string, Assignment>>
+  /** Called after each rebalance with this member's assignment. */
+  assigned(assignment: Assignment, membership: Membership): void | Promise<void>
+  /** Called when a rebalance starts, as the last opportunity to commit offsets of the current assignment. */
+  revoked(): void | Promise<void>
+  /**
+   * Called when the member was removed from the group. It can no longer commit, and its partitions may already have other
+   * owners.
+   */
+  lost(): void | Promise<void>
+}
+
+/** A member of a consumer group with a custom assignor. Joins, sends heartbeats, and joins again after each rebalance. */
+export class GroupMember {
+  readonly #member: ClassicMember
+
+  constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions) {
+    this.#member = new ClassicMember(
+      cluster,
+      {
+        protocols: async () => [
+          { name: role.assignorName, metadata: encodeSubscription(await role.subscription()) },
+        ],
+        assign: async (_, members) => {
+          const subscriptions = members.map(
+            ({ memberId, metadata }) => [memberId, decodeSubscription(metadata)] as const,
+          )
+          const assignments = await role.assign(new Map(subscriptions))
+          return [...assignments].map(([memberId, assignment]) => ({
+            memberId,
+            assignment: encodeAssignment(assignment),
+          }))
+        },
+        assigned: async (assignment, membership) => {
+          await role.assigned(decodeAssignment(assignment), membership)
+          return false
+        },
+        release: async () => role.revoked(),
+        lost: async () => role.lost(),
+      },
+      options,
+    )
+  }
+
+  /** This member's id and generation; null while the group is rebalancing. */
+  get membership(): Membership | null {
+    return this.#member.membership
+  }
+
+  /** Joins, and stays a member until `close`. Rejects if that is impossible, e.g. because the group uses another assignor. */
+  run(): Promise<void> {
+    return this.#member.run()
+  }
+
+  /** Triggers a rebalance. Call it when this member's topics or user data have changed. */
+  rejoin(): void {
+    this.#member.rejoin()
+  }
+
+  /** Calls `revoked`, so that offsets can be committed, and leaves the group. */
+  close(): Promise<void> {
+    return this.#member.close()
+  }
+}

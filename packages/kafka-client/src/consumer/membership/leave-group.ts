@@ -1,0 +1,25 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+
+/** Time for which a member that reaches no broker tries to commit and to leave. Containers get 30 seconds to stop. */
+const timeoutMs = 10_000
+const recheckMs = 100
+
+/**
+ * Waits until a member has left its group, however long a rebalance takes. Stops waiting if no broker can be reached, at once if the
+ * member has nothing to commit. The group then removes it after the session timeout.
+ */
+export async function untilLeft(
+  cluster: Cluster,
+  leaving: Promise<void> | null,
+  mayCommit: boolean,
+): Promise<void> {
+  const { clock } = cluster
+  const deadlineMs = clock.monotonicMs() + (mayCommit ? timeoutMs : 0)
+  const { promise: hopeless, resolve } = Promise.withResolvers<void>()
+  const timer = clock.every(recheckMs, () => {
+    if (cluster.isUnreachable && clock.monotonicMs() >= deadlineMs) resolve()
+  })
+  // The caller of the member's `run` gets its error.
+  await Promise.race([leaving?.catch(() => {}), hopeless])
+  timer.cancel()
+}

@@ -1,0 +1,82 @@
+import {
+  consumerProtocolAssignment,
+  consumerProtocolSubscription,
+  decodeStored,
+  encodeStored,
+} from '@vivarium/kafka-protocol'
+import type { TopicPartition } from '../../common/records.ts'
+
+export interface Subscription {
+  topics: readonly string[]
+  /** Data of this member for the assignor, in the assignor's own format. */
+  userData: Buffer | null
+}
+
+export interface Assignment {
+  partitions: readonly TopicPartition[]
+  userData: Buffer | null
+}
+
+/** The partitions that a member keeps during a cooperative rebalance, and the generation in which it got them (KIP-429). */
+export interface Holding {
+  owned: readonly TopicPartition[]
+  generationId: number
+}
+
+export function encodeSubscription({ topics, userData }: Subscription): Buffer {
+  return encodeStored(consumerProtocolSubscription, 1, { topics: [...topics], userData })
+}
+
+export function encodeCooperativeSubscription(topics: readonly string[], holding: Holding): Buffer {
+  // Assignors before Kafka 3.4 look for the generation here.
+  const userData = Buffer.alloc(4)
+  userData.writeInt32BE(holding.generationId)
+  return encodeStored(consumerProtocolSubscription, 2, {
+    topics: [...topics],
+    userData,
+    ownedPartitions: byTopic(holding.owned),
+    generationId: holding.generationId,
+  })
+}
+
+export function decodeSubscription(bytes: Buffer): Subscription {
+  return decodeStored(consumerProtocolSubscription, bytes).value
+}
+
+export function decodeHolding(bytes: Buffer): Holding {
+  const { version, value } = decodeStored(consumerProtocolSubscription, bytes)
+  const { ownedPartitions, generationId, userData } = value
+  const isInUserData = version < 2 && userData !== null && userData.length >= 4
+  return { owned: flat(ownedPartitions), generationId: isInUserData ? userData.readInt32BE(0) : generationId }
+}
+
+export function encodeAssignment({ partitions, userData }: Assignment): Buffer {
+  return encodeStored(consumerProtocolAssignment, 1, { assignedPartitions: byTopic(partitions), userData })
+}
+
+/** A member without any partition may get zero bytes instead of an encoded empty assignment. */
+export function decodeAssignment(bytes: Buffer): Assignment {
+  if (bytes.length === 0) return { partitions: [], userData: null }
+  const { assignedPartitions, userData } = decodeStored(consumerProtocolAssignment, bytes).value
+  return { partitions: flat(assignedPartitions), userData }
+}
+
+function byTopic(places: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
+  return [...Map.groupBy(places, ({ topic }) => topic)].map(([topic, list]) => ({
+    topic,
+    partitions: list.map(({ partition }) => partition),
+  }))
+}
+
+function flat(topics: readonly { topic: string; partitions: readonly number[] }[]): TopicPartition[] {
+  return topics.flatMap(({ topic, partitions }) => partitions.map(partition => ({ topic, partition })))
+}
+
+/** The partitions that a member has but must give up. */
+export function missing(
+  owned: readonly TopicPartition[],
+  assigned: readonly TopicPartition[],
+): TopicPartition[] {
+  const names = new Set(assigned.map(({ topic, partition }) => `${topic} ${partition}`))
+  return owned.filter(({ topic, partition }) => !names.has(`${topic} ${partition}`))
+}

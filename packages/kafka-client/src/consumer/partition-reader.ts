@@ -1,0 +1,440 @@
+import { errorCode, fetch, ZERO_UUID } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from '../cluster/cluster.ts'
+import { missingMs, missingPartition, offsetsOf } from '../cluster/log-offsets.ts'
+import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import { RecordCursor } from '../common/record-cursor.ts'
+import type { TopicPartition } from '../common/records.ts'
+import { TimeSlicer } from '../common/time-slicer.ts'
+
+export interface ReaderOptions {
+  /** Whether to leave out records of open and aborted transactions. */
+  isReadCommitted?: boolean
+  /** Longest time that a broker waits for new records before it answers. */
+  maxWaitMs?: number
+  maxPartitionBytes?: number
+  /** Place to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
+  outOfRange?: 'earliest' | 'latest' | undefined
+  /**
+   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class` chooses one
+   * (KIP-392).
+   */
+  rackId?: string | undefined
+  /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */
+  awaitsPartitions?: boolean
+}
+
+/** The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's new position. */
+export interface Fetched extends TopicPartition {
+  records: RecordCursor
+  /** The offset after the last record that can be read now. */
+  endOffset: number
+}
+
+/** An offset that comes after all records which were acknowledged before a time. */
+export interface KnownEnd {
+  readonly offset: number
+  /** By the clock of this machine. */
+  readonly atMs: number
+}
+
+interface Reading extends TopicPartition {
+  /** The id of the topic, which changes when it is deleted and created again; null if it is unknown. */
+  topicId: string | null
+  /** The offset to read next. */
+  position: number
+  isPaused: boolean
+  isFetching: boolean
+  bufferedBytes: number
+  notBeforeMs: number
+  /** Number of the last answer that had records of the partition. */
+  lastAnswer: number
+  /** The broker to read from instead of the leader; null if the leader has chosen none. */
+  replica: number | null
+  /** Time since which no broker knows the partition; null if one did. */
+  missingSinceMs: number | null
+  knownEnd: KnownEnd | null
+}
+
+const maxFetchBytes = 50 * 1024 * 1024
+const retryBackoffMs = 100
+const shortestWaitMs = 10
+/** An answer that is this much too late may never arrive: the broker may hang, and its partitions may have new leaders. */
+const lateMs = 1_000
+
+/**
+ * Reads chosen partitions, and fetches the next records while the caller processes the last ones. Follows partitions to new
+ * leaders. Memory is limited: a partition is not fetched again before its records are taken by `poll`.
+ */
+export class PartitionReader {
+  readonly #cluster: Cluster
+  readonly #options: Required<Omit<ReaderOptions, 'outOfRange'>> & Pick<ReaderOptions, 'outOfRange'>
+  readonly #timeSlicer: TimeSlicer
+  #isReadCommitted: boolean
+  readonly #reading = new Map<string, Reading>()
+  readonly #busyLeaders = new Set<number>()
+  #ready: { fetched: Fetched; of: Reading; bytes: number }[] = []
+  #failure: Error | null = null
+  #wake: (() => void) | null = null
+  #timer: Timer | null = null
+  #answers = 0
+  #isRefreshing = false
+  #isClosed = false
+  #shortWaitMs = shortestWaitMs
+
+  constructor(cluster: Cluster, options: ReaderOptions = {}) {
+    this.#cluster = cluster
+    this.#timeSlicer = new TimeSlicer(cluster.clock)
+    this.#options = {
+      isReadCommitted: options.isReadCommitted ?? false,
+      maxWaitMs: options.maxWaitMs ?? 250,
+      maxPartitionBytes: options.maxPartitionBytes ?? 1024 * 1024,
+      outOfRange: options.outOfRange,
+      rackId: options.rackId ?? '',
+      awaitsPartitions: options.awaitsPartitions ?? false,
+    }
+    this.#isReadCommitted = this.#options.isReadCommitted
+  }
+
+  /** Starts to read a partition at an offset. If it is being read already, moves to that offset. */
+  add({ topic, partition }: TopicPartition, offset: number): void {
+    this.remove({ topic, partition })
+    this.#reading.set(`${topic} ${partition}`, {
+      topic,
+      partition,
+      topicId: this.#topicIdOf(topic),
+      position: offset,
+      isPaused: false,
+      isFetching: false,
+      bufferedBytes: 0,
+      notBeforeMs: 0,
+      lastAnswer: 0,
+      replica: null,
+      knownEnd: null,
+      missingSinceMs: this.#cluster.clock.monotonicMs(),
+    })
+    this.#pump()
+  }
+
+  #topicIdOf(topic: string): string | null {
+    const topicId = this.#cluster.known(topic)?.topicId ?? ZERO_UUID
+    return topicId === ZERO_UUID ? null : topicId
+  }
+
+  /** Reads a topic that was deleted and created again from its start. Returns whether it was. */
+  #startAgainIfNew(reading: Reading): boolean {
+    const topicId = this.#topicIdOf(reading.topic)
+    if (topicId === null || topicId === reading.topicId) return false
+    const isNew = reading.topicId !== null
+    reading.topicId = topicId
+    if (isNew) reading.position = 0
+    return isNew
+  }
+
+  remove({ topic, partition }: TopicPartition): void {
+    const reading = this.#reading.get(`${topic} ${partition}`)
+    if (reading === undefined) return
+    this.#reading.delete(`${topic} ${partition}`)
+    this.#ready = this.#ready.filter(({ of }) => of !== reading)
+  }
+
+  /** Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records fetched before. */
+  pause({ topic, partition }: TopicPartition, isPaused = true): void {
+    const reading = this.#reading.get(`${topic} ${partition}`)
+    if (reading === undefined || reading.isPaused === isPaused) return
+    reading.isPaused = isPaused
+    if (isPaused) return
+    this.#shortWaitMs = shortestWaitMs
+    this.#pump()
+  }
+
+  /** Returns the end of a partition that a broker named last, with or without records; null before its first answer. */
+  knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null {
+    return this.#reading.get(`${topic} ${partition}`)?.knownEnd ?? null
+  }
+
+  /** Resolves to all fetched records as soon as there are any, or to an empty array after `timeoutMs`. */
+  async poll(timeoutMs: number): Promise<Fetched[]> {
+    // A loop of calls that need not wait would never let timers and the answers of brokers in.
+    const turn = this.#timeSlicer.next()
+    if (turn !== null) await turn
+    await this.wait(timeoutMs)
+    return this.take()
+  }
+
+  /** Resolves when fetched records are available, or after `timeoutMs`. */
+  async wait(timeoutMs: number): Promise<void> {
+    if (this.#ready.length > 0 || this.#failure !== null || timeoutMs <= 0 || this.#isClosed) return
+    await new Promise<void>(resolve => {
+      const timer = this.#cluster.clock.after(timeoutMs, resolve)
+      this.#wake = () => {
+        timer.cancel()
+        resolve()
+      }
+    })
+    this.#wake = null
+  }
+
+  /** Returns all fetched records. */
+  take(): Fetched[] {
+    if (this.#failure !== null) {
+      const failure = this.#failure
+      this.#failure = null
+      throw failure
+    }
+    const taken = this.#ready
+    this.#ready = []
+    for (const { of, bytes } of taken) of.bufferedBytes -= bytes
+    if (taken.length > 0) {
+      this.#shortWaitMs = shortestWaitMs
+      this.#pump()
+    }
+    return taken.map(({ fetched }) => fetched)
+  }
+
+  /**
+   * Leaves out records of open and aborted transactions from now on. The caller must add all partitions again, to replace
+   * records that are already fetched.
+   */
+  readCommitted(): void {
+    this.#isReadCommitted = true
+  }
+
+  /** Makes a waiting `poll` return at once. */
+  wake(): void {
+    this.#wake?.()
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#reading.clear()
+    this.#ready = []
+    this.#timer?.cancel()
+    this.wake()
+  }
+
+  /** Sends a fetch to each leader that has no unanswered one. */
+  #pump(): void {
+    if (this.#isClosed) return
+    const nowMs = this.#cluster.clock.monotonicMs()
+    const byLeader = new Map<number, Reading[]>()
+    let hasFull = false
+    let nextMs = Number.POSITIVE_INFINITY
+    let isLost = false
+    for (const reading of this.#reading.values()) {
+      if (reading.isPaused) hasFull = true
+      if (reading.isPaused || reading.isFetching) continue
+      this.#startAgainIfNew(reading)
+      if (reading.notBeforeMs > nowMs) {
+        nextMs = Math.min(nextMs, reading.notBeforeMs)
+        continue
+      }
+      if (reading.bufferedBytes >= this.#options.maxPartitionBytes) {
+        hasFull = true
+        continue
+      }
+      const leader = reading.replica ?? this.#cluster.leaderOf(reading.topic, reading.partition)
+      if (leader === null) {
+        isLost = true
+        continue
+      }
+      reading.missingSinceMs = null
+      if (!this.#busyLeaders.has(leader)) {
+        const list = byLeader.get(leader)
+        if (list === undefined) byLeader.set(leader, [reading])
+        else list.push(reading)
+      }
+    }
+    // While some partitions wait for `poll`, fetches for the others return sooner, so that these can be added to the next one.
+    const { maxWaitMs } = this.#options
+    const waitMs = hasFull ? Math.min(this.#shortWaitMs, maxWaitMs) : maxWaitMs
+    if (hasFull && byLeader.size > 0) this.#shortWaitMs = Math.min(this.#shortWaitMs * 2, maxWaitMs)
+    for (const [leader, list] of byLeader) void this.#fetch(leader, list, waitMs)
+    if (isLost) void this.#refresh()
+    if (nextMs < Number.POSITIVE_INFINITY) this.#pumpLater(nextMs - nowMs)
+  }
+
+  #pumpLater(ms: number): void {
+    if (this.#timer !== null || this.#isClosed) return
+    this.#timer = this.#cluster.clock.after(ms + 1, () => {
+      this.#timer = null
+      this.#pump()
+    })
+  }
+
+  async #refresh(): Promise<void> {
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
+    try {
+      await this.#cluster.refresh([...new Set([...this.#reading.values()].map(({ topic }) => topic))])
+      this.#complainOfMissing()
+    } catch (error) {
+      if (!isRetriable(error)) this.#fail(error as Error)
+    } finally {
+      this.#isRefreshing = false
+      this.#pumpLater(retryBackoffMs)
+    }
+  }
+
+  #complainOfMissing(): void {
+    const nowMs = this.#cluster.clock.monotonicMs()
+    for (const { topic, partition, missingSinceMs } of this.#reading.values())
+      if (!this.#options.awaitsPartitions && missingSinceMs !== null && nowMs - missingSinceMs > missingMs) {
+        const problem = missingPartition(this.#cluster, { topic, partition })
+        if (problem !== null) this.#fail(problem)
+      }
+  }
+
+  async #fetch(leader: number, list: readonly Reading[], maxWaitMs: number): Promise<void> {
+    this.#busyLeaders.add(leader)
+    for (const reading of list) reading.isFetching = true
+    const waiting = new Set(list)
+    const timer = this.#cluster.clock.every(maxWaitMs + lateMs, () => void this.#findOthers(leader, waiting))
+    const { maxPartitionBytes, rackId } = this.#options
+    const isReadCommitted = this.#isReadCommitted
+    const atMs = this.#cluster.clock.wallMs()
+    try {
+      const answer = await this.#cluster.broker(
+        leader,
+        fetch,
+        {
+          replicaId: -1,
+          maxWaitMs,
+          minBytes: 1,
+          maxBytes: maxFetchBytes,
+          isolationLevel: isReadCommitted ? 1 : 0,
+          sessionEpoch: -1,
+          rackId,
+          topics: inFairOrder(list).map(({ topic, partitions }) => ({
+            topic,
+            partitions: partitions.map(({ partition, position }) => ({
+              partition,
+              currentLeaderEpoch: this.#cluster.leaderEpochOf(topic, partition),
+              fetchOffset: position,
+              partitionMaxBytes: maxPartitionBytes,
+            })),
+          })),
+        },
+        { lane: 'fetch' },
+      )
+      if (answer.errorCode !== 0) throw new ServerError(answer.errorCode, 'fetching')
+      this.#answers++
+      for (const { topic, partitions } of answer.responses)
+        for (const part of partitions) {
+          const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
+          // Skips partitions that were removed, or moved to another offset, after the request was sent.
+          if (reading === undefined || !waiting.has(reading)) continue
+          if (part.errorCode === 0) reading.knownEnd = { offset: part.highWatermark, atMs }
+          await this.#take(reading, part)
+        }
+    } catch (error) {
+      for (const reading of waiting) {
+        reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
+        reading.replica = null
+      }
+      if (isRetriable(error)) {
+        this.#cluster.warn(error as Error)
+        void this.#refresh()
+      } else this.#fail(error as Error)
+    } finally {
+      timer.cancel()
+      this.#busyLeaders.delete(leader)
+      for (const reading of waiting) reading.isFetching = false
+      this.#pump()
+    }
+  }
+
+  /** For partitions that wait for a late answer, looks for new leaders and reads from these. */
+  async #findOthers(leader: number, waiting: Set<Reading>): Promise<void> {
+    this.#cluster.suspect(leader)
+    await this.#refresh()
+    for (const reading of waiting) {
+      const { topic, partition, replica } = reading
+      const now = this.#cluster.leaderOf(topic, partition)
+      if (replica !== null || now === null || now === leader) continue
+      waiting.delete(reading)
+      reading.isFetching = false
+    }
+    this.#pump()
+  }
+
+  async #take(
+    reading: Reading,
+    part: {
+      errorCode: number
+      records: Buffer | null
+      highWatermark: number
+      lastStableOffset: number
+      abortedTransactions: { producerId: number; firstOffset: number }[] | null
+      preferredReadReplica: number
+    },
+  ): Promise<void> {
+    const { topic, partition } = reading
+    if (part.preferredReadReplica >= 0) reading.replica = part.preferredReadReplica
+    if (part.errorCode !== 0 && reading.replica !== null) {
+      // Only the leader can say reliably whether an offset exists, and which broker has the partition now.
+      reading.replica = null
+      reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
+      return
+    }
+    const { outOfRange } = this.#options
+    if (part.errorCode === errorCode.OFFSET_OUT_OF_RANGE && outOfRange !== undefined)
+      return this.#moveTo(outOfRange, reading)
+    if (part.errorCode !== 0) {
+      const error = new ServerError(part.errorCode, `reading ${topic}-${partition} at ${reading.position}`)
+      if (!error.isRetriable) throw error
+      this.#cluster.warn(error)
+      reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
+      void this.#refresh()
+      return
+    }
+    if (part.records === null || part.records.length === 0) return
+    const records = new RecordCursor(part.records, reading.position, part.abortedTransactions ?? [])
+    if (records.nextOffset === reading.position) return
+    reading.position = records.nextOffset
+    reading.lastAnswer = this.#answers
+    const bytes = part.records.length
+    reading.bufferedBytes += bytes
+    const endOffset = this.#isReadCommitted ? part.lastStableOffset : part.highWatermark
+    this.#ready.push({ fetched: { topic, partition, records, endOffset }, of: reading, bytes })
+    this.#wake?.()
+  }
+
+  /** Continues at one end of a partition, because its next offset does not exist. */
+  async #moveTo(side: 'earliest' | 'latest', reading: Reading): Promise<void> {
+    const { topic, partition, position } = reading
+    this.#cluster.warn(new KafkaError(`offset ${position} of ${topic}-${partition} is out of range`))
+    await this.#cluster.refresh([topic])
+    if (this.#startAgainIfNew(reading)) return
+    const offsetAt = async (at: typeof side, isReadCommitted: boolean) =>
+      (await offsetsOf(this.#cluster, [{ topic, partition }], at, isReadCommitted))[0]!.offset
+    const offset = await offsetAt(side, false)
+    const isAtEnd = side === 'latest' || (await offsetAt('latest', this.#isReadCommitted)) <= offset
+    reading.position = offset
+    if (!isAtEnd || offset < position || this.#reading.get(`${topic} ${partition}`) !== reading) return
+    // No record follows that would show the new position. A caller that reads up to an offset would wait for ever.
+    const records = new RecordCursor(Buffer.alloc(0), offset)
+    this.#ready.push({ fetched: { topic, partition, records, endOffset: offset }, of: reading, bytes: 0 })
+    this.#wake?.()
+  }
+
+  #fail(error: Error): void {
+    if (this.#isClosed || this.#cluster.isClosed) return
+    this.#failure = error instanceof KafkaError ? error : new KafkaError(error.message, { cause: error })
+    this.#wake?.()
+  }
+}
+
+/**
+ * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill an answer in this order, and
+ * exceed their limits only for the first records.
+ */
+function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
+  const runs: { topic: string; partitions: Reading[] }[] = []
+  for (const reading of list.toSorted((a, b) => a.lastAnswer - b.lastAnswer)) {
+    const run = runs.at(-1)
+    if (run?.topic === reading.topic) run.partitions.push(reading)
+    else runs.push({ topic: reading.topic, partitions: [reading] })
+  }
+  return runs
+}

@@ -1,0 +1,87 @@
+import type { Clock, Timer } from '@vivarium/platform'
+import type { Position } from './progress/positions.ts'
+
+/** A piece of work on records, which begins when the program gets them. */
+export interface Work {
+  /** The partitions of the records. */
+  readonly positions: readonly Position[]
+  /** Quarters of the time limit since the program got its present part; `resting` if it has none. */
+  idleParts: number
+}
+
+const partsOfLimit = 4
+const resting = Number.NEGATIVE_INFINITY
+
+/**
+ * Notices a program that hangs. Counts quarters of the time limit, so that a machine that was suspended does not look like a
+ * hanging program.
+ */
+export class PollWatchdog {
+  readonly #clock: Clock
+  readonly #changed: (hangs: boolean) => void
+  readonly #work = new Set<Work>()
+  #timer: Timer | null = null
+  #isStuck = false
+  #isClosed = false
+
+  /** `changed` is called when the program begins to hang, and when it continues. */
+  constructor(clock: Clock, changed: (hangs: boolean) => void) {
+    this.#clock = clock
+    this.#changed = changed
+  }
+
+  /** Sets how long the program may work on the same records. */
+  limit(ms: number | undefined): void {
+    this.#timer?.cancel()
+    this.#timer =
+      ms === undefined || this.#isClosed ? null : this.#clock.every(ms / partsOfLimit, () => this.#count())
+  }
+
+  close(): void {
+    this.#isClosed = true
+    this.#timer?.cancel()
+  }
+
+  begin(positions: readonly Position[]): Work {
+    const work = { positions, idleParts: 0 }
+    this.#work.add(work)
+    return work
+  }
+
+  /** The program has finished a part of the work. It gets the next one later, for example after the end of a transaction. */
+  rest(work: Work): void {
+    work.idleParts = resting
+    if (this.#isStuck) this.#compare()
+  }
+
+  end(work: Work): void {
+    this.#work.delete(work)
+    if (this.#isStuck) this.#compare()
+  }
+
+  /** Whether the program hangs. */
+  get isStuck(): boolean {
+    return this.#isStuck
+  }
+
+  /** Whether the program hangs with records of this partition. */
+  isStuckIn(position: Position): boolean {
+    return [...this.#work].some(work => hangs(work) && work.positions.includes(position))
+  }
+
+  #count(): void {
+    for (const work of this.#work) work.idleParts++
+    this.#compare()
+  }
+
+  #compare(): void {
+    const isStuck = [...this.#work].some(hangs)
+    if (isStuck === this.#isStuck) return
+    this.#isStuck = isStuck
+    this.#changed(isStuck)
+  }
+}
+
+function hangs({ idleParts }: Work): boolean {
+  return idleParts >= partsOfLimit
+}

@@ -1,0 +1,208 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from '../../cluster/cluster.ts'
+import { isRetriable, ServerError } from '../../common/errors.ts'
+import { CommittedError, type TransactionalProducer } from '../../producer/transactional-producer.ts'
+import type { GroupReader } from '../group-reader.ts'
+import type { Position } from '../progress/positions.ts'
+
+/** Stands for no error, because programs can throw any value. */
+const none = Symbol('no error')
+/** A transaction ends after this time, so that readers of committed records do not wait long. */
+const intervalMs = 100
+
+/**
+ * Errors that mean that the group has rebalanced or the transaction has ended. The records are processed again, in a new
+ * transaction.
+ */
+const overtaken: ReadonlySet<number> = new Set([
+  errorCode.ILLEGAL_GENERATION,
+  errorCode.UNKNOWN_MEMBER_ID,
+  errorCode.REBALANCE_IN_PROGRESS,
+  errorCode.STALE_MEMBER_EPOCH,
+  errorCode.FENCED_MEMBER_EPOCH,
+  errorCode.INVALID_PRODUCER_EPOCH,
+  errorCode.INVALID_TXN_STATE,
+  errorCode.INVALID_PRODUCER_ID_MAPPING,
+  errorCode.TRANSACTION_ABORTABLE,
+])
+
+/**
+ * Divides the work of a loop into transactions. Each contains the records that the program has sent, and the offsets of those
+ * that it has processed. After an error the transaction is aborted, and the reader returns to the committed offsets.
+ */
+export class ExactlyOnce {
+  readonly #cluster: Cluster
+  readonly #reader: GroupReader
+  readonly #producer: TransactionalProducer
+  readonly #fail: (error: Error) => void
+  /** The offsets after the records that were processed in the open transaction. */
+  readonly #processed = new Map<Position, number>()
+  #running = 0
+  #isStopping = false
+  /** Called when the last running piece of work has ended. */
+  #idle: (() => void) | null = null
+  #error: unknown = none
+  #timer: Timer | null = null
+  /** Settles when the open transaction has ended. No new work may begin until then. */
+  ending: Promise<void> | null = null
+
+  /** `fail` is called with an error after which no further transaction is possible. */
+  constructor(
+    cluster: Cluster,
+    reader: GroupReader,
+    producer: TransactionalProducer,
+    fail: (error: Error) => void,
+  ) {
+    this.#fail = fail
+    this.#cluster = cluster
+    this.#reader = reader
+    this.#producer = producer
+  }
+
+  async start(): Promise<void> {
+    await this.#reader.transact(() => this.#commitRest())
+    await this.#producer.start()
+  }
+
+  /**
+   * Whether this error is the reason to abort the open transaction, and was caused by processing the records: it neither
+   * follows from another error, nor from a rebalance or a transaction that has ended.
+   */
+  isSpoiltBy(error: unknown): boolean {
+    return this.#error === error && !canGoOn(error)
+  }
+
+  /** Runs a piece of work as part of the open transaction. Must not be called while the transaction ends. */
+  async include(work: () => unknown, position: Position, next: number): Promise<void> {
+    this.#running++
+    this.#timer ??= this.#cluster.clock.after(intervalMs, () => void this.end())
+    try {
+      await work()
+      this.#processed.set(position, next)
+    } catch (error) {
+      if (this.#error === none) this.#error = error
+      throw error
+    } finally {
+      if (--this.#running === 0) this.#idle?.()
+    }
+  }
+
+  /** Commits progress without work: the start in new partitions, and offsets after control records. */
+  async #commitRest(): Promise<void> {
+    await this.ending
+    if (this.#reader.uncommitted.length > 0) await this.end()
+  }
+
+  /** The program will end. From now on, an error that lasts ends the loop. */
+  stop(): void {
+    this.#isStopping = true
+  }
+
+  /** Ends the open transaction. */
+  end(): Promise<void> {
+    this.ending ??= this.#end()
+      .catch(this.#fail)
+      .finally(() => {
+        this.ending = null
+      })
+    return this.ending
+  }
+
+  async #end(): Promise<void> {
+    if (this.#running > 0)
+      await new Promise<void>(resolve => {
+        this.#idle = resolve
+      })
+    this.#idle = null
+    this.#timer?.cancel()
+    this.#timer = null
+    let problem: unknown = null
+    if (this.#error === none)
+      try {
+        return await this.#commit()
+      } catch (error) {
+        problem = error
+        this.#cluster.warn(error as Error)
+      }
+    await this.#insist(() => this.#abort())
+    this.#error = none
+    this.#processed.clear()
+    // The commit may have reached the brokers although it failed here.
+    await this.#insist(() => this.#reader.startOver())
+    if (problem !== null && !canGoOn(problem)) throw problem
+  }
+
+  async #abort(): Promise<void> {
+    try {
+      await this.#producer.abort()
+    } catch (error) {
+      // The next records follow the committed offsets in this case, too.
+      if (!(error instanceof CommittedError)) throw error
+    }
+  }
+
+  /** Repeats work until the brokers are available again. */
+  async #insist(work: () => Promise<void>): Promise<void> {
+    for (;;)
+      try {
+        return await work()
+      } catch (error) {
+        if (!isRetriable(error) || this.#cluster.isClosed || this.#isStopping) throw error
+        await this.#cluster.pause(intervalMs)
+      }
+  }
+
+  async #commit(): Promise<void> {
+    const hasRest = this.#reader.uncommitted.length > 0 && this.#reader.membership !== null
+    if (this.#processed.size === 0 && !hasRest) return
+    const membership = await this.#reader.currentMembership()
+    const progress = this.#progress()
+    if (membership === null || [...progress.keys()].some(({ state }) => state === 'gone'))
+      throw new ServerError(
+        errorCode.ILLEGAL_GENERATION,
+        `committing a transaction of group ${this.#reader.options.groupId}`,
+      )
+    const offsets = [...progress].map(([{ topic, partition, metadata }, offset]) => ({
+      topic,
+      partition,
+      offset,
+      metadata,
+    }))
+    const names = new Set(offsets.map(({ topic, partition }) => `${topic} ${partition}`))
+    const rest = this.#reader.uncommitted.filter(
+      position => !names.has(`${position.topic} ${position.partition}`),
+    )
+    await this.#producer.sendOffsets([...offsets, ...rest], membership)
+    await this.#producer.commit()
+    this.#reader.positions.committed(rest)
+    for (const [position, next] of progress) {
+      latest(position).committed = next
+      this.#reader.finish(position, next)
+    }
+    this.#processed.clear()
+  }
+
+  /** The offsets to commit for the processed records. */
+  #progress(): Map<Position, number> {
+    const progress = new Map<Position, number>()
+    for (const [position, next] of this.#processed) {
+      const now = latest(position)
+      if (now === position) progress.set(position, next)
+      else if (!progress.has(now)) progress.set(now, now.done)
+    }
+    return progress
+  }
+}
+
+/** The program's position in a partition, after it has gone from one to others. */
+function latest(position: Position): Position {
+  let now = position
+  while (now.movedTo !== null) now = now.movedTo
+  return now
+}
+
+/** Whether the same records can be processed in another transaction. */
+function canGoOn(error: unknown): boolean {
+  return isRetriable(error) || (error instanceof ServerError && overtaken.has(error.code))
+}

@@ -1,0 +1,116 @@
+import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
+import { decodeBeginning, encodeBeginning } from './beginnings.ts'
+
+/** Progress of a consumer in a partition. All offsets are those of the next record. */
+export interface Position extends TopicPartition {
+  /** Offset after the last record that the program has received. */
+  next: number
+  /** Offset after the last record that the program has processed. */
+  done: number
+  /** The group's committed offset as far as this consumer knows; null if there is none. */
+  committed: number | null
+  /** Metadata that is committed with each offset. */
+  metadata: string
+  /** `leaving`: the program finishes its work but gets no further records. `gone`: it may have another owner. */
+  state: 'owned' | 'leaving' | 'gone'
+  isPaused: boolean
+  /** The position to which the program has gone from here with `seek`; null if it has not. */
+  movedTo: Position | null
+}
+
+/**
+ * Keeps a consumer's progress, also in partitions that it had before. If no other member has committed an offset there since,
+ * the consumer continues at its own position, and repeats no record.
+ */
+export class Positions {
+  readonly #positions = new Map<string, Position>()
+
+  get(topic: string, partition: number): Position | undefined {
+    return this.#positions.get(`${topic} ${partition}`)
+  }
+
+  get owned(): Position[] {
+    return [...this.#positions.values()].filter(({ state }) => state === 'owned')
+  }
+
+  /** Partitions that this consumer has not given up yet. */
+  get held(): Position[] {
+    return [...this.#positions.values()].filter(({ state }) => state !== 'gone')
+  }
+
+  /**
+   * Takes partitions that the group has assigned. `committed` has their committed offsets. Returns those that still need a
+   * start offset, because neither the group nor this consumer has one.
+   */
+  adopt(partitions: readonly TopicPartition[], committed: readonly PartitionOffset[]): TopicPartition[] {
+    const offsets = new Map(committed.map(position => [`${position.topic} ${position.partition}`, position]))
+    return partitions.filter(({ topic, partition }) => {
+      const position = this.get(topic, partition)
+      const { offset = null, metadata } = offsets.get(`${topic} ${partition}`) ?? {}
+      if (position !== undefined && position.committed === offset) {
+        position.state = 'owned'
+        return false
+      }
+      if (offset === null) return true
+      // Metadata of other clients belongs only to their offset.
+      this.start({ topic, partition, offset, metadata: encodeBeginning(decodeBeginning(metadata)) }, offset)
+      return false
+    })
+  }
+
+  /** Starts a partition at an offset. Replaces its old position. */
+  start({ topic, partition, offset, metadata }: PartitionOffset, committed: number | null): Position {
+    const before = this.get(topic, partition)
+    if (before !== undefined) before.state = 'gone'
+    const isPaused = before?.isPaused ?? false
+    const position: Position = {
+      topic,
+      partition,
+      next: offset,
+      done: offset,
+      committed,
+      metadata: metadata ?? before?.metadata ?? '',
+      isPaused,
+      movedTo: null,
+      state: 'owned',
+    }
+    this.#positions.set(`${topic} ${partition}`, position)
+    return position
+  }
+
+  /** The program asks for more records, so it has processed all that it received. */
+  finishAll(): void {
+    for (const position of this.#positions.values()) position.done = position.next
+  }
+
+  /** Partitions that are being given up, and from which the program still has records to process. */
+  get unfinished(): Position[] {
+    return [...this.#positions.values()].filter(
+      ({ state, done, next }) => state === 'leaving' && done !== next,
+    )
+  }
+
+  /**
+   * Forgets the work that was begun in partitions that were given up. If they return, the program gets its records again, also while
+   * it still ends that work.
+   */
+  forgetWork(): void {
+    for (const position of this.#positions.values())
+      if (position.state === 'gone')
+        this.start({ ...position, offset: position.done }, position.committed).state = 'gone'
+  }
+
+  /** Positions that are not committed yet. With `all`, includes the others, because old brokers delete offsets after some days. */
+  uncommitted(all = false): PartitionOffset[] {
+    return this.held
+      .filter(({ done, committed }) => all || done !== committed)
+      .map(({ topic, partition, done, metadata }) => ({ topic, partition, offset: done, metadata }))
+  }
+
+  committed(positions: readonly PartitionOffset[]): void {
+    for (const { topic, partition, offset } of positions) {
+      const position = this.get(topic, partition)
+      if (position !== undefined) position.committed = offset
+    }
+  }
+}

@@ -1,0 +1,57 @@
+import type { Cluster } from '../../cluster/cluster.ts'
+import { committedOffsets } from '../../cluster/group-offsets.ts'
+import { offsetsOf } from '../../cluster/log-offsets.ts'
+import type { TopicWatch } from '../../cluster/topic-watch.ts'
+import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
+import { decodeBeginning, encodeBeginning } from './beginnings.ts'
+
+/**
+ * Chooses the start in partitions for which a group has no committed offset. With `latest`, that is the end. But a partition
+ * that was added after the group began is read from its first record, because all its records are newer than the group.
+ */
+export async function startsOf(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  startAt: 'earliest' | 'latest',
+  topics: TopicWatch,
+): Promise<PartitionOffset[]> {
+  if (startAt === 'earliest' || partitions.length === 0) return offsetsOf(cluster, partitions, 'earliest')
+  const found = await beginnings(cluster, groupId, partitions)
+  const began = (topic: string) => Math.min(found.get(topic)!, topics.firstCount(topic))
+  const [added = [], others = []] = [true, false].map(isAdded =>
+    partitions.filter(({ topic, partition }) => partition >= began(topic) === isAdded),
+  )
+  const starts = await Promise.all([
+    offsetsOf(cluster, added, 'earliest'),
+    offsetsOf(cluster, others, 'latest'),
+  ])
+  return starts.flat().map(position => ({ ...position, metadata: encodeBeginning(began(position.topic)) }))
+}
+
+/**
+ * Returns the number of partitions that each topic had when the group began to read it, according to the group's offsets.
+ * Infinity if it is unknown.
+ */
+async function beginnings(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+): Promise<ReadonlyMap<string, number>> {
+  const names = [...new Set(partitions.map(({ topic }) => topic))]
+  const all = names.flatMap(topic =>
+    (cluster.known(topic)?.partitions ?? []).map((_, partition) => ({ topic, partition })),
+  )
+  const committed = await committedOffsets(cluster, groupId, all, { awaitsTransactions: false })
+  return new Map(names.map(name => [name, beginningOf(committed.filter(({ topic }) => topic === name))]))
+}
+
+function beginningOf(committed: readonly PartitionOffset[]): number {
+  const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
+  if (told.length > 0) return Math.min(...told)
+  // Java's client commits all partitions, so that one without an offset was added later. Others, such as kafkajs, leave out
+  // partitions without records, which causes gaps.
+  const count = committed.length
+  const hasGaps = committed.some(({ partition }) => partition >= count)
+  return count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count
+}

@@ -1,0 +1,22 @@
+// Building blocks for Vivarium's own packages. They may change in any release.
+export { groupProgress } from './admin/group-progress.ts'
+export { commitOffsets } from './cluster/group-offsets.ts'
+export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
+export { TopicWatch } from './cluster/topic-watch.ts'
+export { RecordCursor } from './common/record-cursor.ts'
+export type { GroupMemberOptions } from './consumer/membership/classic-member.ts'
+export { GroupMember, type GroupRole } from './consumer/membership/group-member.ts'
+export {
+  type Assignment,
+  decodeAssignment,
+  decodeSubscription,
+  type Subscription,
+} from './consumer/membership/subscription.ts'
+export {
+  type Fetched,
+  type KnownEnd,
+  PartitionReader,
+  type ReaderOptions,
+} from './consumer/partition-reader.ts'
+export type { TimeOf, TopicOptions, WritableTopic } from './formats/topic.ts'
+export { partitionOf } from './producer/partitioner.ts'

@@ -1,0 +1,33 @@
+/** Node takes smaller buffers from memory that it shares between them, which is cheap. */
+const smallestBytes = 16 * 1024
+/** Most memory that is kept for reuse. */
+const maxKeptBytes = 16 * 1024 * 1024
+
+/**
+ * Reuses the memory of written batches. New memory costs more than writing records to it: the system clears it, and Node
+ * collects garbage as often as for objects.
+ */
+export class BatchMemory {
+  readonly #free = new Map<number, Buffer[]>()
+  #keptBytes = 0
+
+  /** Returns a buffer of at least `bytes` with any contents. */
+  take(bytes: number): Buffer {
+    if (bytes < smallestBytes) return Buffer.allocUnsafe(bytes)
+    const size = 2 ** Math.ceil(Math.log2(bytes))
+    const known = this.#free.get(size)?.pop()
+    if (known === undefined) return Buffer.allocUnsafeSlow(size)
+    this.#keptBytes -= size
+    return known
+  }
+
+  /** Takes back a buffer that is no longer in use. */
+  give(buffer: Buffer): void {
+    const size = buffer.length
+    if (size < smallestBytes || this.#keptBytes + size > maxKeptBytes) return
+    this.#keptBytes += size
+    const list = this.#free.get(size)
+    if (list === undefined) this.#free.set(size, [buffer])
+    else list.push(buffer)
+  }
+}

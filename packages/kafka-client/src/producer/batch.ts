@@ -1,0 +1,125 @@
+import { batchHeaderBytes } from '@vivarium/kafka-protocol'
+import { RecordCursor } from '../common/record-cursor.ts'
+import type { Content, OutgoingHeader } from '../common/records.ts'
+import type { BatchMemory } from './batch-memory.ts'
+import { BatchWriter } from './batch-writer.ts'
+
+/** The records of one call of `send`, which can be in several batches. */
+export class Delivery {
+  readonly done: Promise<void>
+  #left: number
+  #error: Error | null = null
+  #finish!: (error: Error | null) => void
+
+  constructor(recordCount: number) {
+    this.#left = recordCount
+    this.done = new Promise((resolve, reject) => {
+      this.#finish = error => (error === null ? resolve() : reject(error))
+    })
+    if (recordCount === 0) this.#finish(null)
+  }
+
+  settle(count: number, error: Error | null): void {
+    this.#error ??= error
+    this.#left -= count
+    if (this.#left === 0) this.#finish(this.#error)
+  }
+}
+
+/** Records of a batch from one call: those up to the index `end`. `delivery` is null if no call waits for them. */
+interface Share {
+  readonly delivery: Delivery | null
+  end: number
+}
+
+const unstamped = { producerId: -1, producerEpoch: -1, baseSequence: -1, isTransactional: false }
+
+/** Records that are written to a partition at once, and the calls that wait for them. */
+export class Batch {
+  readonly writer: BatchWriter
+  readonly deadlineMs: number
+  /** Number of the transaction that it belongs to, counted by the producer. */
+  readonly turn: number
+  /**
+   * Number of attempts to send it. After the first one it must not change, because brokers recognise a repetition by its
+   * records.
+   */
+  attempts = 0
+  /** Whether brokers may have written it although no response confirms it. */
+  isUncertain = false
+  /** Resolves to the first error when all records are written or abandoned. */
+  readonly done: Promise<Error | null>
+  #finish!: (error: Error | null) => void
+  readonly #shares: Share[] = []
+  readonly #memory: BatchMemory
+
+  constructor(deadlineMs: number, turn: number, memory: BatchMemory, expectedBytes: number) {
+    this.#memory = memory
+    this.writer = new BatchWriter(memory, expectedBytes)
+    this.deadlineMs = deadlineMs
+    this.turn = turn
+    this.done = new Promise(resolve => (this.#finish = resolve))
+  }
+
+  /** Size of its records before compression. */
+  bufferedBytes = 0
+
+  get wasSent(): boolean {
+    return this.attempts > 0
+  }
+
+  get recordBytes(): number {
+    return this.writer.sizeBytes - batchHeaderBytes
+  }
+
+  /** Whether it has records for which no call of `send` waits. */
+  get isUnwatched(): boolean {
+    return this.#shares.some(({ delivery }) => delivery === null)
+  }
+
+  append(
+    key: Content,
+    value: Content,
+    timestampMs: number,
+    headers: readonly OutgoingHeader[] | undefined,
+    delivery: Delivery | null,
+  ): void {
+    const before = this.writer.sizeBytes
+    this.writer.append(key, value, timestampMs, headers)
+    this.bufferedBytes += this.writer.sizeBytes - before
+    const last = this.#shares.at(-1)
+    if (last !== undefined && last.delivery === delivery) last.end++
+    else this.#shares.push({ delivery, end: this.writer.recordCount })
+  }
+
+  settle(error: Error | null): void {
+    let start = 0
+    for (const { delivery, end } of this.#shares) {
+      delivery?.settle(end - start, error)
+      start = end
+    }
+    this.#finish(error)
+  }
+
+  /** Moves its records to two batches of about the same size. It needs at least two. */
+  split(): [Batch, Batch] {
+    const { deadlineMs, turn } = this
+    const create = () => new Batch(deadlineMs, turn, this.#memory, Math.ceil(this.writer.sizeBytes / 2))
+    const halves: [Batch, Batch] = [create(), create()]
+    const records = new RecordCursor(this.writer.finish(unstamped, 0), 0)
+    const lastIndex = this.writer.recordCount - 1
+    let half = halves[0]
+    let share = 0
+    for (let index = 0; records.next(); index++) {
+      const isHalfFull = half.recordBytes * 2 >= this.recordBytes
+      if (index > 0 && (isHalfFull || index === lastIndex)) half = halves[1]
+      while (this.#shares[share]!.end <= index) share++
+      const { key, value, timestampMs, headers } = records
+      half.append(key, value, timestampMs, headers, this.#shares[share]!.delivery)
+    }
+    // Records take fewer bytes at the beginning of a batch.
+    halves[0].bufferedBytes = this.bufferedBytes - halves[1].bufferedBytes
+    void Promise.all(halves.map(({ done }) => done)).then(([a, b]) => this.#finish(a ?? b ?? null))
+    return halves
+  }
+}

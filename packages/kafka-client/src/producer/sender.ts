@@ -1,0 +1,433 @@
+import { compressionTypes, errorCode, produce } from '@vivarium/kafka-protocol'
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { VersionRange } from '../cluster/connection.ts'
+import { diagnostics } from '../common/diagnostics.ts'
+import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import type { Content, OutgoingHeader, TopicPartition } from '../common/records.ts'
+import { Batch, type Delivery } from './batch.ts'
+import { BatchMemory } from './batch-memory.ts'
+import type { Identity } from './identity.ts'
+import { Outbox } from './outbox.ts'
+
+export interface SenderOptions {
+  compression: (typeof compressionTypes)[number]
+  acks: 'all' | 1 | 0
+  isIdempotent: boolean
+  deliveryTimeoutMs: number
+}
+
+/** The part of writing that differs between transactions and other records. */
+export interface Terms {
+  readonly transactionalId: string | null
+  /** Versions of Produce to choose from; by default the usual ones. */
+  readonly versions: VersionRange | undefined
+  /** Requests an identity for an idempotent producer. */
+  identify(): Promise<Identity>
+  /** Whether records for a partition may be sent. If not, `prepare` is called first. */
+  isPrepared(place: TopicPartition): boolean
+  prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>
+}
+
+const anonymous: Identity = { producerId: -1, producerEpoch: -1 }
+/** The first version of Produce that allows zstd (KIP-110). */
+const zstdVersion = 7
+const maxRequestBytes = 16 * 1024 * 1024
+const recheckMs = 50
+/** A broker may learn late of a new topic or partition. After this time, it counts as missing. */
+const missingForMs = 5_000
+
+/** Holds the batches of all partitions and sends them to the leaders, with one request at a time for each. */
+export class Sender {
+  /** The error after which a transaction cannot continue. */
+  failure: Error | null = null
+  readonly #cluster: Cluster
+  readonly #options: SenderOptions
+  readonly #terms: Terms
+  readonly #memory = new BatchMemory()
+  readonly #outboxes = new Map<string, Outbox>()
+  /** Partitions with records that are not acknowledged. */
+  readonly #busy = new Set<Outbox>()
+  readonly #busyLeaders = new Set<number>()
+  /** Requests without an answer. They never reject. */
+  readonly #requests = new Set<Promise<void>>()
+  /** The first error since the last `flush` of a record that belongs to no call of `send`. */
+  #unreported: Error | null = null
+  #identity: Identity | null = null
+  /** Number of the current transaction. A record that is added while one ends becomes part of the next. */
+  #turn = 0
+  #round = 0
+  #openTurn = 0
+  #bufferedBytes = 0
+  #isPreparing = false
+  #isLocating = false
+  #isScheduled = false
+  #isStopped = false
+  #timer: Timer | null = null
+
+  constructor(cluster: Cluster, options: SenderOptions, terms: Terms) {
+    this.#cluster = cluster
+    this.#options = options
+    this.#terms = terms
+  }
+
+  get bufferedBytes(): number {
+    return this.#bufferedBytes
+  }
+
+  get identity(): Identity | null {
+    return this.#identity
+  }
+
+  /** Brokers expect the records of each identity to be numbered from 0. */
+  set identity(identity: Identity) {
+    this.#identity = identity
+    for (const outbox of this.#outboxes.values()) outbox.startOver(null)
+  }
+
+  lastOffsetOf(topic: string, partition: number): number {
+    return this.#outboxes.get(`${topic} ${partition}`)?.lastOffset ?? -1
+  }
+
+  /** Incremented when records are abandoned. */
+  get round(): number {
+    return this.#round
+  }
+
+  /** Throws if no record can be added now, or if those of `round` were abandoned. */
+  checkOpen(round: number = this.#round): void {
+    if (round !== this.#round) throw new KafkaError('the transaction was aborted')
+    if (this.failure !== null) throw this.failure
+    if (this.#isStopped) throw new KafkaError('the producer is closed')
+  }
+
+  /** Called when a record cannot be added. Its transaction would be incomplete, so it must be aborted. */
+  refuse(error: Error, round: number = this.#round): void {
+    if (this.#terms.transactionalId !== null && round === this.#round) this.failure ??= error
+  }
+
+  add(
+    topic: string,
+    partition: number,
+    key: Content,
+    value: Content,
+    timestampMs: number,
+    headers: readonly OutgoingHeader[] | undefined,
+    delivery: Delivery | null,
+  ): void {
+    const outbox = this.#outboxOf(topic, partition)
+    const room = (key?.length ?? 0) + (value?.length ?? 0)
+    const isNew = !outbox.hasRoomFor(room, this.#turn)
+    const batch = isNew ? this.#newBatch(outbox) : outbox.queue.at(-1)!
+    const before = batch.bufferedBytes
+    batch.append(key, value, timestampMs, headers, delivery)
+    if (isNew) outbox.queue.push(batch)
+    this.#bufferedBytes += batch.bufferedBytes - before
+    this.#busy.add(outbox)
+    this.#schedule()
+  }
+
+  #newBatch({ lastBytes }: Outbox): Batch {
+    const deadlineMs = this.#cluster.clock.monotonicMs() + this.#options.deliveryTimeoutMs
+    return new Batch(deadlineMs, this.#turn, this.#memory, lastBytes)
+  }
+
+  #outboxOf(topic: string, partition: number): Outbox {
+    const key = `${topic} ${partition}`
+    let outbox = this.#outboxes.get(key)
+    if (outbox === undefined) {
+      outbox = new Outbox(topic, partition)
+      this.#outboxes.set(key, outbox)
+    }
+    return outbox
+  }
+
+  /** Waits for the records added so far. Returns their first error, or an earlier error that was not reported yet. */
+  async flush(turn: number = this.#turn): Promise<Error | null> {
+    const batches = [...this.#busy].flatMap(({ queue }) => queue.filter(batch => batch.turn <= turn))
+    const errors = await Promise.all(batches.map(({ done }) => done))
+    const error = this.failure ?? this.#unreported ?? errors.find(one => one !== null) ?? null
+    this.#unreported = null
+    return error
+  }
+
+  /** Calls `end` when the records added so far are written. Records that are added in the meantime are sent afterwards. */
+  async endTurn(end: () => Promise<void>): Promise<void> {
+    const turn = this.#turn++
+    const error = await this.flush(turn)
+    if (error !== null) throw error
+    await end()
+    this.#openTurn = turn + 1
+    this.#schedule()
+  }
+
+  /** Drops all unacknowledged records, and waits until no request with them is open. */
+  async abandon(error: Error): Promise<void> {
+    this.#round++
+    this.#discard(error)
+    this.#unreported = null
+    await Promise.all(this.#requests)
+  }
+
+  /** Allows new records after `abandon`. */
+  resume(): void {
+    this.failure = null
+    this.#openTurn = this.#turn
+    this.#schedule()
+  }
+
+  stop(error: Error): void {
+    this.#isStopped = true
+    this.#discard(error)
+  }
+
+  #discard(error: Error): void {
+    this.#timer?.cancel()
+    this.#timer = null
+    for (const outbox of this.#busy)
+      for (const batch of outbox.queue.splice(0)) this.#settle(outbox, batch, error)
+    this.#busy.clear()
+  }
+
+  #settle({ topic, partition }: Outbox, batch: Batch, error: Error | null): void {
+    const { recordCount: records, sizeBytes: bytes } = batch.writer
+    if (diagnostics.batch.hasSubscribers)
+      diagnostics.batch.publish({ clientId: this.#cluster.clientId, topic, partition, records, bytes, error })
+    this.#bufferedBytes -= batch.bufferedBytes
+    if (error !== null && batch.isUnwatched) this.#unreported ??= error
+    batch.settle(error)
+  }
+
+  #schedule(): void {
+    if (this.#isScheduled) return
+    this.#isScheduled = true
+    this.#cluster.clock.soon(() => {
+      this.#isScheduled = false
+      this.#pump()
+    })
+  }
+
+  #later(): void {
+    this.#timer ??= this.#cluster.clock.after(recheckMs, () => {
+      this.#timer = null
+      this.#pump()
+    })
+  }
+
+  /** Sends the first batch of each partition whose leader has answered the last request. */
+  #pump(): void {
+    if (this.#isStopped || this.failure !== null) return
+    const nowMs = this.#cluster.clock.monotonicMs()
+    const byLeader = new Map<number, Outbox[]>()
+    const sizes = new Map<number, number>()
+    const lost: Outbox[] = []
+    const unprepared: Outbox[] = []
+    for (const outbox of this.#busy) {
+      if (outbox.isSending) continue
+      const batch = outbox.next()
+      if (batch === undefined) this.#busy.delete(outbox)
+      if (batch === undefined || batch.turn > this.#openTurn) continue
+      if (batch.deadlineMs < nowMs) {
+        this.#giveUp(outbox, this.#lateness(outbox))
+        this.#schedule()
+        continue
+      }
+      const leader = this.#cluster.leaderOf(outbox.topic, outbox.partition)
+      if (leader === null) lost.push(outbox)
+      else if (!this.#isReady(outbox)) unprepared.push(outbox)
+      else if (outbox.notBeforeMs > nowMs) this.#later()
+      else if (!this.#busyLeaders.has(leader)) {
+        const size = sizes.get(leader) ?? 0
+        if (size > maxRequestBytes) continue
+        sizes.set(leader, size + batch.writer.sizeBytes)
+        const list = byLeader.get(leader)
+        if (list === undefined) byLeader.set(leader, [outbox])
+        else list.push(outbox)
+      }
+    }
+    for (const [leader, list] of byLeader) {
+      const request = this.#send(leader, list).finally(() => this.#requests.delete(request))
+      this.#requests.add(request)
+    }
+    if (unprepared.length > 0) void this.#prepare(unprepared)
+    if (lost.length > 0) void this.#locate(lost)
+  }
+
+  #lateness({ name, problem }: Outbox): Error {
+    const detail = problem === null ? '' : `; the last problem: ${problem.message}`
+    const message = `${name} took no records within ${this.#options.deliveryTimeoutMs} ms${detail}`
+    return new KafkaError(message, { cause: problem ?? undefined })
+  }
+
+  #isReady(outbox: Outbox): boolean {
+    const lacksIdentity = this.#identity === null || outbox.isExhausted
+    return !(this.#options.isIdempotent && lacksIdentity) && this.#terms.isPrepared(outbox)
+  }
+
+  async #prepare(outboxes: readonly Outbox[]): Promise<void> {
+    this.#later()
+    if (this.#isPreparing) return
+    this.#isPreparing = true
+    try {
+      const exhausted = outboxes.filter(({ isExhausted }) => isExhausted)
+      if (this.#options.isIdempotent && (this.#identity === null || exhausted.length > 0))
+        this.#identity = await this.#terms.identify()
+      for (const outbox of exhausted) outbox.startOver(null)
+      const unprepared = outboxes.filter(outbox => !this.#terms.isPrepared(outbox))
+      if (unprepared.length > 0) await this.#terms.prepare(unprepared, this.#identity!)
+    } catch (error) {
+      if (!isRetriable(error)) this.#fail(error as Error)
+      else for (const outbox of outboxes) outbox.problem = error as Error
+    } finally {
+      this.#isPreparing = false
+      this.#schedule()
+    }
+  }
+
+  #fail(error: Error): void {
+    if (this.#terms.transactionalId !== null) this.failure ??= error
+    this.#discard(error)
+  }
+
+  /** Looks for the leaders of partitions. */
+  async #locate(outboxes: readonly Outbox[]): Promise<void> {
+    this.#later()
+    if (this.#isLocating) return
+    this.#isLocating = true
+    await this.#refresh(outboxes)
+    this.#isLocating = false
+    this.#schedule()
+  }
+
+  async #refresh(outboxes: readonly Outbox[]): Promise<void> {
+    const byTopic = Map.groupBy(outboxes, ({ topic }) => topic)
+    try {
+      await this.#cluster.refresh([...byTopic.keys()])
+    } catch (error) {
+      for (const outbox of outboxes) outbox.problem = error as Error
+      if (isRetriable(error)) return
+      // If this client may not see one topic, the others must still be written.
+      if (byTopic.size > 1) for (const list of byTopic.values()) await this.#refresh(list)
+      else for (const outbox of outboxes) this.#giveUpAll(outbox, error as Error)
+      return
+    }
+    const nowMs = this.#cluster.clock.monotonicMs()
+    for (const outbox of outboxes) {
+      const { topic, partition } = outbox
+      const isMissing = this.#cluster.known(topic)?.partitions[partition] === undefined
+      outbox.missingSinceMs = isMissing ? (outbox.missingSinceMs ?? nowMs) : null
+      if (isMissing && nowMs - outbox.missingSinceMs! > missingForMs)
+        this.#giveUpAll(
+          outbox,
+          new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `writing to ${outbox.name}`),
+        )
+    }
+  }
+
+  #giveUpAll(outbox: Outbox, error: Error): void {
+    while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
+  }
+
+  async #send(leader: number, list: readonly Outbox[]): Promise<void> {
+    this.#busyLeaders.add(leader)
+    for (const outbox of list) outbox.isSending = true
+    const sent = new Map(list.map(outbox => [outbox, outbox.queue[0]!]))
+    let wasSent = false
+    try {
+      // If the connection cannot be opened, it is certain that the batch was not written.
+      const connection = await this.#cluster.connection(leader, 'produce')
+      if (this.#options.compression === 'zstd' && (connection.versionOf(produce) ?? 0) < zstdVersion)
+        throw new KafkaError('the compression zstd needs Kafka 2.1 or newer; use gzip, lz4 or snappy')
+      const request = this.#request(list)
+      wasSent = true
+      if (this.#options.acks === 0) {
+        connection.send(produce, request)
+        for (const [outbox, batch] of sent) this.#take(outbox, batch, 0, null, -1)
+        return
+      }
+      const { versions } = this.#terms
+      const answer = await this.#cluster.broker(leader, produce, request, { lane: 'produce', versions })
+      for (const { name, partitionResponses } of answer.responses)
+        for (const { index, errorCode: code, errorMessage, baseOffset } of partitionResponses) {
+          const outbox = this.#outboxOf(name, index)
+          const batch = sent.get(outbox)
+          sent.delete(outbox)
+          if (batch !== undefined) this.#take(outbox, batch, code, errorMessage, baseOffset)
+        }
+      if (sent.size > 0) throw new ConnectionError(`broker ${leader} left out partitions in its answer`)
+    } catch (error) {
+      this.#cluster.warn(error as Error)
+      for (const [outbox, batch] of sent) this.#miss(outbox, batch, wasSent, error as Error)
+      if (isRetriable(error)) void this.#locate(list)
+    } finally {
+      for (const outbox of list) outbox.isSending = false
+      this.#busyLeaders.delete(leader)
+      this.#schedule()
+    }
+  }
+
+  #request(list: readonly Outbox[]) {
+    const { acks } = this.#options
+    const byTopic = Map.groupBy(list, ({ topic }) => topic)
+    return {
+      transactionalId: this.#terms.transactionalId,
+      acks: acks === 'all' ? -1 : acks,
+      timeoutMs: 30_000,
+      topicData: [...byTopic].map(([name, parts]) => ({
+        name,
+        partitionData: parts.map(outbox => ({ index: outbox.partition, records: this.#stamp(outbox) })),
+      })),
+    }
+  }
+
+  #stamp(outbox: Outbox): Buffer {
+    const batch = outbox.queue[0]!
+    batch.attempts++
+    const { isIdempotent, compression } = this.#options
+    if (isIdempotent && outbox.identity === null) outbox.startOver(this.#identity)
+    return batch.writer.finish(
+      {
+        ...(outbox.identity ?? anonymous),
+        baseSequence: isIdempotent ? outbox.nextSequence : -1,
+        isTransactional: this.#terms.transactionalId !== null,
+      },
+      compressionTypes.indexOf(compression),
+    )
+  }
+
+  /** Handles the answer to a batch. */
+  #take(outbox: Outbox, batch: Batch, code: number, detail: string | null, baseOffset: number): void {
+    // The batch was dropped in the meantime.
+    if (outbox.queue[0] !== batch) return
+    const verdict = outbox.judge(code, this.#terms.transactionalId !== null)
+    if (verdict === 'written') {
+      if (baseOffset >= 0) outbox.lastOffset = baseOffset + batch.writer.recordCount - 1
+      this.#settle(outbox, outbox.complete(), null)
+      // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier one may still be
+      // in a connection's buffer.
+      if (batch.attempts === 1 && this.#options.acks !== 0) batch.writer.release()
+      return
+    }
+    if (verdict === 'split') return void outbox.split()
+    const error = new ServerError(code, `writing to ${outbox.name}`, detail)
+    if (verdict === 'refused') return this.#giveUp(outbox, error)
+    this.#cluster.warn(error)
+    outbox.postpone(error, this.#cluster.clock.monotonicMs())
+    void this.#locate([outbox])
+  }
+
+  /** Handles a failed request, after which it is unknown whether the broker has the batch. */
+  #miss(outbox: Outbox, batch: Batch, wasSent: boolean, error: Error): void {
+    if (outbox.queue[0] !== batch) return
+    if (wasSent) batch.isUncertain = true
+    if (isRetriable(error)) outbox.postpone(error, this.#cluster.clock.monotonicMs())
+    else this.#giveUp(outbox, error)
+  }
+
+  #giveUp(outbox: Outbox, error: Error): void {
+    const batch = outbox.giveUp()
+    this.#settle(outbox, batch, error)
+    // The transaction can only be aborted, so no more of its records are sent.
+    if (this.#terms.transactionalId !== null) this.#fail(error)
+  }
+}

@@ -1,0 +1,129 @@
+import { addPartitionsToTxn, endTxn, initProducerId, txnOffsetCommit } from '@vivarium/kafka-protocol'
+import { anyBroker } from '../cluster/any-broker.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { VersionRange } from '../cluster/connection.ts'
+import { check, KafkaError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
+import { type Identity, requestIdentity } from './identity.ts'
+import type { Terms } from './sender.ts'
+
+/**
+ * Versions of requests that add partitions and offsets to a transaction automatically. Each transaction then has its own epoch,
+ * so that a late record cannot get into the next one (KIP-890, transaction.version 2).
+ */
+const joiningVersions: Readonly<Record<'produce' | 'offsets' | 'end', VersionRange>> = {
+  produce: [12, 12],
+  offsets: [5, 5],
+  end: [0, 5],
+}
+
+/** The first version of InitProducerId that checks whether another producer has taken over (KIP-360). */
+const checkingVersion = 3
+
+/** The first version of TxnOffsetCommit that identifies the member of the group (KIP-447). */
+const memberVersion = 3
+
+/** Tracks the state of a producer's current transaction at its coordinator. */
+export class TransactionState implements Terms {
+  readonly transactionalId: string
+  readonly timeoutMs: number
+  readonly #cluster: Cluster
+  readonly #partitions = new Set<string>()
+  #identifying: Promise<Identity> | null = null
+  /** Whether a producer can request its next epoch without fencing another one. */
+  canCheckEpoch = false
+  /** Whether brokers refuse offsets of members that have lost their partitions. */
+  canCheckMembers = false
+  /** Null if partitions and groups must be added to a transaction before their data. */
+  joining: typeof joiningVersions | null = null
+  /** `unsure`: the coordinator may have opened it, but has not confirmed it. */
+  state: 'none' | 'unsure' | 'open' = 'none'
+
+  constructor(cluster: Cluster, transactionalId: string, timeoutMs: number) {
+    this.#cluster = cluster
+    this.transactionalId = transactionalId
+    this.timeoutMs = timeoutMs
+  }
+
+  get versions(): VersionRange | undefined {
+    return this.joining?.produce
+  }
+
+  /**
+   * Aborts the open transaction of an earlier producer with this id, and fences that producer. Throws a KafkaError if the
+   * brokers do not support transactions.
+   */
+  identify(): Promise<Identity> {
+    this.#identifying ??= this.#identify().finally(() => {
+      this.#identifying = null
+    })
+    return this.#identifying
+  }
+
+  async #identify(): Promise<Identity> {
+    const connection = await anyBroker(this.#cluster)
+    if (connection.versionOf(endTxn) === null || connection.versionOf(txnOffsetCommit) === null)
+      throw new KafkaError('these brokers do not support transactions, which exactly once needs')
+    this.canCheckEpoch = (connection.versionOf(initProducerId) ?? 0) >= checkingVersion
+    this.canCheckMembers = (connection.versionOf(txnOffsetCommit) ?? 0) >= memberVersion
+    const identity = await requestIdentity(this.#cluster, this.transactionalId, this.timeoutMs)
+    this.ended()
+    return identity
+  }
+
+  /** Whether the cluster now supports the newer kind of transactions, which needs a new epoch. */
+  get wantsNewEpoch(): boolean {
+    return this.joining === null && this.#hasNewerKind
+  }
+
+  get #hasNewerKind(): boolean {
+    return this.#cluster.levelOf('transaction.version') >= 2
+  }
+
+  /**
+   * Prepares the next transaction. It can be of the newer kind only with a new epoch. Otherwise its records could get into the
+   * last one, whose end may not be written to all partitions yet.
+   */
+  ended(hasNewEpoch = true): void {
+    this.#partitions.clear()
+    this.state = 'none'
+    if (hasNewEpoch) this.joining = this.#hasNewerKind ? joiningVersions : null
+  }
+
+  isPrepared({ topic, partition }: TopicPartition): boolean {
+    return this.#partitions.has(`${topic} ${partition}`)
+  }
+
+  async prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void> {
+    if (this.state === 'none') this.state = 'unsure'
+    if (this.joining === null) {
+      await this.#addPartitions(partitions, identity)
+      this.state = 'open'
+    }
+    for (const { topic, partition } of partitions) this.#partitions.add(`${topic} ${partition}`)
+  }
+
+  async #addPartitions(partitions: readonly TopicPartition[], identity: Identity): Promise<void> {
+    const body = {
+      v3AndBelowTransactionalId: this.transactionalId,
+      v3AndBelowProducerId: identity.producerId,
+      v3AndBelowProducerEpoch: identity.producerEpoch,
+      v3AndBelowTopics: [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, list]) => ({
+        name,
+        partitions: list.map(({ partition }) => partition),
+      })),
+    }
+    await this.#cluster.retry(async () => {
+      const answer = await this.#cluster.coordinator(
+        'transaction',
+        this.transactionalId,
+        addPartitionsToTxn,
+        body,
+        a => a.resultsByTopicV3AndBelow[0]?.resultsByPartition[0]?.partitionErrorCode ?? 0,
+      )
+      for (const { name, resultsByPartition } of answer.resultsByTopicV3AndBelow)
+        for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
+          check(partitionErrorCode, `adding ${name}-${partitionIndex} to a transaction`)
+    })
+  }
+}

@@ -1,0 +1,377 @@
+import type { Timer } from '@vivarium/platform'
+import { alterConfigs, describeConfigs } from '../admin/configs.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { needShareGroups } from '../cluster/share-support.ts'
+import { TopicWatch } from '../cluster/topic-watch.ts'
+import { isRetriable, KafkaError } from '../common/errors.ts'
+import { type Acknowledgement, verdict } from './acknowledgements.ts'
+import type { HeldJob } from './job.ts'
+import { LeaderSession, type Report } from './leader-session.ts'
+import { divide, type Leader, type Portion } from './leaders.ts'
+import { Pace } from './pace.ts'
+import { type AssignedPartition, ShareMember } from './share-member.ts'
+import { SharedPartition } from './shared-partition.ts'
+
+export interface JobQueueOptions {
+  /** The name of the queue. All programs with the same name share its jobs; in Kafka's terms, they are a share group. */
+  groupId: string
+  /** Names of topics, or patterns for names. Includes topics that are created later. */
+  topics: readonly (string | RegExp)[]
+  /**
+   * Where a new queue begins: with the oldest records, or with those that come from then on. Sets the group's
+   * `share.auto.offset.reset`, which the program must have the right to do. Default: what that says, which is `latest` unless somebody has
+   * changed it.
+   */
+  startAt?: 'earliest' | 'latest'
+  /** This machine's rack. */
+  rackId?: string
+}
+
+interface Worker {
+  resolve: (job: HeldJob | null) => void
+  reject: (error: Error) => void
+}
+
+const retryBackoffMs = 200
+/** Interval at which leaders without jobs are asked while others have some. */
+const recheckMs = 100
+/** Other members get the partitions and the waiting jobs of one whose workers have all been busy for this time. */
+const busyMs = 2_000
+/** Longest time in which to tell the brokers of the last jobs. After that, the queue gives these out again. */
+const leaveTimeoutMs = 10_000
+
+/** A program's part of a queue: acquires jobs for its workers, keeps them locked, and tells the brokers what became of them. */
+export class JobSource {
+  readonly #cluster: Cluster
+  readonly #groupId: string
+  readonly #topics: TopicWatch
+  readonly #member: ShareMember
+  readonly #partitions = new Map<string, SharedPartition>()
+  readonly #leaders = new Map<number, Leader>()
+  readonly #pace: Pace
+  /** Jobs that wait for a worker. */
+  readonly #inbox: HeldJob[] = []
+  /** Workers that wait for a job. */
+  readonly #idle: Worker[] = []
+  #turn = 0
+  #timer: Timer | null = null
+  #isPumpDue = false
+  #isRefreshing = false
+  #isStopping = false
+  #failure: Error | null = null
+  /** Time at which a worker last asked for a job. */
+  #lastAskedMs: number
+  #onReported: (() => void) | null = null
+
+  constructor(cluster: Cluster, options: JobQueueOptions) {
+    this.#cluster = cluster
+    this.#groupId = options.groupId
+    this.#pace = new Pace(cluster.clock)
+    this.#lastAskedMs = cluster.clock.monotonicMs()
+    this.#topics = new TopicWatch(cluster, options.topics, () => this.#member.topicsChanged())
+    this.#member = new ShareMember(cluster, options, this.#topics, partitions => this.#assign(partitions))
+    this.#join(options.startAt).catch((error: Error) => this.#fail(error))
+    cluster.closing.addEventListener('abort', this.#cleanUp)
+  }
+
+  async #join(startAt: JobQueueOptions['startAt']): Promise<void> {
+    await needShareGroups(this.#cluster)
+    if (startAt !== undefined) {
+      const group = { type: 'group', name: this.#groupId } as const
+      const [start] = await describeConfigs(this.#cluster, group, ['share.auto.offset.reset'])
+      if (start?.value !== startAt)
+        await alterConfigs(this.#cluster, group, { 'share.auto.offset.reset': startAt })
+    }
+    await this.#member.run()
+  }
+
+  /** Resolves to a job, or to null after `stop`. */
+  next(): Promise<HeldJob | null> {
+    if (this.#failure !== null) return Promise.reject(this.#failure)
+    if (this.#isStopping) return Promise.resolve(null)
+    this.#lastAskedMs = this.#cluster.clock.monotonicMs()
+    this.#pumpSoon()
+    for (let job = this.#inbox.shift(); job !== undefined; job = this.#inbox.shift()) {
+      if (!job.isLost) return Promise.resolve(job)
+      job.release()
+    }
+    return new Promise((resolve, reject) => this.#idle.push({ resolve, reject }))
+  }
+
+  /** Notes that a worker has finished a job, which shows how many jobs it needs. */
+  finished(): void {
+    this.#pace.finished()
+  }
+
+  /** Gives out no more jobs. */
+  stop(): void {
+    this.#isStopping = true
+    for (const { resolve } of this.#idle.splice(0)) resolve(null)
+    for (const job of this.#inbox.splice(0)) job.release()
+  }
+
+  /** Tells the brokers what became of the last jobs, and leaves the group. */
+  async end(): Promise<void> {
+    this.stop()
+    for (const partition of this.#partitions.values()) partition.releaseAll()
+    if (!this.#cluster.isClosed) {
+      this.#interruptWaits()
+      await this.#reported()
+      // The broker releases jobs without a session by itself.
+      await Promise.all([...this.#leaders.values()].map(({ session }) => session.close().catch(() => {})))
+    }
+    await this.#member.close()
+    this.#cleanUp()
+  }
+
+  async #reported(): Promise<void> {
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#cluster.clock.after(leaveTimeoutMs, resolve)
+    this.#onReported = resolve
+    this.#pump()
+    await promise
+    this.#onReported = null
+    timer.cancel()
+  }
+
+  /** Ends all that would keep the process alive. */
+  readonly #cleanUp = (): void => {
+    this.#cluster.closing.removeEventListener('abort', this.#cleanUp)
+    if (this.#cluster.isClosed) this.#fail(new KafkaError('the client is closed'))
+    this.#isStopping = true
+    this.#topics.close()
+    this.#timer?.cancel()
+  }
+
+  #fail(error: Error): void {
+    this.#failure ??= error
+    for (const { reject } of this.#idle.splice(0)) reject(this.#failure)
+    this.#onReported?.()
+  }
+
+  #assign(assigned: readonly AssignedPartition[]): void {
+    for (const partition of this.#partitions.values()) partition.isAssigned = false
+    for (const place of assigned) {
+      const key = `${place.topicId} ${place.partition}`
+      // A leader that waits does not know of the new partition, and another one may have to be asked.
+      if (!this.#partitions.has(key)) this.#interruptWaits()
+      const partition =
+        this.#partitions.get(key) ?? new SharedPartition(place, place.topicId, () => this.#pumpSoon())
+      partition.isAssigned = true
+      this.#partitions.set(key, partition)
+    }
+    this.#pumpSoon()
+  }
+
+  #interruptWaits(): void {
+    for (const leader of this.#leaders.values()) {
+      if (!leader.isWaiting) continue
+      leader.isWaiting = false
+      // If there is no connection any more, the request has ended, too.
+      leader.session.interrupt().catch(() => {})
+    }
+  }
+
+  /** Sends requests after all that happens now, so that they contain it all. */
+  #pumpSoon(): void {
+    if (this.#isPumpDue) return
+    this.#isPumpDue = true
+    this.#cluster.clock.soon(() => {
+      this.#isPumpDue = false
+      this.#pump()
+    })
+  }
+
+  /** Sends a request to each leader that can take one, if there is a reason. */
+  #pump(): void {
+    if (this.#cluster.isClosed) return
+    const nowMs = this.#cluster.clock.monotonicMs()
+    const byLeader = this.#byLeader(nowMs)
+    const ready = [...byLeader.keys()].filter(({ isBusy, notBeforeMs }) => !isBusy && notBeforeMs <= nowMs)
+    const giving = ready.filter(leader => byLeader.get(leader)!.some(({ isAssigned }) => isAssigned))
+    const portions = divide(this.#countFree(nowMs), giving, [...byLeader.keys()], !this.#isQuiet)
+    for (const leader of ready) this.#send(leader, byLeader.get(leader)!, portions.get(leader), nowMs)
+    if (this.#isReported) this.#onReported?.()
+    this.#pumpAt(this.#nextDueMs(byLeader, nowMs), nowMs)
+  }
+
+  /** Whether there are neither jobs nor news about any. */
+  get #isQuiet(): boolean {
+    return this.#partitions.values().every(({ isDone }) => isDone)
+  }
+
+  get #isReported(): boolean {
+    return this.#isQuiet && this.#leaders.values().every(({ isBusy }) => !isBusy)
+  }
+
+  /** Groups the partitions by leader. Looks for leaders that are unknown. */
+  #byLeader(nowMs: number): Map<Leader, SharedPartition[]> {
+    const byLeader = new Map<Leader, SharedPartition[]>()
+    for (const [key, partition] of this.#partitions) {
+      const id = this.#cluster.leaderOf(partition.topic, partition.partition)
+      const leader = id === null ? null : this.#leader(id)
+      partition.tick(nowMs, leader?.session.canRenew ?? false)
+      const isGone = this.#cluster.known(partition.topic)?.topicId !== partition.topicId
+      if (!partition.isAssigned && (partition.isDone || isGone)) this.#partitions.delete(key)
+      else if (leader === null || isGone) this.#refresh()
+      else if (byLeader.has(leader)) byLeader.get(leader)!.push(partition)
+      else byLeader.set(leader, [partition])
+    }
+    return byLeader
+  }
+
+  #leader(id: number): Leader {
+    const known = this.#leaders.get(id)
+    if (known !== undefined) return known
+    const session = new LeaderSession(this.#cluster, id, {
+      groupId: this.#groupId,
+      memberId: this.#member.id,
+    })
+    const leader = {
+      ...{ session, isBusy: false, isWaiting: false, asked: 0 },
+      ...{ emptyAnswers: 0, notBeforeMs: 0, lastTurn: 0 },
+    }
+    this.#leaders.set(id, leader)
+    return leader
+  }
+
+  /** Number of jobs to ask for now. */
+  #countFree(nowMs: number): number {
+    if (this.#isStopping) return 0
+    const isHungry = this.#idle.length > 0 || nowMs - this.#lastAskedMs < busyMs
+    this.#member.setHungry(isHungry)
+    if (!isHungry) for (const job of this.#inbox.splice(0)) job.release()
+    let [resting, asked] = [0, 0]
+    for (const partition of this.#partitions.values()) resting += partition.resting
+    for (const leader of this.#leaders.values()) asked += leader.asked
+    // After many failures, the cause may be the same for all jobs, and more attempts would only use them up.
+    if (resting > this.#idle.length) return 0
+    return Math.max(0, this.#idle.length + this.#pace.ahead - this.#inbox.length - asked)
+  }
+
+  #send(
+    leader: Leader,
+    partitions: readonly SharedPartition[],
+    portion: Portion | undefined,
+    nowMs: number,
+  ): void {
+    const { session } = leader
+    const assigned = new Set(partitions.filter(({ isAssigned }) => isAssigned))
+    if (!session.isOpen) {
+      // The leader may have released finished jobs. It must learn the verdicts before it gives any out again.
+      const isQuiet = partitions.every(({ isDone }) => isDone)
+      if (isQuiet && portion === undefined) return
+      void this.#run(leader, partitions, () =>
+        this.#fetch(leader, assigned, new Map(), isQuiet ? portion : undefined),
+      )
+      return
+    }
+    const report: Report = new Map(
+      partitions
+        .map(partition => [partition, partition.report(nowMs, session.canRenew)] as const)
+        .filter(([, list]) => list.length > 0),
+    )
+    const mustReport = [...report].some(
+      ([partition, list]) =>
+        !session.has(partition) || !assigned.has(partition) || partition.hasNews || list.some(isRenewal),
+    )
+    if (portion !== undefined && !mustReport)
+      void this.#run(leader, partitions, () => this.#fetch(leader, assigned, report, portion))
+    else if (report.size > 0) void this.#run(leader, partitions, () => session.acknowledge(report))
+  }
+
+  async #fetch(
+    leader: Leader,
+    partitions: ReadonlySet<SharedPartition>,
+    report: Report,
+    portion: Portion = { count: 0, waitMs: 0 },
+  ): Promise<KafkaError | null> {
+    leader.asked = portion.count
+    leader.lastTurn = ++this.#turn
+    leader.isWaiting = portion.waitMs > 0 && this.#isQuiet
+    const { jobs, problem } = await leader.session.fetch(partitions, report, portion)
+    if (portion.count > 0) leader.emptyAnswers = jobs.length > 0 ? 0 : leader.emptyAnswers + 1
+    if (portion.waitMs === 0 && jobs.length === 0 && portion.count > 0)
+      leader.notBeforeMs = this.#cluster.clock.monotonicMs() + recheckMs
+    this.#receive(jobs)
+    return problem
+  }
+
+  #receive(jobs: readonly HeldJob[]): void {
+    for (const job of jobs)
+      if (this.#isStopping) job.release()
+      else if (this.#idle.length > 0) this.#idle.shift()!.resolve(job)
+      else this.#inbox.push(job)
+  }
+
+  /** Waits for the answer to a request, and handles its failure. */
+  async #run(
+    leader: Leader,
+    partitions: readonly SharedPartition[],
+    request: () => Promise<KafkaError | null>,
+  ): Promise<void> {
+    leader.isBusy = true
+    let wasWaiting = false
+    try {
+      const running = request()
+      wasWaiting = leader.isWaiting
+      const problem = await running
+      if (problem !== null) throw problem
+    } catch (error) {
+      // `#interruptWaits` has ended the request.
+      if (wasWaiting && !leader.isWaiting) return
+      for (const partition of partitions) partition.doubt()
+      leader.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
+      if (isRetriable(error)) {
+        this.#cluster.warn(error as Error)
+        this.#refresh()
+      } else this.#fail(error as Error)
+    } finally {
+      leader.isBusy = false
+      leader.isWaiting = false
+      leader.asked = 0
+      this.#pumpSoon()
+    }
+  }
+
+  #refresh(): void {
+    if (this.#isRefreshing) return
+    this.#isRefreshing = true
+    void this.#lookUp().finally(() => {
+      this.#isRefreshing = false
+      this.#pumpSoon()
+    })
+  }
+
+  async #lookUp(): Promise<void> {
+    try {
+      await this.#cluster.refresh([...new Set([...this.#partitions.values()].map(({ topic }) => topic))])
+    } catch (error) {
+      if (!isRetriable(error)) this.#fail(error as Error)
+    }
+    await this.#cluster.pause(retryBackoffMs)
+  }
+
+  #nextDueMs(byLeader: ReadonlyMap<Leader, readonly SharedPartition[]>, nowMs: number): number {
+    const starvingMs = this.#lastAskedMs + busyMs
+    let dueMs = this.#idle.length > 0 || starvingMs <= nowMs ? Number.POSITIVE_INFINITY : starvingMs
+    for (const [{ session, isBusy, notBeforeMs }, partitions] of byLeader) {
+      const canReport = session.canRenew && !isBusy
+      if (!isBusy && notBeforeMs > nowMs) dueMs = Math.min(dueMs, notBeforeMs)
+      else for (const partition of partitions) dueMs = Math.min(dueMs, partition.nextDueMs(canReport))
+    }
+    return dueMs
+  }
+
+  #pumpAt(dueMs: number, nowMs: number): void {
+    this.#timer?.cancel()
+    this.#timer =
+      dueMs === Number.POSITIVE_INFINITY
+        ? null
+        : this.#cluster.clock.after(Math.max(1, dueMs - nowMs), () => this.#pump())
+  }
+}
+
+function isRenewal(one: Acknowledgement): boolean {
+  return one.verdict === verdict.renew
+}

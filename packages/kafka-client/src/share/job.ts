@@ -1,0 +1,123 @@
+import type { ReceivedRecord } from '../common/records.ts'
+import { type Verdict, verdict } from './acknowledgements.ts'
+
+/** A record of a queue, which only this program has until it says what became of it. */
+export interface Job extends ReceivedRecord {
+  /** How often the queue has given out this job, including this time: 1 for a new one. */
+  readonly deliveries: number
+  /** Aborted when another program may get this job, because no broker has renewed its lock in time. */
+  readonly signal: AbortSignal
+  /** The work is done. A loop does this by itself for a job that was handled without an error. */
+  readonly accept: () => void
+  /** Another attempt may succeed: the job goes to the next free worker. A loop does this after an error. */
+  readonly release: () => void
+  /** No attempt can succeed: the job is not given out again. It becomes a dead letter, with the reason, if there is a topic for these. */
+  readonly reject: (reason?: unknown) => void
+}
+
+/** Part of a lock's time after which it is renewed. */
+const renewalShare = 0.5
+
+/** The state of a job's lock, and the program's verdict. */
+export class HeldJob implements Job {
+  readonly topic: string
+  readonly partition: number
+  readonly offset: number
+  readonly timestampMs: number
+  readonly timestampType: ReceivedRecord['timestampType']
+  readonly key: Buffer | null
+  readonly value: Buffer | null
+  readonly headers: ReceivedRecord['headers']
+  deliveries: number
+  /** Time at which the lock ends, unless it is renewed before. */
+  lockedUntilMs = 0
+  renewAtMs = 0
+  /** Time at which a failed job will be released. */
+  releaseAtMs: number | null = null
+  verdict: Verdict | null = null
+  /** Writes a dead letter when the program rejects the job. Resolves to whether that succeeded. */
+  bury: ((reason: unknown) => Promise<boolean>) | null = null
+  /** Resolves when the dead letter is written. */
+  buried: Promise<void> | null = null
+  readonly #settle: (job: HeldJob, decision: Verdict) => void
+  #end: AbortController | null = null
+  #isLost = false
+
+  constructor(record: ReceivedRecord, deliveries: number, settle: (job: HeldJob, decision: Verdict) => void) {
+    this.topic = record.topic
+    this.partition = record.partition
+    this.offset = record.offset
+    this.timestampMs = record.timestampMs
+    this.timestampType = record.timestampType
+    this.key = record.key
+    this.value = record.value
+    this.headers = record.headers
+    this.deliveries = deliveries
+    this.#settle = settle
+  }
+
+  get signal(): AbortSignal {
+    if (this.#end === null) {
+      this.#end = new AbortController()
+      if (this.#isLost) this.#end.abort()
+    }
+    return this.#end.signal
+  }
+
+  /** Whether another member may have the job by now. */
+  get isLost(): boolean {
+    return this.#isLost
+  }
+
+  /** The verdict in words. */
+  get outcome(): 'accepted' | 'released' | 'rejected' {
+    if (this.verdict === verdict.accept) return 'accepted'
+    return this.verdict === verdict.reject ? 'rejected' : 'released'
+  }
+
+  lose(): void {
+    this.#isLost = true
+    this.#end?.abort()
+  }
+
+  /** The broker has locked the job for this program, at `fromMs` or a little later. */
+  lock(fromMs: number, lockMs: number): void {
+    this.#isLost = false
+    this.lockedUntilMs = fromMs + lockMs
+    this.renewAtMs = fromMs + lockMs * renewalShare
+  }
+
+  /** Releases the job later, so that the next attempt does not follow at once. */
+  releaseAt(timeMs: number): void {
+    if (this.verdict !== null) return
+    this.verdict = verdict.release
+    this.releaseAtMs = timeMs
+  }
+
+  // Getters, so that programs can write `({ value, reject }) => …`.
+  get accept(): () => void {
+    return () => this.#decide(verdict.accept)
+  }
+
+  get release(): () => void {
+    return () => this.#decide(verdict.release)
+  }
+
+  get reject(): (reason?: unknown) => void {
+    return reason => {
+      if (this.bury === null || this.verdict !== null) return this.#decide(verdict.reject)
+      this.verdict = verdict.reject
+      this.buried = this.bury(reason).then(isWritten => {
+        // With a dead letter, the job is done. The broker would write another one for a rejected job.
+        this.#settle(this, isWritten ? verdict.accept : verdict.release)
+      })
+    }
+  }
+
+  /** The first verdict counts. */
+  #decide(decision: Verdict): void {
+    if (this.verdict !== null) return
+    this.verdict = decision
+    this.#settle(this, decision)
+  }
+}

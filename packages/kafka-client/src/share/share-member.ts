@@ -1,0 +1,197 @@
+import { errorCode, randomUuid, shareGroupHeartbeat } from '@vivarium/kafka-protocol'
+import type { Cluster } from '../cluster/cluster.ts'
+import { switchedOff } from '../cluster/share-support.ts'
+import type { TopicWatch } from '../cluster/topic-watch.ts'
+import { ConnectionError, check, isRetriable, KafkaError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
+
+export interface AssignedPartition extends TopicPartition {
+  topicId: string
+}
+
+type Assignment = readonly { topicId: string; partitions: readonly number[] }[]
+
+/** Member epochs with a special meaning. */
+const joining = 0
+const leaving = -1
+
+/** Interval of heartbeats until there is an assignment. A coordinator assigns new partitions only after it has prepared them. */
+const hopefulMs = 200
+/** Number of such heartbeats after each change of the topics. */
+const maxHopeful = 25
+const retryBackoffMs = 200
+const missingTopicsMs = 500
+/** Longest time in which to leave the group. */
+const leaveTimeoutMs = 5_000
+
+/**
+ * A member of a share group (KIP-932). Several members can have the same partition, so that an assignment needs no agreement with
+ * the others.
+ */
+export class ShareMember {
+  readonly id: string
+  readonly #cluster: Cluster
+  readonly #groupId: string
+  readonly #rackId: string | null
+  readonly #topics: TopicWatch
+  readonly #onAssigned: (partitions: readonly AssignedPartition[]) => void
+  #epoch = joining
+  #intervalMs = hopefulMs
+  #hopes = maxHopeful
+  /** The assignment whose topics are not looked up yet. */
+  #target: Assignment | null = null
+  /** The topics that the coordinator knows of. */
+  #toldTopics = ''
+  /** Whether this member has room for more jobs. Other members get the partitions of one that has not. */
+  #isHungry = true
+  /** Whether the coordinator must hear of a change at once. */
+  #hasChanged = false
+  #isClosed = false
+  #wake: (() => void) | null = null
+  #running: Promise<void> | null = null
+
+  constructor(
+    cluster: Cluster,
+    { groupId, rackId = null }: { groupId: string; rackId?: string | null | undefined },
+    topics: TopicWatch,
+    onAssigned: (partitions: readonly AssignedPartition[]) => void,
+  ) {
+    this.#cluster = cluster
+    this.#groupId = groupId
+    this.#rackId = rackId
+    this.#topics = topics
+    this.#onAssigned = onAssigned
+    this.id = randomUuid(count => cluster.random.bytes(count))
+  }
+
+  /** Resolves after `close`. Rejects if the group refuses this member. */
+  run(): Promise<void> {
+    this.#running ??= this.#live()
+    return this.#running
+  }
+
+  topicsChanged(): void {
+    this.#hasChanged = true
+    this.#wake?.()
+  }
+
+  /** Lets other members have the partitions while this one has no room for more jobs. It keeps the jobs that it has. */
+  setHungry(isHungry: boolean): void {
+    if (isHungry === this.#isHungry) return
+    this.#isHungry = isHungry
+    this.topicsChanged()
+  }
+
+  /** Leaves the group, which also releases the jobs that this member still has. */
+  async close(): Promise<void> {
+    this.#isClosed = true
+    this.#wake?.()
+    // If no broker answers, the group removes this member after the session timeout.
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#cluster.clock.after(leaveTimeoutMs, resolve)
+    await Promise.race([this.#running?.catch(() => {}), promise])
+    timer.cancel()
+  }
+
+  async #live(): Promise<void> {
+    while (!this.#isClosed)
+      try {
+        this.#hasChanged = false
+        const topics = await this.#topics.names()
+        if (topics.length === 0) {
+          await this.#wait(missingTopicsMs)
+          continue
+        }
+        await this.#beat(this.#isHungry || this.#epoch === joining ? topics : [])
+        if (this.#target !== null) await this.#name(this.#target)
+        else if (this.#epoch !== joining)
+          await this.#wait(this.#hopes-- > 0 ? Math.min(hopefulMs, this.#intervalMs) : this.#intervalMs)
+      } catch (error) {
+        if (this.#isClosed) break
+        if (!isRetriable(error)) throw error
+        await this.#wait(retryBackoffMs)
+      }
+    await this.#leave()
+  }
+
+  /** Waits until something has changed, but not longer than `ms`. */
+  async #wait(ms: number): Promise<void> {
+    if (this.#isClosed || this.#hasChanged) return
+    const { promise, resolve } = Promise.withResolvers<void>()
+    const timer = this.#cluster.clock.after(ms, resolve)
+    this.#wake = resolve
+    await promise
+    timer.cancel()
+    this.#wake = null
+  }
+
+  async #beat(topics: readonly string[]): Promise<void> {
+    const isJoining = this.#epoch === joining
+    const names = [...topics].sort()
+    const told = names.join(' ')
+    const answer = await this.#cluster.coordinator(
+      'group',
+      this.#groupId,
+      shareGroupHeartbeat,
+      {
+        groupId: this.#groupId,
+        memberId: this.id,
+        memberEpoch: this.#epoch,
+        rackId: isJoining ? this.#rackId : null,
+        subscribedTopicNames: isJoining || told !== this.#toldTopics ? names : null,
+      },
+      ({ errorCode: code }) => code,
+      { retryForMs: 0 },
+    )
+    const { errorCode: code, errorMessage, memberEpoch, heartbeatIntervalMs, assignment } = answer
+    if (code === errorCode.UNKNOWN_MEMBER_ID || code === errorCode.FENCED_MEMBER_EPOCH) return this.#lose()
+    if (code === errorCode.UNSUPPORTED_VERSION) throw switchedOff(this.#cluster)
+    if (code === errorCode.GROUP_ID_NOT_FOUND || code === errorCode.INCONSISTENT_GROUP_PROTOCOL)
+      throw otherKind(this.#groupId)
+    check(code, `membership in queue ${this.#groupId}`, errorMessage)
+    this.#epoch = memberEpoch
+    this.#intervalMs = heartbeatIntervalMs
+    if (told !== this.#toldTopics) this.#hopes = names.length === 0 ? 0 : maxHopeful
+    this.#toldTopics = told
+    if (assignment === null) return
+    this.#target = assignment.topicPartitions
+    if (assignment.topicPartitions.length > 0) this.#hopes = 0
+  }
+
+  /** Finds the names of assigned topics. Repeated with the next heartbeat if a broker does not know a new topic yet. */
+  async #name(target: Assignment): Promise<void> {
+    const found = target.length === 0 ? [] : await this.#cluster.refresh(await this.#topics.names())
+    const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
+    const partitions = target.flatMap(({ topicId, partitions: list }) => {
+      const topic = names.get(topicId)
+      if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
+      return list.map(partition => ({ topic, partition, topicId }))
+    })
+    this.#target = null
+    this.#onAssigned(partitions)
+  }
+
+  /** The group has removed this member, which joins again. */
+  #lose(): void {
+    this.#epoch = joining
+    this.#target = null
+    this.#onAssigned([])
+  }
+
+  async #leave(): Promise<void> {
+    if (this.#epoch === joining || this.#cluster.isClosed) return
+    const body = { groupId: this.#groupId, memberId: this.id, memberEpoch: leaving }
+    try {
+      await this.#cluster.coordinator('group', this.#groupId, shareGroupHeartbeat, body, a => a.errorCode, {
+        retryForMs: 1_000,
+        timeoutMs: 5_000,
+      })
+    } catch {
+      // Ignored: the group removes this member after the session timeout.
+    }
+  }
+}
+
+function otherKind(groupId: string): KafkaError {
+  return new KafkaError(`${groupId} is a consumer group, not a queue: choose another \`groupId\``)
+}
