@@ -1,4 +1,4 @@
-import { nearest } from './nearest.ts'
+import { nearest as nearestName } from './nearest.ts'
 import type { Property } from './properties.ts'
 import { showHidden } from './text.ts'
 
@@ -193,7 +193,7 @@ export function readConfig<K extends ConfigKeys>(
     ([name]) => !Object.hasOwn(keys, name) && !options.isKnownOtherwise?.(name),
   )
   for (const [at, [name, { where }]] of unknown.entries()) {
-    const near = at < mostSuggestions ? nearest(name, Object.keys(keys)) : null
+    const near = at < mostSuggestions ? nearestName(name, Object.keys(keys)) : null
     const hint = near === null ? '' : `; did you mean ${near}?`
     warnings.push(`${where}: ${shown(name)} is unknown and has no effect${hint}`)
   }
@@ -248,3 +248,6 @@ function parseInteger(text: string, min: number, max: number): number {
   if (value < min || value > max) throw new Error(`is outside ${min}..${max}`)
   return value
 }
+
+/** @deprecated Import `nearest` from `@vivarium/platform`. */
+export const nearest = nearestName

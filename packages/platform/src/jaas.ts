@@ -47,13 +47,21 @@ export function parseJaasFile(
 /** Name of the property that names the JAAS file. Java reads it from the flags of its JVM. */
 export const loginFileKey = 'java.security.auth.login.config'
 
+type ReadFile = (path: string) => Promise<Buffer>
+type Sections = ReadonlyMap<string, readonly JaasEntry[]>
+
 /**
  * Reads the JAAS file that the JVM's `properties` name. Returns no sections if they name none. Rejects with a ConfigError.
  */
+export function readLoginFile(properties: ReadonlyMap<string, Property>, readFile: ReadFile): Promise<Sections>
+/** @deprecated Pass all properties of the JVM, so that the file can refer to them. */
+export function readLoginFile(named: Property | undefined, readFile: ReadFile): Promise<Sections>
 export async function readLoginFile(
-  properties: ReadonlyMap<string, Property>,
-  readFile: (path: string) => Promise<Buffer>,
-): Promise<ReadonlyMap<string, readonly JaasEntry[]>> {
+  given: ReadonlyMap<string, Property> | Property | undefined,
+  readFile: ReadFile,
+): Promise<Sections> {
+  if (given === undefined) return new Map()
+  const properties = 'get' in given ? given : new Map([[loginFileKey, given]])
   const named = properties.get(loginFileKey)
   if (named === undefined) return new Map()
   try {

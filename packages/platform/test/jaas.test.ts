@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { parseJaas, parseJaasFile } from '../src/index.ts'
+import { loginFileKey, parseJaas, parseJaasFile, readLoginFile } from '../src/index.ts'
 
 test('JAAS configuration is read as Java reads it, and no class is loaded', () => {
   const entry = parseJaas('a.b.PlainLoginModule required username="a\\"b" password="x; y=z" user_c=d;')
@@ -65,4 +65,13 @@ test('a file with half a million users is read, and a value with as many open br
   assert.equal(options.size, 500_001)
   assert.equal(options.get('user_499999'), '499999')
   assert.ok(options.get('password') === braces)
+})
+
+test('readLoginFile takes all properties of the JVM, or only the one that names the file', async () => {
+  const named = { value: 'jaas.conf', where: 'KAFKA_OPTS' }
+  const readFile = async () => Buffer.from('Client { a.DigestLoginModule required username=u; };')
+  const sections = await readLoginFile(new Map([[loginFileKey, named]]), readFile)
+  assert.deepEqual([...sections.keys()], ['Client'])
+  assert.deepEqual(await readLoginFile(named, readFile), sections)
+  assert.equal((await readLoginFile(undefined, readFile)).size, 0)
 })
