@@ -39,7 +39,7 @@ export function runProgram(
 
 /** Runs a class of Apache's with `java`. */
 export function java(
-  peer: 'apache-3.9' | 'apache-4' | 'kafka-2.8',
+  peer: 'apache-3.9' | 'apache-4' | 'apache-4.4' | 'kafka-2.8',
   mainClass: string,
   args: readonly string[],
   options?: { input?: string },
