@@ -4,6 +4,11 @@ import { inspect } from 'node:util'
 export interface Format<T> extends WriteFormat<T> {
   /** Reads the value in `bytes` from `start` to `end`. `bytes` must not be changed. */
   readonly deserialize: (bytes: Buffer, start: number, end: number) => T
+  /**
+   * Loads what `deserialize` needs for these bytes, such as the writer's schema, so that it will not block. Returns undefined if
+   * there is nothing to load. Rejects with a retriable error while the registry is down.
+   */
+  readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
 }
 
 /** The part of a format that writers need. A format for a wider type can be used for a narrower one. */
@@ -11,6 +16,8 @@ export interface WriteFormat<T> {
   /** Name of the format in the printed topology. */
   readonly name: string
   readonly serialize: (value: T) => Uint8Array
+  /** Loads what `serialize` needs, like `prepareDeserialize`. */
+  readonly prepareSerialize?: () => Promise<void> | undefined
   /** Returns the bytes of a key that determine its partition, if not all do. */
   readonly placedBy?: (key: T) => Uint8Array
 }
