@@ -67,7 +67,7 @@ export class AppendableLog extends ReadableLog {
       flushMessages: config.flushMessages,
       flushMs: config.flushMs,
       onSync: durationMs => context.onSync?.(durationMs),
-      onFailure: error => context.onFailure(error),
+      onFailure: error => this.context.onFailure(error, this),
     })
     super({ clock, catalogue, files, writer })
     this.topic = name.topic

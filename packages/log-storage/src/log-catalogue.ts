@@ -168,12 +168,16 @@ export class LogCatalogue {
       ({ nextOffset, oldestMs }) =>
         nextOffset > firstDirtyOffset && nowMs - oldestMs > config.maxCompactionLagMs,
     )
+    // Keys can be personal data, so a tombstone must not wait for further writes.
+    const hasExpired = cleanable.some(
+      ({ deleteHorizonMs }) => deleteHorizonMs !== null && deleteHorizonMs <= nowMs,
+    )
     const ratio = dirtyBytes === 0 ? 0 : dirtyBytes / (cleanBytes + dirtyBytes)
     return {
       cleanable,
       firstDirtyOffset,
       ratio,
-      isDue: dirtyBytes > 0 && (isOverdue || ratio > config.minCleanableDirtyRatio),
+      isDue: hasExpired || (dirtyBytes > 0 && (isOverdue || ratio > config.minCleanableDirtyRatio)),
     }
   }
 

@@ -36,6 +36,6 @@ export interface LogContext extends LogWorld {
   saveStartOffsets(): Promise<void>
   /** Stores up to where the logs are compacted. */
   saveCleanedOffsets(): Promise<void>
-  /** Called once by each log, at its first disk error. */
-  onFailure(error: Error): void
+  /** Called once by each log, at its first error. The log writes nothing from then on. */
+  onFailure(error: Error, log?: { readonly topic: string; readonly partition: number }): void
 }

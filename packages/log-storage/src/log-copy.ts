@@ -1,15 +1,16 @@
-import { basename, join } from 'node:path'
+import { join } from 'node:path'
 import type { Disk, DiskFile } from '@vivarium/platform'
 import { offsetName, type SegmentFiles, segmentEndings } from './segment-files.ts'
 import type { SegmentInfo } from './segment-info.ts'
 
 const chunkBytes = 1024 * 1024
+const endings = [...segmentEndings, 'snapshot']
 
 /** Copies the files of a log to another folder, segment by segment, while the log is used. */
 export class LogCopy {
   readonly folder: string
   readonly #disk: Disk
-  /** Resolves when this many more bytes may be copied. */
+  /** Resolves when this many more bytes may be copied. Rejects if the move is cancelled. */
   readonly #throttle: (bytes: number) => Promise<void>
   readonly #copied = new Set<SegmentInfo>()
 
@@ -32,32 +33,56 @@ export class LogCopy {
     return end
   }
 
-  /** Updates the copy to these segments, which must not change meanwhile. Then the copy survives a power loss. */
-  async follow(segments: readonly SegmentFiles[]): Promise<void> {
+  /**
+   * Updates the copy to these segments, which must not grow meanwhile. Then the copy survives a power loss. Resolves to false if
+   * a segment's records could not all be found, because retention or a truncation has removed them.
+   */
+  async follow(segments: readonly SegmentFiles[]): Promise<boolean> {
     const wanted = new Set(segments.map(({ info }) => info))
-    for (const info of this.#copied) {
-      if (wanted.has(info)) continue
-      for (const ending of [...segmentEndings, 'snapshot'])
-        await this.#disk.remove(join(this.folder, `${offsetName(info.baseOffset)}.${ending}`))
-      this.#copied.delete(info)
-    }
+    for (const info of this.#copied) if (!wanted.has(info)) await this.#remove(info)
     for (const files of segments) {
       if (this.#copied.has(files.info)) continue
-      for (const ending of [...segmentEndings, 'snapshot']) await this.#copy(files.path(ending))
-      this.#copied.add(files.info)
+      if (await this.#copySegment(files)) this.#copied.add(files.info)
+      else await this.#remove(files.info)
     }
     await this.#disk.syncDirectory(this.folder)
+    return this.#copied.size === segments.length
   }
 
-  async #copy(path: string): Promise<void> {
-    if ((await this.#disk.stat(path)) === null) return
-    const from = await this.#disk.open(path, 'read')
+  #pathOf({ baseOffset }: SegmentInfo, ending: string): string {
+    return join(this.folder, `${offsetName(baseOffset)}.${ending}`)
+  }
+
+  async #remove(info: SegmentInfo): Promise<void> {
+    for (const ending of endings) await this.#disk.remove(this.#pathOf(info, ending))
+    this.#copied.delete(info)
+  }
+
+  async #copySegment(files: SegmentFiles): Promise<boolean> {
+    const { info } = files
+    for (const ending of endings) {
+      // A preallocated file is longer than its batches.
+      const maxBytes = ending === 'log' ? info.sizeBytes : Number.POSITIVE_INFINITY
+      const sizeBytes = await this.#copy(files.path(ending), this.#pathOf(info, ending), maxBytes)
+      if (ending === 'log' && sizeBytes !== maxBytes) return false
+    }
+    return true
+  }
+
+  /** Resolves to the number of copied bytes; null if there is no such file. */
+  async #copy(source: string, target: string, maxBytes: number): Promise<number | null> {
+    const from = await this.#disk.open(source, 'read').catch((error: NodeJS.ErrnoException) => {
+      if (error.code === 'ENOENT') return null
+      throw error
+    })
+    if (from === null) return null
     try {
-      const to = await this.#disk.open(join(this.folder, basename(path)), 'append-or-create')
+      const to = await this.#disk.open(target, 'append-or-create')
       try {
         await to.truncate(0)
-        await this.#pour(from, to)
+        const sizeBytes = await this.#pour(from, to, Math.min(maxBytes, await from.size()))
         await to.sync()
+        return sizeBytes
       } finally {
         await to.close()
       }
@@ -66,14 +91,16 @@ export class LogCopy {
     }
   }
 
-  async #pour(from: DiskFile, to: DiskFile): Promise<void> {
-    const buffer = Buffer.allocUnsafe(chunkBytes)
-    for (let position = 0; ; ) {
-      const count = await from.read(buffer, position)
-      if (count === 0) return
+  async #pour(from: DiskFile, to: DiskFile, sizeBytes: number): Promise<number> {
+    const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, sizeBytes))
+    let position = 0
+    while (position < sizeBytes) {
+      const count = await from.read(buffer.subarray(0, sizeBytes - position), position)
+      if (count === 0) break
       await to.write([buffer.subarray(0, count)], position)
       position += count
       await this.#throttle(count)
     }
+    return position
   }
 }

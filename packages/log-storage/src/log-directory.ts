@@ -4,7 +4,7 @@ import { DirectoryCheckpoints } from './directory-checkpoints.ts'
 import { folderNameFor, parseFolderName } from './folder-names.ts'
 import { PageCache } from './index-file.ts'
 import type { LogContext, LogWorld } from './log-context.ts'
-import { LogDirectoryError } from './log-error.ts'
+import { isDeviceError, LogDirectoryError } from './log-error.ts'
 import type { KnownState } from './log-recovery.ts'
 import { OpenFiles } from './open-files.ts'
 import { PartitionLog } from './partition-log.ts'
@@ -23,6 +23,8 @@ export interface LogDirectoryOptions {
   configOf(topic: string): TopicLogConfig
   /** Called at the first disk error. From then on, writes to this directory cannot be trusted. */
   onFailure(error: Error): void
+  /** Called when a single log has failed. It is offline until the next start, and the others stay in use. */
+  onLogFailure?(log: PartitionLog, error: Error): void
 }
 
 /** One of `log.dirs`, in Kafka's layout: its partitions, and the checkpoints that describe them. */
@@ -32,10 +34,12 @@ export class LogDirectory {
   readonly #options: LogDirectoryOptions
   readonly #context: LogContext
   readonly #partitions = new Map<string, PartitionLog>()
-  /** Logs that did not open, with their state from the checkpoints, which is kept for the next start. */
+  /** Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next start. */
   readonly #damaged = new Map<string, KnownState>()
   /** Partitions that were being moved here when the broker stopped. */
   readonly #expected: { topic: string; partition: number }[] = []
+  /** Number of logs that are being created. */
+  #creating = 0
   #isClosing = false
   #failure: Error | null = null
   readonly #checkpoints: DirectoryCheckpoints
@@ -58,7 +62,8 @@ export class LogDirectory {
       saveRecoveryPoints: () => this.#checkpoints.save('recoveryPoints'),
       saveStartOffsets: () => this.#checkpoints.save('startOffsets'),
       saveCleanedOffsets: () => this.#checkpoints.save('cleanedOffsets'),
-      onFailure: error => this.#fail(error),
+      onFailure: (error, log) =>
+        log === undefined || isDeviceError(error) ? this.#fail(error) : this.#takeOffline(log, error),
     }
   }
 
@@ -72,6 +77,27 @@ export class LogDirectory {
     this.#failure = error
     for (const log of this.#partitions.values()) log.fail(error)
     this.#options.onFailure(error)
+  }
+
+  #takeOffline(failed: { topic: string; partition: number }, error: Error): void {
+    const key = keyOf(failed)
+    const log = this.#partitions.get(key)
+    if (log !== failed || this.#failure !== null) return
+    const { recoveryPoint, logStartOffset, highWatermark, cleanedTo } = log
+    this.#partitions.delete(key)
+    this.#damaged.set(key, { isClean: false, recoveryPoint, logStartOffset, highWatermark, cleanedTo })
+    const { log: journal } = this.#world
+    journal.error(
+      `${log.name} is offline. Check ${log.folder} and restart the broker; other partitions are not affected`,
+      error,
+    )
+    this.#options.onLogFailure?.(log, error)
+    // If the whole directory is gone or read-only, this write takes it offline.
+    const probe = this.#checkpoints.save('recoveryPoints').catch(() => {})
+    background(
+      probe.then(() => log.abandon()),
+      reason => journal.warn(`${log.name} could not be closed`, reason),
+    )
   }
 
   /**
@@ -192,7 +218,7 @@ export class LogDirectory {
     try {
       this.#partitions.set(keyOf({ topic, partition }), await this.#open(topic, partition, known))
     } catch (error) {
-      if (!(error instanceof LogDirectoryError)) throw error
+      if (isDeviceError(error)) throw error
       this.#damaged.set(keyOf({ topic, partition }), known)
       this.#world.log.error(`${topic}-${partition} stays offline`, error)
     }
@@ -219,8 +245,18 @@ export class LogDirectory {
     return this.#expected
   }
 
+  /** Number of logs, including those that are being created. */
   get size(): number {
-    return this.#partitions.size
+    return this.#partitions.size + this.#creating
+  }
+
+  /** Names of the partitions that are offline although the directory works. */
+  get damaged(): string[] {
+    return Array.from(this.#damaged.keys(), key => key.replace(' ', '-'))
+  }
+
+  isDamaged(topic: string, partition: number): boolean {
+    return this.#damaged.has(keyOf({ topic, partition }))
   }
 
   get(topic: string, partition: number): PartitionLog | null {
@@ -228,19 +264,24 @@ export class LogDirectory {
   }
 
   async create(topic: string, partition: number): Promise<PartitionLog> {
-    if (this.#damaged.has(keyOf({ topic, partition }))) {
+    if (this.isDamaged(topic, partition)) {
       throw new LogDirectoryError(
         join(this.path, `${topic}-${partition}`),
         'its log is damaged',
-        'see the message of the last start',
+        'see the earlier error about this partition',
       )
     }
     const known = { isClean: true, recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleanedTo: 0 }
-    await this.#checkpoints.forget(keyOf({ topic, partition }))
-    const log = await this.#open(topic, partition, known)
-    await this.#world.disk.syncDirectory(this.path)
-    this.#partitions.set(keyOf({ topic, partition }), log)
-    return log
+    this.#creating++
+    try {
+      await this.#checkpoints.forget(keyOf({ topic, partition }))
+      const log = await this.#open(topic, partition, known)
+      await this.#world.disk.syncDirectory(this.path)
+      this.#partitions.set(keyOf({ topic, partition }), log)
+      return log
+    } finally {
+      this.#creating--
+    }
   }
 
   /** Deletes a partition. */
@@ -273,46 +314,68 @@ export class LogDirectory {
     log: PartitionLog,
     from: LogDirectory,
     uniqueName: string,
-    copy: (context: LogContext, folder: string, enter: () => Promise<string>) => Promise<void>,
+    copy: (
+      context: LogContext,
+      folder: string,
+      enter: (onEntered?: () => void) => Promise<string>,
+    ) => Promise<void>,
   ): Promise<void> {
     const { topic, partition } = log
     const { disk } = this.#world
     const folder = join(this.path, folderNameFor(topic, partition, 'future', uniqueName))
     await disk.makeDirectory(folder)
     const key = keyOf({ topic, partition })
-    const enter = async () => {
-      const home = join(this.path, `${topic}-${partition}`)
+    const home = join(this.path, `${topic}-${partition}`)
+    let incomplete: string | null = folder
+    const enter = async (onEntered?: () => void) => {
       // Store these offsets first, because a crash may follow the rename at once. Without them, deleted records would return, and
       // the gaps of compaction would count as lost writes.
       this.#arriving.set(key, log)
-      await this.#checkpoints.save('startOffsets')
-      await this.#checkpoints.save('cleanedOffsets')
+      for (const name of ['startOffsets', 'cleanedOffsets', 'recoveryPoints'] as const)
+        await this.#checkpoints.save(name)
       await disk.rename(folder, home)
+      incomplete = home
       await disk.syncDirectory(this.path)
+      const failure = this.#failure ?? log.failure
+      if (failure !== null) throw failure
+      if (this.#isClosing) throw new Error(`${this.path} is being closed`)
+      incomplete = null
       this.#arriving.delete(key)
       this.#partitions.set(key, log)
+      onEntered?.()
       await from.#release(topic, partition, uniqueName)
       return home
     }
     try {
       await copy(this.#context, folder, enter)
     } catch (error) {
-      this.#arriving.delete(key)
-      // If the broker is stopping, this folder tells the next start to move the log here.
-      if (!this.#isClosing) await disk.removeTree(folder)
+      if (this.#arriving.delete(key)) this.#checkpoints.remove(key)
+      // If the broker is stopping, the unfinished folder tells the next start to move the log here.
+      if (incomplete !== null && !(this.#isClosing && incomplete === folder))
+        await disk.removeTree(incomplete)
       throw error
     }
   }
 
+  /** Gives up a log that another directory has taken over. A failure here must not reach that log. */
   async #release(topic: string, partition: number, uniqueName: string): Promise<void> {
     this.#partitions.delete(keyOf({ topic, partition }))
     this.#checkpoints.remove(keyOf({ topic, partition }))
-    await this.#removeFolder(topic, partition, uniqueName)
+    await this.#removeFolder(topic, partition, uniqueName).catch((error: Error) => {
+      if (isDeviceError(error)) this.#fail(error)
+      else
+        this.#world.log.error(
+          `The old copy of ${topic}-${partition} in ${this.path} could not be removed`,
+          error,
+        )
+    })
   }
 
   /** Renames the folder at once, so that a new partition of the same name does not find it, and removes it in the background. */
   async #removeFolder(topic: string, partition: number, uniqueName: string): Promise<void> {
     const { disk, log } = this.#world
+    // Somebody may have removed it by hand.
+    if ((await disk.stat(join(this.path, `${topic}-${partition}`))) === null) return
     const doomed = await this.#renameFolder(topic, partition, 'delete', uniqueName)
     background(disk.removeTree(doomed), error => log.error(`${doomed} could not be removed`, error))
   }
@@ -352,7 +415,11 @@ export class LogDirectory {
   /** Closes every log in order and marks the directory as clean. */
   async close(): Promise<void> {
     this.#isClosing = true
-    await each(this.#partitions.values(), log => log.close())
+    await each(this.#partitions.values(), log =>
+      log.close().catch(error => {
+        if (!this.isDamaged(log.topic, log.partition)) throw error
+      }),
+    )
     if (this.#failure !== null) return
     await this.checkpoint()
     await this.checkpointHighWatermarks()

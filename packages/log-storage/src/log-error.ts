@@ -1,3 +1,5 @@
+import { isDiskError } from '@vivarium/platform'
+
 /** The reason why one record of a batch is refused. */
 export interface RecordError {
   /** Index of the record in its batch. */
@@ -26,4 +28,16 @@ export class LogDirectoryError extends Error {
   constructor(path: string, problem: string, fix: string, options?: ErrorOptions) {
     super(`${path}: ${problem}. Fix: ${fix}`, options)
   }
+}
+
+/** Errors of the file system that may concern a single folder, for example because somebody has removed it or changed its owner. */
+const pathErrors: ReadonlySet<unknown> = new Set(
+  'ENOENT EACCES EPERM EEXIST EISDIR ENOTDIR ENOTEMPTY ENAMETOOLONG ELOOP EFBIG'.split(' '),
+)
+
+/** Whether an error says that a whole log directory cannot be used. All other errors concern one partition. */
+export function isDeviceError(error: unknown): boolean {
+  const { code, cause } = error as NodeJS.ErrnoException
+  if (code === undefined) return cause instanceof Error && isDeviceError(cause)
+  return isDiskError(error) && !pathErrors.has(code)
 }

@@ -83,21 +83,28 @@ export class LogFiles {
 
   /**
    * Replaces neighbouring segments with the one that compaction has made of them, whose files end in `.cleaned`. Once they end in
-   * `.swap`, a start after a crash completes the replacement.
+   * `.swap`, a start after a crash completes the replacement. Resolves to the new segment; null if retention or a truncation has removed
+   * one of the old ones.
    */
-  async replace(catalogue: LogCatalogue, merged: readonly SegmentInfo[], delayMs: number): Promise<void> {
+  async replace(
+    catalogue: LogCatalogue,
+    merged: readonly SegmentInfo[],
+    delayMs: number,
+  ): Promise<SegmentInfo | null> {
     const { disk } = this.#context
     const next = catalogue.segments[catalogue.segments.indexOf(merged.at(-1)!) + 1]
     const place = { ...this.place, suffix: '.cleaned' }
     const by = await SegmentFiles.load(place, merged[0]!.baseOffset, next?.baseOffset ?? null)
     if (by === null)
       throw new Error(`compaction left no sound segment ${merged[0]!.baseOffset} in ${this.#folder}`)
-    await by.rename('.swap')
-    await disk.syncDirectory(this.#folder)
+    if (merged.every(info => this.#bySegment.has(info))) {
+      await by.rename('.swap')
+      await disk.syncDirectory(this.#folder)
+    }
     if (!catalogue.replace(merged, by.info)) {
-      // Retention or a truncation has removed some of the segments meanwhile.
       await by.close()
-      return by.delete()
+      await by.delete()
+      return null
     }
     const replaced = this.take(merged)
     this.#bySegment.set(by.info, by)
@@ -108,6 +115,7 @@ export class LogFiles {
       this.discard(files)
       this.#deleteLater(files, delayMs)
     }
+    return by.info
   }
 
   #deleteLater(files: SegmentFiles, delayMs: number): void {

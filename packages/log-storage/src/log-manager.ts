@@ -54,6 +54,8 @@ export interface LogManagerOptions {
    * Called when a directory has had a disk error. Its logs are offline until the next start. Other directories are not affected.
    */
   onOffline(directory: LogDirectory, error: Error): void
+  /** Called when a single log has failed. It is offline until the next start. */
+  onLogOffline?(log: PartitionLog, error: Error): void
 }
 
 /** Intervals beyond the limit of timers mean "never". */
@@ -68,6 +70,11 @@ export class LogManager {
   #isStopped = false
   readonly #cleaner: LogCleaner
   readonly #moves = new Map<PartitionLog, LogMove>()
+  /** The last requested move of each log, until it has ended. */
+  readonly #requested = new Map<
+    PartitionLog,
+    { to: LogDirectory; abort: AbortController; done: Promise<void> }
+  >()
   /** Shared by all moves. */
   readonly #moveThrottle: Throttle
   readonly #moveTurns: Turns
@@ -91,7 +98,7 @@ export class LogManager {
   }
 
   async #open(): Promise<void> {
-    const { paths, failed, brokerId, clusterId, configOf, onOffline } = this.#options
+    const { paths, failed, brokerId, clusterId, configOf, onOffline, onLogOffline = () => {} } = this.#options
     this.#directories = await Promise.all(
       paths.map(path => {
         const onFailure = (error: Error) => {
@@ -99,7 +106,7 @@ export class LogManager {
           // If a directory fails while it is being opened, it is offline from the start.
           if (directory !== undefined) onOffline(directory, error)
         }
-        const options = { path, brokerId, clusterId, configOf, onFailure }
+        const options = { path, brokerId, clusterId, configOf, onFailure, onLogFailure: onLogOffline }
         return LogDirectory.open(this.#world, options, failed.get(path))
       }),
     )
@@ -156,26 +163,38 @@ export class LogManager {
         { cause: offline.failure },
       )
     }
+    // A second log in another directory would hide the records of the damaged one.
+    const damaged = usable.find(directory => directory.isDamaged(topic, partition))
     const emptiest = usable.reduce((best, each) => (each.size < best.size ? each : best))
     const preferred = this.#preferred.get(`${topic} ${partition}`)
     this.#preferred.delete(`${topic} ${partition}`)
-    return (usable.find(({ path }) => path === preferred) ?? emptiest).create(topic, partition)
+    return (damaged ?? usable.find(({ path }) => path === preferred) ?? emptiest).create(topic, partition)
   }
 
   /** Deletes a partition. `uniqueName` distinguishes its folder until that is removed: 32 hexadecimal digits. */
   async delete(topic: string, partition: number, uniqueName: string): Promise<void> {
+    await this.#abandon(topic, partition)
     for (const directory of this.#directories)
       if (directory.failure === null) await directory.delete(topic, partition, uniqueName)
   }
 
   /** Removes a partition, but keeps its files for the operator. Returns their folder; null if there is no such partition. */
   async setAside(topic: string, partition: number): Promise<string | null> {
+    await this.#abandon(topic, partition)
     for (const directory of this.#directories) {
       const isUsable = directory.failure === null
       const folder = isUsable ? await directory.setAside(topic, partition, this.#uniqueName()) : null
       if (folder !== null) return folder
     }
     return null
+  }
+
+  /** Closes a log and cancels its move. Afterwards it stays in one directory. */
+  async #abandon(topic: string, partition: number): Promise<void> {
+    const log = this.get(topic, partition)
+    if (log === null) return
+    this.#requested.get(log)?.abort.abort()
+    await log.abandon()
   }
 
   /** Creates future replicas of a partition in the directory at `path`. */
@@ -188,18 +207,42 @@ export class LogManager {
     return this.#moves
   }
 
-  /** Moves a log to another directory of this broker while it is used. Resolves when the move is complete. */
-  async move(log: PartitionLog, to: LogDirectory): Promise<void> {
+  /**
+   * Moves a log to another directory of this broker while it is used, in place of any earlier move. Resolves when the move is complete
+   * or cancelled. If it rejects, the log stays where it is.
+   */
+  move(log: PartitionLog, to: LogDirectory): Promise<void> {
+    const earlier = this.#requested.get(log)
+    if (earlier?.to === to) return earlier.done
+    earlier?.abort.abort()
+    const abort = new AbortController()
+    const run = async () => {
+      // The earlier move reports its own error.
+      if (earlier !== undefined) await earlier.done.catch(() => {})
+      await this.#move(log, to, abort.signal)
+    }
+    const done = run().finally(() => {
+      if (this.#requested.get(log)?.abort === abort) this.#requested.delete(log)
+    })
+    this.#requested.set(log, { to, abort, done })
+    return done
+  }
+
+  async #move(log: PartitionLog, to: LogDirectory, signal: AbortSignal): Promise<void> {
     const from = this.#directories.find(each => each.get(log.topic, log.partition) === log)
-    if (from === undefined || from === to || this.#moves.has(log)) return
+    if (from === undefined || from === to || signal.aborted) return
     const { disk, log: journal } = this.#world
+    const throttle = (bytes: number) => this.#moveThrottle.take(bytes).then(() => signal.throwIfAborted())
     try {
       await to.receive(log, from, this.#uniqueName(), async (context, folder, enter) => {
-        const copy = new LogCopy(disk, folder, bytes => this.#moveThrottle.take(bytes))
+        const copy = new LogCopy(disk, folder, throttle)
         this.#moves.set(log, { to, copy })
         await this.#moveTurns.run(() => log.moveTo(context, copy, enter))
       })
       journal.info(`Moved ${log.name} from ${from.path} to ${to.path}`)
+    } catch (error) {
+      if (!signal.aborted) throw error
+      journal.info(`Cancelled the move of ${log.name} to ${to.path}`)
     } finally {
       this.#moves.delete(log)
     }
@@ -276,7 +319,13 @@ export class LogManager {
 
   /** Syncs every log, so that a start after a crash need only check later records. */
   async #flush(): Promise<void> {
-    for (const log of this.logs()) if (log.recoveryPoint < log.logEndOffset) await log.flush()
+    for (const log of this.logs()) {
+      if (log.recoveryPoint >= log.logEndOffset) continue
+      await log.flush().catch(error => {
+        // Its directory has reported that, and the other logs must still be synced.
+        if (log.failure === null) throw error
+      })
+    }
     await this.#eachDirectory(directory => directory.checkpoint())
   }
 
@@ -284,7 +333,7 @@ export class LogManager {
     await Promise.all(this.#directories.filter(({ failure }) => failure === null).map(task))
   }
 
-  /** Closes every log in order and marks the directories as clean. */
+  /** Closes every log gracefully and marks the directories as clean. */
   async stop(): Promise<void> {
     this.#isStopped = true
     for (const timer of this.#timers) timer.cancel()

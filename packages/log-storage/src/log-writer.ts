@@ -30,7 +30,7 @@ export class LogWriter {
   readonly #clock: Clock
   readonly #onSync: (durationMs: number) => void
   /** Called once, at the first disk error. */
-  onFailure: (error: Error) => void
+  readonly #onFailure: (error: Error) => void
   readonly #waiting = new Fifo<WaitingBatches>()
   readonly #waiters = new Fifo<Waiter>()
   readonly #listeners = new Set<() => void>()
@@ -61,7 +61,7 @@ export class LogWriter {
   }) {
     this.#clock = options.clock
     this.#onSync = options.onSync
-    this.onFailure = options.onFailure
+    this.#onFailure = options.onFailure
     this.#unsynced = new Set(options.unsynced)
     this.#appendedOffset = options.endOffset
     this.#writtenOffset = options.endOffset
@@ -189,7 +189,7 @@ export class LogWriter {
     this.#waiting.clear()
     for (const { reject } of this.#waiters.takeAll()) reject(error)
     for (const listener of this.#listeners) listener()
-    this.onFailure(error)
+    this.#onFailure(error)
   }
 
   /** Calls `listener` when `safeOffset` may have risen, and after a disk error. Returns a function that removes the listener. */

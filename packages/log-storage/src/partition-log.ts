@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { AppendableLog } from './appendable-log.ts'
 import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction/compaction.ts'
+import { earliestHorizonIn } from './compaction/delete-horizons.ts'
 import type { Dirtiness } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogCopy } from './log-copy.ts'
@@ -19,8 +20,9 @@ import { offsetName } from './segment-files.ts'
 import { trustedUpTo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
-/** Size of the last part of a moved log. Nothing can be appended while it is copied. */
+/** Nothing can be appended while the last part of a moved log is copied. That part has this size, or arrived within this time. */
 const lastCopyBytes = 256 * 1024
+const lastCopyMs = 1_000
 
 /**
  * One partition's log: opens, shortens, compacts, moves and closes it. A truncation waits for the writer and the upkeep queue, and blocks
@@ -33,7 +35,9 @@ export class PartitionLog extends AppendableLog {
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not tried again before the next start. */
   isUncleanable = false
-  #isCompacting = false
+  /** The running compaction. `ended` never rejects. */
+  #compaction: { abort: AbortController; ended: Promise<unknown> } | null = null
+  #isMoving = false
 
   /** Opens the log in the folder, or creates one. */
   static async open(
@@ -81,10 +85,12 @@ export class PartitionLog extends AppendableLog {
       this.noteEpochChange(offset)
       return this.upkeep.run(() => this.storeEpochs())
     }
-    const plan = this.catalogue.planTruncation(offset)
-    if (plan === null) return this.truncateFullyAndStartAt(offset, remotePartBefore(this, offset))
+    if (this.catalogue.planTruncation(offset) === null)
+      return this.truncateFullyAndStartAt(offset, remotePartBefore(this, offset))
     this.context.log.info(`[Log partition=${this.name}] Truncating to offset ${offset}`)
     await this.#withoutAppends(async () => {
+      // Only now, because a compaction may have replaced segments meanwhile.
+      const plan = this.catalogue.planTruncation(offset)!
       for (const files of this.files.take(plan.dropped).reverse()) await this.files.remove(files, 0)
       const [whole] = this.files.take([plan.shortened])
       const shortened = await whole!.truncateTo(offset)
@@ -128,6 +134,7 @@ export class PartitionLog extends AppendableLog {
     this.assertUsable()
     this.isComplete = false
     this.state = state
+    this.#compaction?.abort.abort()
     const { logStartOffset } = this
     try {
       await this.upkeep.run(async () => {
@@ -218,62 +225,150 @@ export class PartitionLog extends AppendableLog {
       this.roll(this.logEndOffset)
   }
 
+  /**
+   * Finds the delete horizons in segments that were loaded from the disk, by reading them. Stops after about `maxBytes`, and
+   * resolves to the number of bytes that it has read.
+   */
+  async learnDeleteHorizons(maxBytes: number): Promise<number> {
+    let readBytes = 0
+    for (const info of this.catalogue.segments.slice(0, -1)) {
+      if (readBytes >= maxBytes || !this.isUsable) break
+      const files = info.isSettled && info.deleteHorizonMs === null ? this.files.get(info) : undefined
+      if (files === undefined) continue
+      info.deleteHorizonMs = await earliestHorizonIn(files)
+      readBytes += info.sizeBytes
+    }
+    return readBytes
+  }
+
   /** Computes how much can be compacted. */
   dirtiness(): Dirtiness {
     const { cleanedTo, lastStableOffset, recoveryPoint } = this
     const nowMs = this.context.clock.wallMs()
-    return this.catalogue.dirtiness(this.config, { cleanedTo, lastStableOffset, recoveryPoint, nowMs })
+    const bounds = { cleanedTo, lastStableOffset, recoveryPoint, nowMs }
+    const dirtiness = this.catalogue.dirtiness(this.config, bounds)
+    return this.isUsable && !this.#isMoving ? dirtiness : { ...dirtiness, cleanable: [], isDue: false }
   }
 
-  /** Removes records whose key has a newer one, as far as the log can be compacted. Only one compaction runs at a time. */
+  /**
+   * Removes records whose key has a newer one, and expired tombstones, as far as the log can be compacted. Only one compaction runs at
+   * a time. It ends early, without an error, if the log is truncated, moved or closed, or if retention removes one of its segments.
+   */
   async compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void> {
     const dirtiness = this.dirtiness()
-    const { cleanable, firstDirtyOffset } = dirtiness
-    const end = cleanable.at(-1)?.nextOffset ?? 0
-    if (end <= firstDirtyOffset || this.#isCompacting) return
-    this.#isCompacting = true
-    const replace = ({ baseOffsets }: CompactedGroup) =>
-      this.upkeep.run(async () => {
-        const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
-        await this.files.replace(this.catalogue, merged, this.config.fileDeleteDelayMs)
-      })
+    const end = dirtiness.cleanable.at(-1)?.nextOffset ?? 0
+    if ((end <= dirtiness.firstDirtyOffset && !dirtiness.isDue) || this.#compaction !== null) return
+    const abort = new AbortController()
+    const { logStartOffset } = this
+    const work = this.#compact(run, budget, dirtiness, AbortSignal.any([signal, abort.signal]))
+    this.#compaction = { abort, ended: work.catch(() => {}) }
     try {
-      await this.context.saveRecoveryPoints()
-      const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, end)
-      const state = { aborted, producers: this.producers.active(), nowMs: this.context.clock.wallMs() }
-      const job = { ...budget, ...state, ...jobOf(dirtiness, this.config), folder: this.folder }
-      this.cleanedTo = Math.min(await run(job, replace, signal), this.logEndOffset)
-      await this.context.saveCleanedOffsets()
+      await work
+    } catch (error) {
+      const isOutdated =
+        !this.config.cleanupPolicy.includes('compact') || this.logStartOffset > logStartOffset
+      if (!abort.signal.aborted && !isOutdated) throw error
     } finally {
-      this.#isCompacting = false
+      this.#compaction = null
     }
+  }
+
+  async #compact(
+    run: Compact,
+    budget: CompactionBudget,
+    dirtiness: Dirtiness,
+    signal: AbortSignal,
+  ): Promise<void> {
+    const { cleanable } = dirtiness
+    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs = null }: CompactedGroup) => {
+      if (!this.config.cleanupPolicy.includes('compact'))
+        throw new Error(`${this.name} is no longer compacted`)
+      const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
+      const result = isUnchanged
+        ? merged[0]!
+        : await this.upkeep.run(async () =>
+            signal.aborted ? null : this.files.replace(this.catalogue, merged, this.config.fileDeleteDelayMs),
+          )
+      signal.throwIfAborted()
+      // Later segments must keep their tombstones as long as an earlier one has older values of those keys.
+      if (result === null) throw new Error(`segments of ${this.name} were removed during its compaction`)
+      result.deleteHorizonMs = deleteHorizonMs
+    }
+    await this.context.saveRecoveryPoints()
+    const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, cleanable.at(-1)!.nextOffset)
+    const state = { aborted, producers: this.producers.active(), nowMs: this.context.clock.wallMs() }
+    const job = { ...budget, ...state, ...jobOf(dirtiness, this.config), folder: this.folder }
+    const cleanedTo = await run(job, replace, signal)
+    signal.throwIfAborted()
+    this.cleanedTo = cleanedTo
+    await this.context.saveCleanedOffsets()
+  }
+
+  async #stopCompaction(): Promise<void> {
+    this.#compaction?.abort.abort()
+    await this.#compaction?.ended
   }
 
   // ---- moving --------------------------------------------------------------------------------------------------------------
 
   /**
    * Copies the log to another directory while it is used, and continues there. Appends are refused only during the last part.
-   * `enter` replaces the log with the copy: it gives the folder its final name, and returns that.
+   * `enter` replaces the log with the copy: it gives the folder its final name, returns that, and calls `onEntered` at the moment
+   * from which the other directory has the log. After an error before that moment, the log continues where it is.
    */
-  async moveTo(context: LogContext, copy: LogCopy, enter: () => Promise<string>): Promise<void> {
-    do {
-      if (this.catalogue.active.sizeBytes > lastCopyBytes) this.roll(this.logEndOffset)
-      await this.upkeep.idle()
-      await copy.follow(this.files.all().slice(0, -1))
-    } while (this.catalogue.active.sizeBytes > lastCopyBytes)
-    await this.#withoutAppends(async () => {
-      await this.writer.flush()
-      await this.files.active.storeIndexes({ isDurable: false })
-      await copy.follow(this.files.all())
-      const place = { ...this.files.place, folder: copy.folder }
-      await storeEpochs(place, this.leaderEpochs)
-      if (this.topicId !== null) await storeTopicId(place, this.topicId)
-      for (const files of this.files.all()) await files.pin()
-      this.folder = await enter()
-      await this.files.relocate(context, this.folder, this.catalogue)
-      this.context = context
-      this.writer.onFailure = error => context.onFailure(error)
-    }, 'being moved')
+  async moveTo(
+    context: LogContext,
+    copy: LogCopy,
+    enter: (onEntered: () => void) => Promise<string>,
+  ): Promise<void> {
+    this.#isMoving = true
+    try {
+      await this.#stopCompaction()
+      while (!(await this.#copyClosedSegments(copy)));
+      let problem: unknown = null
+      await this.#withoutAppends(async () => {
+        await this.writer.flush()
+        await this.files.active.storeIndexes({ isDurable: false })
+        // This also creates the file of an active segment without records.
+        for (const files of this.files.all()) await files.pin()
+        try {
+          await this.#completeCopy(copy)
+          this.folder = await enter(() => {
+            this.context = context
+          })
+        } catch (error) {
+          if (this.context === context) throw error
+          problem = error
+          for (const files of this.files.all()) await files.unpin()
+          return
+        }
+        await this.files.relocate(context, this.folder, this.catalogue)
+      }, 'being moved')
+      if (problem !== null) throw problem
+    } finally {
+      this.#isMoving = false
+    }
+  }
+
+  /** Resolves to whether the rest of the log is small enough to be copied without appends. */
+  async #copyClosedSegments(copy: LogCopy): Promise<boolean> {
+    const { clock } = this.context
+    const startMs = clock.monotonicMs()
+    if (this.state !== 'being truncated') this.assertUsable()
+    if (this.isUsable && this.catalogue.active.sizeBytes > lastCopyBytes) this.roll(this.logEndOffset)
+    await this.upkeep.idle()
+    // The files of a segment that has only just been rolled are not complete yet.
+    await copy.follow(this.files.all().filter(({ info }) => info.isSettled))
+    const restBytes = this.sizeBytes - copy.copiedBytes
+    return this.isUsable && (restBytes <= lastCopyBytes || clock.monotonicMs() - startMs < lastCopyMs)
+  }
+
+  async #completeCopy(copy: LogCopy): Promise<void> {
+    if (!(await copy.follow(this.files.all())))
+      throw new Error(`a segment in ${this.folder} is missing or too short`)
+    const place = { ...this.files.place, folder: copy.folder }
+    await storeEpochs(place, this.leaderEpochs)
+    if (this.topicId !== null) await storeTopicId(place, this.topicId)
   }
 
   // ---- durability ----------------------------------------------------------------------------------------------------------
@@ -281,7 +376,9 @@ export class PartitionLog extends AppendableLog {
   /** Resolves when everything appended so far survives a power loss; rejects after a disk error. */
   async flush(): Promise<void> {
     await this.writer.flush()
-    await this.upkeep.run(() => this.files.active.storeIndexes({ isDurable: false }))
+    await this.upkeep.run(async () => {
+      if (this.isOpen) await this.files.active.storeIndexes({ isDurable: false })
+    })
   }
 
   /** Makes everything durable and closes the files, so that the next start need not check them. */
@@ -323,6 +420,7 @@ export class PartitionLog extends AppendableLog {
   async abandon(): Promise<void> {
     this.state = 'closed'
     this.writer.stop()
+    await this.#stopCompaction()
     await this.writer.idle()
     await this.upkeep.idle()
     await this.files.close()

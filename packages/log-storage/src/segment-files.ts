@@ -81,7 +81,8 @@ export class SegmentFiles {
     nextBaseOffset: number | null,
   ): Promise<SegmentFiles | null> {
     const path = join(place.folder, `${offsetName(baseOffset)}.log${place.suffix ?? ''}`)
-    const found = (await place.disk.stat(path))!
+    const found = await place.disk.stat(path)
+    if (found === null) throw new Error(`${path} is missing`)
     const info = new SegmentInfo(baseOffset, found.modifiedMs)
     const files = new SegmentFiles(place, info, { isNew: false })
     if (await files.#load(found.sizeBytes, nextBaseOffset)) return files
@@ -111,6 +112,7 @@ export class SegmentFiles {
     }
     info.indexEntries = offsets.count
     info.isFirstTimestampKnown = false
+    info.deleteHorizonMs = null
     if (nextBaseOffset !== null) {
       info.sizeBytes = fileBytes
       info.nextOffset = nextBaseOffset
@@ -203,6 +205,10 @@ export class SegmentFiles {
       info.unindexedBytes = 0
     }
     info.note(batch)
+    // Followers get batches that their leader has compacted.
+    const horizonMs = batch.deleteHorizonMs
+    if (horizonMs !== null && info.deleteHorizonMs !== null)
+      info.deleteHorizonMs = Math.min(info.deleteHorizonMs, horizonMs)
   }
 
   /** Adds the largest timestamp so far to the index, unless that has it already. */
@@ -326,7 +332,7 @@ export class SegmentFiles {
       await this.#aborted.countWhile(entry => Number(entry.readBigInt64BE(18)) < offset),
     )
     await this.storeIndexes({ isDurable: false })
-    const shortened = await SegmentFiles.load(this.#place, info.baseOffset, null)
+    const shortened = await SegmentFiles.load({ ...this.#place, suffix: this.#suffix }, info.baseOffset, null)
     if (shortened === null) throw new Error(`${this.path('index')} does not fit its log after a truncation`)
     return shortened
   }
@@ -341,18 +347,14 @@ export class SegmentFiles {
   /** Renames the files to end in `suffix`; '' restores the normal names. Readers are not affected. */
   async rename(suffix: string): Promise<void> {
     await this.pin()
-    const indexes = this.#indexes
     const { disk } = this.#place
     const before = segmentEndings.map(ending => this.path(ending))
     this.#suffix = suffix
     this.#file.path = this.path('log')
     for (const [i, ending] of segmentEndings.entries())
       if ((await disk.stat(before[i]!)) !== null) await disk.rename(before[i]!, this.path(ending))
-    for (const [i, index] of indexes.entries()) {
-      index.path = this.path(segmentEndings[i + 1]!)
-      await index.unpin()
-    }
-    this.#file.unpin()
+    for (const [i, index] of this.#indexes.entries()) index.path = this.path(segmentEndings[i + 1]!)
+    await this.unpin()
   }
 
   get #indexes(): IndexFile[] {
@@ -363,6 +365,11 @@ export class SegmentFiles {
   async pin(): Promise<void> {
     await this.#file.pin()
     for (const index of this.#indexes) await index.pin()
+  }
+
+  async unpin(): Promise<void> {
+    for (const index of this.#indexes) await index.unpin()
+    this.#file.unpin()
   }
 
   /** Removes the files under their current names. */

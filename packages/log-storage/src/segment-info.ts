@@ -27,6 +27,11 @@ export class SegmentInfo {
   /** Number of entries in the offset index, and number of bytes appended since the last one. */
   indexEntries = 0
   unindexedBytes = 0
+  /**
+   * The first time at which compaction can remove a tombstone or a marker from it; infinity if there is none. Null for a segment
+   * that was found on the disk, until the log cleaner has read it.
+   */
+  deleteHorizonMs: number | null = Number.POSITIVE_INFINITY
   /** Whether its files are complete and synced, so that a start after a crash can trust them. */
   isSettled = false
 

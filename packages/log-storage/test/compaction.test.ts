@@ -113,6 +113,68 @@ test('a tombstone removes its key at once, and is removed itself after delete.re
   assert.equal(await t.contents(), '1:b=1 3:c=1')
 })
 
+for (const restarts of [false, true])
+  test(`an expired tombstone is removed without further writes${restarts ? ', also after a restart' : ''}`, async () => {
+    const t = await CompactedLog.open({ deleteRetentionMs: hour, minCleanableDirtyRatio: 0.5 })
+    t.append('a=1 b=1')
+    t.append('a c=1')
+    await t.compact()
+    const { directory } = t
+    /** Lets the cleaner run for a while, and returns the number of its compactions. */
+    const clean = async (forMs: number) => {
+      if (restarts) {
+        directory.machine.kill()
+        t.log = (await directory.open(t.config)).get('t', 0)!
+        t.log.highWatermark = t.log.logEndOffset
+        await directory.run(t.log.flush())
+      }
+      const { disk, clock } = directory.doors
+      let count = 0
+      const settings = { isEnabled: true, threads: 1, backoffMs: 60_000, ...budget }
+      const cleaner = new LogCleaner(
+        { disk, clock, log: silentLog },
+        settings,
+        () => [t.log],
+        (...job) => {
+          count++
+          return compactInline(disk, clock)(...job)
+        },
+      )
+      cleaner.start()
+      await directory.world.pass(forMs)
+      await directory.run(cleaner.stop())
+      return count
+    }
+    assert.deepEqual([await clean(hour / 2), await t.contents()], [0, '1:b=1 2:a 3:c=1'])
+    assert.deepEqual([await clean(hour), await t.contents()], [1, '1:b=1 3:c=1'])
+    assert.equal(await clean(hour), 0)
+  })
+
+const interruptions: Record<string, (log: PartitionLog) => unknown> = {
+  'a truncation': log => log.truncateTo(5),
+  'a deletion of records': log => log.deleteRecordsBefore(30),
+  'the end of the log': log => log.abandon(),
+  'another cleanup policy': log => {
+    log.config = { ...log.config, cleanupPolicy: ['delete'] }
+  },
+}
+
+for (const [name, interrupt] of Object.entries(interruptions))
+  test(`${name} ends a compaction without an error`, async () => {
+    for (let afterMs = 1; afterMs < 150; afterMs += 7) {
+      const t = await CompactedLog.open({ fileDeleteDelayMs: 0 })
+      for (let i = 0; i < 40; i++) t.append(`key${i % 5}=${i}`)
+      const { directory, log } = t
+      await directory.run(log.flush())
+      log.highWatermark = log.logEndOffset
+      const { disk, clock } = directory.doors
+      const compacted = log.compact(compactInline(disk, clock), budget, new AbortController().signal)
+      await directory.world.pass(afterMs)
+      await directory.run(Promise.all([compacted, interrupt(log)]))
+      assert.deepEqual([log.failure, directory.failures], [null, []], `after ${afterMs} ms`)
+    }
+  })
+
 test('records of aborted transactions are removed, and their markers when no reader needs them any more', async () => {
   const t = await CompactedLog.open({ deleteRetentionMs: hour })
   const transaction = (producerId: number, baseSequence: number) => ({

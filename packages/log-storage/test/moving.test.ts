@@ -1,7 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { buildBatch } from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
-import { type LogDirectory, LogManager, type LogManagerSettings } from '../src/index.ts'
+import { type LogDirectory, LogManager, type LogManagerSettings, type TopicLogConfig } from '../src/index.ts'
 import { batch, SimulatedDirectory, smallLog, valuesFrom } from './simulated-directory.ts'
 
 const never = Number.MAX_SAFE_INTEGER
@@ -31,6 +32,7 @@ function openTwo(
   machine: SimulatedDirectory,
   offline: LogDirectory[] = [],
   own: Partial<LogManagerSettings> = {},
+  config: Partial<TopicLogConfig> = {},
 ): Promise<LogManager> {
   const { disk, clock } = machine.machine.start()
   return machine.run(
@@ -42,7 +44,7 @@ function openTwo(
         brokerId: 1,
         clusterId: 'c',
         settings: { ...settings, ...own },
-        configOf: () => ({ ...smallLog, flushMessages: 1 }),
+        configOf: () => ({ ...smallLog, flushMessages: 1, ...config }),
         onOffline: directory => offline.push(directory),
       },
     ),
@@ -83,6 +85,131 @@ test('a log moves to another directory while it is written and read', async () =
   assert.equal(again.logStartOffset, 20)
   assert.equal(again.leaderEpochs.latest, 3)
   assert.deepEqual(await machine.run(valuesFrom(again, 20)), expected(count).slice(20))
+})
+
+/** Creates the log t-`partition` in /a with `count` records. */
+async function filled(machine: SimulatedDirectory, logs: LogManager, count: number, partition = 0) {
+  logs.prefer('t', partition, '/a')
+  const log = await machine.run(logs.create('t', partition, { isNew: true }))
+  for (let i = 0; i < count; i++) log.appendAsLeader(batch([`value-${i}`]), 0, 'client')
+  await machine.run(log.written())
+  return log
+}
+
+const idleLogs = {
+  'that never had a record': { count: 0, deletes: false, config: {} },
+  'whose records have all expired': { count: 30, deletes: true, config: { retentionMs: 1 } },
+  'with a preallocated segment': { count: 30, deletes: false, config: { isPreallocated: true } },
+}
+
+for (const [kind, { count, deletes, config }] of Object.entries(idleLogs))
+  test(`an idle log ${kind} moves there and back`, async () => {
+    const machine = new SimulatedDirectory(1)
+    const offline: LogDirectory[] = []
+    const logs = await openTwo(machine, offline, {}, config)
+    const log = await filled(machine, logs, count)
+    log.highWatermark = count
+    log.retain()
+    for (const to of logs.directories.toReversed()) {
+      await machine.run(logs.move(log, to))
+      assert.deepEqual([to.get('t', 0), offline], [log, []])
+    }
+    log.appendAsLeader(batch([`value-${count}`]), 0, 'client')
+    await machine.run(log.written())
+    machine.machine.losePower()
+    const again = (await openTwo(machine, offline, {}, config)).get('t', 0)!
+    assert.deepEqual(await machine.run(valuesFrom(again, 0)), expected(count + 1).slice(deletes ? count : 0))
+  })
+
+test('a log stays in use where it is if the other disk fails during its move', async () => {
+  for (let afterMs = 0; afterMs < 100; afterMs += 3) {
+    const machine = new SimulatedDirectory(1)
+    const offline: LogDirectory[] = []
+    const logs = await openTwo(machine, offline)
+    const log = await filled(machine, logs, 30)
+    const moved = Promise.allSettled([logs.move(log, logs.directories[1]!)])
+    await machine.world.pass(afterMs)
+    machine.machine.disk.faults.brokenFolder = '/b'
+    await machine.run(moved)
+    if (log.folder === '/b/t-0') break
+    log.appendAsLeader(batch(['value-30']), 0, 'client')
+    await machine.run(log.written())
+    assert.deepEqual(logs.directories[0]!.failure, null, `after ${afterMs} ms`)
+    assert.deepEqual(await machine.run(valuesFrom(log, 0)), expected(31))
+  }
+})
+
+test('a request for the directory in which a log is cancels its move', async () => {
+  const machine = new SimulatedDirectory(1)
+  const logs = await openTwo(machine, [], { moveBytesPerSecond: 1_000 })
+  const log = await filled(machine, logs, 40)
+  const [a, b] = logs.directories as [LogDirectory, LogDirectory]
+  const moves = [logs.move(log, b), logs.move(log, b)]
+  await machine.world.pass(500)
+  await machine.run(Promise.all([...moves, logs.move(log, a)]))
+  const copies = [...machine.machine.disk.image().keys()].filter(name => name.startsWith('/b/t-0'))
+  assert.deepEqual([log.folder, copies], ['/a/t-0', []])
+})
+
+test('a log can be moved and deleted while it is compacted', async () => {
+  for (let afterMs = 0; afterMs < 300; afterMs += 13) {
+    const machine = new SimulatedDirectory(1)
+    const offline: LogDirectory[] = []
+    const own = { cleaner: { ...settings.cleaner, isEnabled: true, backoffMs: 1 } }
+    const logs = await openTwo(machine, offline, own, {
+      cleanupPolicy: ['compact'],
+      minCleanableDirtyRatio: 0,
+    })
+    const [moved, deleted] = [await filled(machine, logs, 0), await filled(machine, logs, 0, 1)]
+    for (const log of [moved, deleted]) {
+      for (let i = 0; i < 60; i++) {
+        const records = [{ key: Buffer.from(`${i % 50}`), value: Buffer.from(`value-${i}`), timestampMs: 1 }]
+        log.appendAsLeader(buildBatch({ records }), 0, 'client')
+      }
+      await machine.run(log.flush())
+      log.highWatermark = 60
+    }
+    logs.start()
+    await machine.world.pass(afterMs)
+    await machine.run(
+      Promise.all([logs.move(moved, logs.directories[1]!), logs.delete('t', 1, '0'.repeat(32))]),
+    )
+    await machine.world.pass(500)
+    assert.deepEqual(
+      [offline, [...logs.logs()], moved.isUncleanable],
+      [[], [moved], false],
+      `after ${afterMs} ms`,
+    )
+    assert.deepEqual(await machine.run(valuesFrom(moved, 10)), expected(60).slice(10))
+  }
+})
+
+test('a log whose folder is gone goes offline alone, and is not created again beside it', async () => {
+  const machine = new SimulatedDirectory(1)
+  const offline: LogDirectory[] = []
+  const logs = await openTwo(machine, offline)
+  const [gone, other] = [await filled(machine, logs, 0), await filled(machine, logs, 0, 1)]
+  machine.machine.disk.replace('/a/t-0')
+  gone.appendAsLeader(batch(['a']), 0, 'client')
+  await assert.rejects(machine.run(gone.written()), /ENOENT/)
+  await machine.world.pass(1_000)
+  other.appendAsLeader(batch(['b']), 0, 'client')
+  await machine.run(other.written())
+  assert.deepEqual([offline, [...logs.logs()], logs.directories[0]!.damaged], [[], [other], ['t-0']])
+  await assert.rejects(machine.run(logs.create('t', 0, { isNew: false })), /a\/t-0: its log is damaged/)
+  await machine.run(logs.delete('t', 0, '0'.repeat(32)))
+  await machine.run(logs.create('t', 0, { isNew: true }))
+})
+
+test('a directory that is gone goes offline when one of its logs notices', async () => {
+  const machine = new SimulatedDirectory(1)
+  const offline: LogDirectory[] = []
+  const logs = await openTwo(machine, offline)
+  const log = await filled(machine, logs, 0)
+  machine.machine.disk.replace('/a')
+  log.appendAsLeader(batch(['a']), 0, 'client')
+  await machine.world.pass(1_000)
+  assert.deepEqual(offline, [logs.directories[0]])
 })
 
 test('a limited number of logs move at the same time, and share the allowed rate', async () => {

@@ -65,6 +65,7 @@ export class SimulatedDirectory {
         clusterId: 'c',
         configOf: () => ({ ...smallLog, ...config }),
         onFailure: error => this.failures.push(error),
+        onLogFailure: (_, error) => this.failures.push(error),
       },
     )
   }

@@ -22,8 +22,13 @@ export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Brok
 export function problemsOf({ zookeeper, replicas, tiered }: Broker): string[] {
   const problems: string[] = []
   if (!zookeeper.isConnected) problems.push('The connection to the coordination servers is lost.')
-  for (const { path, failure } of replicas.directories())
+  for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
+    else if (damaged.length > 0)
+      problems.push(
+        `Partitions in ${path} that are offline, because their logs have failed: ${damaged.slice(0, 20).join(', ')}${damaged.length > 20 ? ', …' : ''}.`,
+      )
+  }
   let refusing = 0
   let behind = 0
   for (const { isLeader, isr, effectiveMinIsr, isUnderReplicated } of replicas.partitions()) {

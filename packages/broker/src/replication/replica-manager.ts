@@ -60,6 +60,14 @@ export interface LeaderChange {
 const tieredStorageIsOff =
   'the leader has older records in remote storage. Fix: configure this broker for tiered storage as the leader is'
 
+const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
+  ['ENOSPC', 'Free some space'],
+  ['EDQUOT', 'Free some space'],
+  ['EMFILE', 'Raise the limit on open files'],
+  ['ENFILE', 'Raise the limit on open files'],
+  ['EIO', 'Replace the disk'],
+])
+
 /** All replicas on this broker, and their roles, which the controller gives them. */
 export class ReplicaManager implements ControlledReplicas {
   /** Requests of the controller. */
@@ -76,7 +84,7 @@ export class ReplicaManager implements ControlledReplicas {
   readonly appends: Appends
   /** Log directories that may have lost records since the last run. */
   readonly losses: LostRecords
-  /** Names of partitions whose log directory has failed. */
+  /** Names of partitions whose log or log directory has failed. */
   readonly #offline = new Set<string>()
   #logs!: LogManager
   /** Partitions whose logs should have been here. */
@@ -164,6 +172,7 @@ export class ReplicaManager implements ControlledReplicas {
         settings: logManagerSettings(settings.values),
         configOf: topic => topicLogConfig(settings.values, configs.topicTexts(topic)),
         onOffline: (directory, error) => this.#directoryFailed(directory, error),
+        onLogOffline: () => this.#stopFailedReplicas(),
       },
     )
     for (const { path, failure } of this.directories())
@@ -172,17 +181,23 @@ export class ReplicaManager implements ControlledReplicas {
 
   #reportFailure(path: string, error: Error): void {
     const { code } = error as NodeJS.ErrnoException
-    const fix = code === 'ENOSPC' || code === 'EDQUOT' ? 'Free some space' : 'Replace the disk'
+    const fix = directoryFixes.get(code) ?? 'Check that it is mounted and writable,'
     this.#broker.log
       .named('kafka.log.LogManager')
       .error(`Stopping serving logs in dir ${path}. ${fix} and start the broker again`, error)
   }
 
-  /** The controller moves the leaders of this directory to other brokers. The other directories stay in use. */
+  /** The other directories stay in use. */
   #directoryFailed({ path }: LogDirectory, error: Error): void {
-    const { id, zookeeper } = this.#broker
     if (this.#logs.directories.every(({ failure }) => failure !== null))
       return this.#onFailure(new Error(`the log directory ${path} failed`, { cause: error }))
+    this.#reportFailure(path, error)
+    this.#stopFailedReplicas()
+  }
+
+  /** Ends the roles of replicas whose log has failed, and has the controller move their leadership to other brokers. */
+  #stopFailedReplicas(): void {
+    const { id, zookeeper } = this.#broker
     for (const partition of [...this.#partitions.values()]) {
       if (partition.log.failure === null) continue
       const { topic, partition: index, leaderEpoch } = partition
@@ -192,7 +207,6 @@ export class ReplicaManager implements ControlledReplicas {
       partition.stop()
       this.#tell({ topic, partition: index, role: 'follower', leaderEpoch })
     }
-    this.#reportFailure(path, error)
     const told = zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), {
       mode: 'persistent-sequential',
     })
@@ -235,7 +249,7 @@ export class ReplicaManager implements ControlledReplicas {
     return this.#partitions.values()
   }
 
-  /** Number of replicas on failed log directories. */
+  /** Number of replicas whose log or log directory has failed. */
   get offlineCount(): number {
     return this.#offline.size
   }
@@ -368,6 +382,8 @@ export class ReplicaManager implements ControlledReplicas {
       return errorCode.NONE
     }
     // The deletion must wait until the disk works again. Otherwise the log would return with it.
+    const isDamaged = this.directories().some(each => each.failure === null && each.isDamaged(topic, index))
+    if (isDamaged) this.#offline.delete(`${topic}-${index}`)
     if (partition === null && this.#offline.has(`${topic}-${index}`)) return errorCode.KAFKA_STORAGE_ERROR
     if (partition !== null) await this.#forget(partition)
     const { id, random } = this.#broker

@@ -1,4 +1,4 @@
-import { ByteWriter } from '@vivarium/bytes'
+import { ByteWriter, MalformedBytesError } from '@vivarium/bytes'
 import { type BatchCursor, buildBatch, decodeRecords } from '@vivarium/kafka-protocol'
 import { recordBytesOf, withoutRecords, withRecords } from '../batch-rewrite.ts'
 import type { KeyMap } from './key-map.ts'
@@ -37,11 +37,13 @@ export function filterBatch(
   const records = recordsOf(batch)
   const horizonMs = batch.deleteHorizonMs
   const kept: Kept = { pieces: [], count: 0, hasTombstone: false, maxTimestampMs: -1 }
+  const { isControl, baseOffset, baseTimestampMs } = batch
+  const keepsTombstones = horizonMs === null || options.nowMs < horizonMs
   while (records.next()) {
-    if (!batch.isControl && !staysAlive(records, batch, options)) continue
+    if (!isControl && !staysAlive(records, baseOffset, keepsTombstones, options.newest)) continue
     kept.count++
     kept.hasTombstone ||= !records.hasValue
-    kept.maxTimestampMs = Math.max(kept.maxTimestampMs, batch.baseTimestampMs + records.timestampDelta)
+    kept.maxTimestampMs = Math.max(kept.maxTimestampMs, baseTimestampMs + records.timestampDelta)
     const last = kept.pieces.at(-1)
     if (last?.end === records.start) last.end = records.end
     else kept.pieces.push({ start: records.start, end: records.end })
@@ -52,7 +54,7 @@ export function filterBatch(
   const newHorizonMs = needsHorizon ? options.nowMs + options.deleteRetentionMs : horizonMs
   const body = needsHorizon
     ? moved(records.bytes, kept.pieces, batch.baseTimestampMs - newHorizonMs!)
-    : Buffer.concat(kept.pieces.map(({ start, end }) => records.bytes.subarray(start, end)))
+    : joined(records.bytes, kept.pieces)
   return withRecords(batch, body, {
     count: kept.count,
     deleteHorizonMs: newHorizonMs,
@@ -72,13 +74,25 @@ interface Kept {
   maxTimestampMs: number
 }
 
-function staysAlive(record: RecordCursor, batch: BatchCursor, { newest, nowMs }: FilterOptions): boolean {
-  const offset = batch.baseOffset + record.offsetDelta
+function staysAlive(
+  record: RecordCursor,
+  baseOffset: number,
+  keepsTombstones: boolean,
+  newest: KeyMap,
+): boolean {
+  const offset = baseOffset + record.offsetDelta
   if (offset > newest.latestOffset) return true
   // Compacted topics refuse records without a key. This one was written before the topic was compacted.
   if (record.keyStart === -1) return false
-  if (newest.get(record.bytes.subarray(record.keyStart, record.keyEnd)) > offset) return false
-  return record.hasValue || batch.deleteHorizonMs === null || nowMs < batch.deleteHorizonMs
+  if (newest.get(record.bytes, record.keyStart, record.keyEnd) > offset) return false
+  return record.hasValue || keepsTombstones
+}
+
+function joined(bytes: Buffer, pieces: Kept['pieces']): Buffer {
+  const result = Buffer.allocUnsafe(pieces.reduce((sum, { start, end }) => sum + end - start, 0))
+  let at = 0
+  for (const { start, end } of pieces) at += bytes.copy(result, at, start, end)
+  return result
 }
 
 /** Re-encodes records for a base timestamp that is `shiftMs` earlier. */
@@ -106,4 +120,14 @@ function moved(bytes: Buffer, pieces: readonly { start: number; end: number }[],
 export function upgraded(batch: BatchCursor): Buffer {
   const records = [...decodeRecords(batch.buffer.subarray(batch.start, batch.position))]
   return buildBatch({ baseOffset: records[0]?.offset ?? batch.baseOffset, records })
+}
+
+/** Earlier versions stored unreadable batches. These must not prevent the compaction of a log. */
+export function ifReadable<T>(otherwise: T, task: () => T): T {
+  try {
+    return task()
+  } catch (error) {
+    if (error instanceof MalformedBytesError) return otherwise
+    throw error
+  }
 }

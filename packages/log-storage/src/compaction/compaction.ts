@@ -1,5 +1,4 @@
 import { join } from 'node:path'
-import { MalformedBytesError } from '@vivarium/bytes'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Clock, Disk } from '@vivarium/platform'
 import type { AbortedTransaction } from '../aborted-transactions.ts'
@@ -10,7 +9,7 @@ import { OpenFiles } from '../open-files.ts'
 import { offsetName, SegmentFiles } from '../segment-files.ts'
 import { SegmentInfo } from '../segment-info.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
-import { type BatchFate, filterBatch, recordsOf, upgraded } from './batch-filter.ts'
+import { type BatchFate, filterBatch, ifReadable, recordsOf, upgraded } from './batch-filter.ts'
 import { KeyMap } from './key-map.ts'
 import { SeenTransactions } from './seen-transactions.ts'
 import { Throttle } from './throttle.ts'
@@ -53,10 +52,14 @@ export function jobOf({ cleanable, firstDirtyOffset }: Dirtiness, config: TopicL
 /** Segments that were merged into one. Its files are complete, and their names end in `.cleaned`. */
 export interface CompactedGroup {
   baseOffsets: readonly number[]
+  /** Whether it is a single segment from which nothing was removed. Then there are no new files. */
+  isUnchanged?: boolean
+  /** The first time at which another compaction can remove a tombstone or a marker from it; infinity if there is none. */
+  deleteHorizonMs?: number
 }
 
 /**
- * Does a job and returns the offset up to which the log is clean. Calls `replace` for each merged segment, which resolves when that
+ * Does a job and returns the offset up to which the log is clean. Calls `replace` for each group, which resolves when its new
  * segment has replaced the old ones. Rejects soon after `signal` is aborted. May do the work in another thread.
  */
 export type Compact = (
@@ -86,31 +89,29 @@ class Compaction {
     this.#signal = signal
     this.#disk = disk
     this.#job = job
-    this.#newest = new KeyMap(job.mapBytes, job.mapLoadFactor)
+    const dirtyOffsets = (job.segments.at(-1)?.nextOffset ?? 0) - job.firstDirtyOffset
+    this.#newest = new KeyMap(job.mapBytes, job.mapLoadFactor, dirtyOffsets)
     this.#producers = new Map(job.producers.map(producer => [producer.id, producer]))
     this.#throttle = new Throttle(clock, () => job.bytesPerSecond)
   }
 
   async run(replace: (group: CompactedGroup) => Promise<void>): Promise<number> {
-    await this.#learnKeys()
+    const isComplete = await this.#learnKeys()
     const end = this.#newest.latestOffset + 1
-    if (end === this.#job.firstDirtyOffset) {
+    if (!isComplete && end === this.#job.firstDirtyOffset) {
       throw new Error(
         `the keys of one batch of ${this.#job.folder} need more than ${this.#job.mapBytes} bytes. Fix: raise log.cleaner.dedupe.buffer.size`,
       )
     }
     const transactions = new SeenTransactions(this.#job.aborted)
-    for (const group of this.#groups(end)) {
-      const isSmaller = await this.#merge(group, transactions)
-      if (isSmaller) await replace({ baseOffsets: group.map(({ baseOffset }) => baseOffset) })
-    }
+    for (const group of this.#groups(end)) await replace(await this.#merge(group, transactions))
     return end
   }
 
   // ---- reading keys ------------------------------------------------------------------------------------------------------
 
-  /** Fills the map batch by batch, from the first dirty offset on, until the segments end or the map is full. */
-  async #learnKeys(): Promise<void> {
+  /** Fills the map batch by batch, from the first dirty offset on. Resolves to false if it is full before the segments end. */
+  async #learnKeys(): Promise<boolean> {
     const { segments, firstDirtyOffset, aborted } = this.#job
     const newest = this.#newest
     newest.latestOffset = firstDirtyOffset - 1
@@ -118,7 +119,6 @@ class Compaction {
     let isFull = false
     for (const { baseOffset, nextOffset } of segments) {
       if (nextOffset <= firstDirtyOffset) continue
-      if (isFull) return
       await this.#scan(baseOffset, batch => {
         if (batch.lastOffset < firstDirtyOffset) return true
         const isCounted = !batch.isControl && !transactions.meetData(batch)
@@ -129,8 +129,10 @@ class Compaction {
         newest.latestOffset = batch.lastOffset
         return true
       })
-      if (!isFull) newest.latestOffset = Math.max(newest.latestOffset, nextOffset - 1)
+      if (isFull) return false
+      newest.latestOffset = Math.max(newest.latestOffset, nextOffset - 1)
     }
+    return true
   }
 
   /**
@@ -142,10 +144,11 @@ class Compaction {
     if (batch.isLegacy) return this.#learnBatch(cursorOf(upgraded(batch)))
     return ifReadable(true, () => {
       const records = recordsOf(batch)
+      const { baseOffset } = batch
       while (records.next()) {
-        const offset = batch.baseOffset + records.offsetDelta
+        const offset = baseOffset + records.offsetDelta
         if (records.keyStart === -1 || offset < firstDirtyOffset) continue
-        if (!this.#newest.put(records.bytes.subarray(records.keyStart, records.keyEnd), offset)) return false
+        if (!this.#newest.put(records.bytes, records.keyStart, records.keyEnd, offset)) return false
       }
       return true
     })
@@ -180,8 +183,8 @@ class Compaction {
     return groups
   }
 
-  /** Writes the records that a group keeps into one segment. Returns false if nothing changed; then the old segment stays. */
-  async #merge(group: CompactionJob['segments'], transactions: SeenTransactions): Promise<boolean> {
+  /** Writes the records that a group keeps into one segment. If nothing changed, the old segment stays. */
+  async #merge(group: CompactionJob['segments'], transactions: SeenTransactions): Promise<CompactedGroup> {
     const { folder, indexIntervalBytes } = this.#job
     const place = {
       disk: this.#disk,
@@ -208,14 +211,22 @@ class Compaction {
     files: SegmentFiles,
     group: CompactionJob['segments'],
     transactions: SeenTransactions,
-  ): Promise<boolean> {
+  ): Promise<CompactedGroup> {
+    let deleteHorizonMs = Number.POSITIVE_INFINITY
     const result = new MergedSegment(files)
     let hasChanged = group.length > 1
     for (const { baseOffset } of group) {
       const visit = (batch: BatchCursor) => {
         const left = this.#filter(batch, transactions, files)
         hasChanged ||= left !== 'unchanged'
-        if (left !== null) result.add(left === 'unchanged' ? batch : cursorOf(left))
+        if (left === null) return true
+        const isGivenNow = batch.deleteHorizonMs === null
+        const kept = left === 'unchanged' ? batch : cursorOf(left)
+        result.add(kept)
+        const horizonMs = kept.deleteHorizonMs ?? Number.POSITIVE_INFINITY
+        // If an earlier horizon had passed, this compaction has removed what had expired.
+        if (isGivenNow || horizonMs > this.#job.nowMs || kept.lastOffset > this.#newest.latestOffset)
+          deleteHorizonMs = Math.min(deleteHorizonMs, horizonMs)
         return true
       }
       await this.#scan(baseOffset, visit, () => result.write())
@@ -226,7 +237,11 @@ class Compaction {
     }
     await files.close()
     if (!hasChanged) await files.delete()
-    return hasChanged
+    return {
+      baseOffsets: group.map(({ baseOffset }) => baseOffset),
+      isUnchanged: !hasChanged,
+      deleteHorizonMs,
+    }
   }
 
   #filter(
@@ -336,14 +351,4 @@ function cursorOf(bytes: Buffer): BatchCursor {
   const batch = new BatchCursor(bytes)
   batch.next()
   return batch
-}
-
-/** Earlier versions stored unreadable batches. These must not prevent the compaction of a log. */
-function ifReadable<T>(otherwise: T, task: () => T): T {
-  try {
-    return task()
-  } catch (error) {
-    if (error instanceof MalformedBytesError) return otherwise
-    throw error
-  }
 }

@@ -1,77 +1,69 @@
-import { hash } from 'node:crypto'
+import { getRandomValues } from 'node:crypto'
+import { SipHash } from './sip-hash.ts'
 
-const hashBytes = 16
-const entryBytes = hashBytes + 8
-const firstSlots = 2048
+/** A slot has 96 bits of a key's hash, and its offset in 32 bits. */
+const slotWords = 4
+const offsetWord = 3
+const slotBytes = 4 * slotWords
+const maxRelativeOffset = 2 ** 31 - 1
 
 /**
- * The newest offset of each key, in limited memory. It stores hashes of the keys. They must resist deliberate collisions, because
- * compaction would then delete the record of another key.
+ * The newest offset of each key, in limited memory: a hash table with linear probing. It stores hashes instead of keys. After a
+ * collision, compaction would delete the record of another key, so each map hashes with a secret of its own that producers cannot know.
  */
 export class KeyMap {
-  readonly #mostSlots: number
-  readonly #loadFactor: number
-  #slots: Buffer
-  #slotCount: number
+  readonly #hash = new SipHash(getRandomValues(new Int32Array(4)))
+  readonly #slots: Int32Array
+  readonly #slotCount: number
+  readonly #maxSize: number
   #size = 0
+  /** Offsets are stored as distances from this one, which is before all of them. So 0 marks an empty slot. */
+  #baseOffset = 0
   /** All keys up to this offset are in the map; −1 while it is empty. */
   latestOffset = -1
 
-  constructor(maxBytes: number, loadFactor: number) {
-    this.#mostSlots = Math.max(2, Math.floor(maxBytes / entryBytes))
-    this.#loadFactor = loadFactor
-    this.#slotCount = Math.min(firstSlots, this.#mostSlots)
-    this.#slots = Buffer.alloc(this.#slotCount * entryBytes)
+  /** Takes less than `maxBytes` if there cannot be more than `maxKeys` keys. */
+  constructor(maxBytes: number, loadFactor: number, maxKeys: number) {
+    const enough = Math.ceil(maxKeys / Math.min(loadFactor, 0.5)) + 1
+    this.#slotCount = Math.max(2, Math.min(Math.floor(maxBytes / slotBytes), enough, 2 ** 28))
+    // A search for a missing key ends at an empty slot, so there must be one.
+    this.#maxSize = Math.min(Math.floor(this.#slotCount * loadFactor), this.#slotCount - 1)
+    this.#slots = new Int32Array(this.#slotCount * slotWords)
   }
 
-  get size(): number {
-    return this.#size
-  }
-
-  /** Returns false if the map is full. */
-  put(key: Buffer, offset: number): boolean {
-    const digest = hash('sha256', key, 'buffer')
-    let at = this.#find(digest, 0)
-    if (this.#slots.readDoubleBE(at + hashBytes) === 0) {
-      if (this.#size + 1 > this.#slotCount * this.#loadFactor) {
-        if (!this.#grow()) return false
-        at = this.#find(digest, 0)
-      }
-      digest.copy(this.#slots, at, 0, hashBytes)
+  /** Stores the offset of the key in `bytes` from `start` to `end`. Offsets must ascend. Returns false if the map is full. */
+  put(bytes: Uint8Array, start: number, end: number, offset: number): boolean {
+    if (this.#size === 0) this.#baseOffset = offset - 1
+    if (offset - this.#baseOffset > maxRelativeOffset) return false
+    const slots = this.#slots
+    const digest = this.#hash.digest(bytes, start, end)
+    const at = this.#find(digest)
+    if (slots[at + offsetWord] === 0) {
+      if (this.#size === this.#maxSize) return false
+      slots[at] = digest[0]!
+      slots[at + 1] = digest[1]!
+      slots[at + 2] = digest[2]!
       this.#size++
     }
-    // Zero stands for an empty slot.
-    this.#slots.writeDoubleBE(offset + 1, at + hashBytes)
+    slots[at + offsetWord] = offset - this.#baseOffset
     return true
   }
 
   /** Returns the newest offset of a key; −1 if it is not in the map. */
-  get(key: Buffer): number {
-    const at = this.#find(hash('sha256', key, 'buffer'), 0)
-    return this.#slots.readDoubleBE(at + hashBytes) - 1
+  get(bytes: Uint8Array, start: number, end: number): number {
+    if (this.#size === 0) return -1
+    const relative = this.#slots[this.#find(this.#hash.digest(bytes, start, end)) + offsetWord]!
+    return relative === 0 ? -1 : this.#baseOffset + relative
   }
 
-  /** Returns the slot that holds a hash, or the free slot for it. */
-  #find(digest: Buffer, from: number): number {
-    let slot = digest.readUInt32BE(from) % this.#slotCount
-    for (;;) {
-      const at = slot * entryBytes
-      const isFree = this.#slots.readDoubleBE(at + hashBytes) === 0
-      if (isFree || this.#slots.compare(digest, from, from + hashBytes, at, at + hashBytes) === 0) return at
-      slot = (slot + 1) % this.#slotCount
+  /** Returns the position of the slot that holds a hash, or of the empty slot for it. */
+  #find(digest: Int32Array): number {
+    const slots = this.#slots
+    const first = digest[0]
+    for (let at = ((digest[3]! >>> 1) % this.#slotCount) * slotWords; ; at += slotWords) {
+      if (at === slots.length) at = 0
+      if (slots[at + offsetWord] === 0) return at
+      if (slots[at] === first && slots[at + 1] === digest[1] && slots[at + 2] === digest[2]) return at
     }
-  }
-
-  #grow(): boolean {
-    if (this.#slotCount === this.#mostSlots) return false
-    const old = this.#slots
-    this.#slotCount = Math.min(this.#slotCount * 2, this.#mostSlots)
-    this.#slots = Buffer.alloc(this.#slotCount * entryBytes)
-    for (let at = 0; at < old.length; at += entryBytes) {
-      if (old.readDoubleBE(at + hashBytes) === 0) continue
-      const entry = old.subarray(at, at + entryBytes)
-      entry.copy(this.#slots, this.#find(entry, 0))
-    }
-    return true
   }
 }

@@ -22,6 +22,8 @@ export interface CleanerSettings {
 
 /** Pause before checking again whether the disk has room for a compaction. */
 const roomCheckMs = 60_000
+/** After a start, each check reads about this many bytes to find delete horizons. */
+const horizonSearchBytes = 256 * 1024 * 1024
 
 /** Compacts the logs of compacted topics, the dirtiest first. */
 export class LogCleaner {
@@ -94,9 +96,15 @@ export class LogCleaner {
       !this.#busy.has(log) &&
       !this.#postponed.has(log) &&
       !log.isUncleanable
+    let searchBytes = Math.min(
+      horizonSearchBytes,
+      (this.#settings.bytesPerSecond * this.#settings.backoffMs) / 1000 + 1,
+    )
     for (const log of [...this.#logs()].filter(isCandidate)) {
+      if (this.#stop.signal.aborted) return null
       try {
         await log.prepareCompaction()
+        searchBytes -= await log.learnDeleteHorizons(searchBytes)
       } catch (error) {
         this.#giveUp(log, error as Error)
       }

@@ -43,13 +43,18 @@ export class RecordCursor {
 
   /** Reads a zigzag varint of up to ten bytes. Uses arithmetic instead of shifts, because timestamps need more than 32 bits. */
   #varint(): number {
+    const first = this.bytes[this.#at] ?? 0x80
+    if (first < 0x80) {
+      this.#at++
+      return (first >>> 1) ^ -(first & 1)
+    }
     let value = 0
     let factor = 1
     for (let i = 0; i < 10; i++) {
       const byte = this.bytes[this.#at++]
       if (byte === undefined) break
       value += (byte & 0x7f) * factor
-      if (byte < 0x80) return value % 2 === 0 ? value / 2 : -(value + 1) / 2
+      if (byte < 0x80) return (first & 1) === 0 ? value / 2 : -(value + 1) / 2
       factor *= 128
     }
     throw new MalformedBytesError(`a number in the record at ${this.start} does not end`)

@@ -1,4 +1,4 @@
-import type { Clock } from '@vivarium/platform'
+import { type Clock, sleep } from '@vivarium/platform'
 
 /** Limits the bandwidth that a task uses on a disk. */
 export class Throttle {
@@ -18,6 +18,6 @@ export class Throttle {
     const nowMs = this.#clock.monotonicMs()
     this.#dueMs = Math.max(this.#dueMs, nowMs) + (bytes * 1000) / this.#bytesPerSecond()
     const waitMs = this.#dueMs - nowMs
-    if (waitMs >= 1) await new Promise<void>(resolve => this.#clock.after(waitMs, resolve))
+    if (waitMs >= 1) await sleep(this.#clock, waitMs)
   }
 }

@@ -35,8 +35,8 @@ export const plantedMistakes: Record<string, () => () => void> = {
   'compacts the newest record of a key away': () => {
     const { get } = KeyMap.prototype
     return replace(KeyMap.prototype, 'get', {
-      value(this: KeyMap, key: Buffer) {
-        return get.call(this, key) + 1
+      value(this: KeyMap, ...key: Parameters<KeyMap['get']>) {
+        return get.apply(this, key) + 1
       },
     })
   },

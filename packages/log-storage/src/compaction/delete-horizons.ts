@@ -1,0 +1,28 @@
+import type { BatchCursor } from '@vivarium/kafka-protocol'
+import type { SegmentFiles } from '../segment-files.ts'
+import { ifReadable, recordsOf } from './batch-filter.ts'
+
+/** Reads a segment. Resolves to the first time at which one of its tombstones or markers expires; infinity if none does. */
+export async function earliestHorizonIn(files: SegmentFiles): Promise<number> {
+  let earliestMs = Number.POSITIVE_INFINITY
+  await files.hold()
+  try {
+    await files.scan(files.info.baseOffset, batch => {
+      const horizonMs = batch.deleteHorizonMs
+      if (horizonMs !== null && horizonMs < earliestMs && hasExpiringRecord(batch)) earliestMs = horizonMs
+      return true
+    })
+  } finally {
+    files.release()
+  }
+  return earliestMs
+}
+
+/** A batch keeps its delete horizon after its tombstones have been removed. */
+function hasExpiringRecord(batch: BatchCursor): boolean {
+  if (batch.isControl) return batch.recordCount > 0
+  return ifReadable(false, () => {
+    for (const records = recordsOf(batch); records.next(); ) if (!records.hasValue) return true
+    return false
+  })
+}
