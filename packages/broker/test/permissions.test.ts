@@ -5,10 +5,12 @@ import {
   buildBatch,
   createAcls,
   deleteAcls,
+  describeConfigs,
   errorCode,
   type Field,
   type Fields,
   fetch,
+  incrementalAlterConfigs,
   initProducerId,
   produce,
   ZERO_UUID,
@@ -189,6 +191,39 @@ for (const { api, permission } of restricted) {
     }
   })
 }
+
+test('the configuration of a group needs permissions on the group, not on the cluster', async () => {
+  const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, 'LOGIN')!
+  const member = clients.get('member')!
+  const group = { resourceType: 32, resourceName: 'present' }
+  const configs = [{ name: 'share.auto.offset.reset', configOperation: 0, value: 'earliest' }]
+  const codesWith = async (rights: readonly Right[]) => {
+    await revokeAll()
+    await grant(rights, 3)
+    const described = await member.requestTo(
+      { host, port },
+      describeConfigs,
+      4,
+      { resources: [{ ...group, configurationKeys: null }] },
+      { timeoutMs },
+    )
+    const altered = await member.requestTo(
+      { host, port },
+      incrementalAlterConfigs,
+      1,
+      { resources: [{ ...group, configs }] },
+      { timeoutMs },
+    )
+    return [described.results[0]!.errorCode, altered.responses[0]!.errorCode]
+  }
+  const { NONE, GROUP_AUTHORIZATION_FAILED } = errorCode
+  assert.deepEqual(await codesWith(['AlterConfigs Cluster']), [
+    GROUP_AUTHORIZATION_FAILED,
+    GROUP_AUTHORIZATION_FAILED,
+  ])
+  assert.deepEqual(await codesWith(['DescribeConfigs Group']), [NONE, GROUP_AUTHORIZATION_FAILED])
+  assert.deepEqual(await codesWith(['AlterConfigs Group']), [NONE, NONE])
+})
 
 test('a producer without transactions needs the right to write to any topic', async () => {
   await revokeAll()

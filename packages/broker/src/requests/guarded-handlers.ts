@@ -95,16 +95,16 @@ function refuseAll({ refuse, listed }: Permission, request: Message, code: numbe
 }
 
 /** Divides the resources that a request lists into those that the client may use and the others. */
-function sifterOf({ right, fields: [asked, answered], nameOf, refuse }: Listed): Judge {
-  const [operation, type] = partsOf(right)
+function sifterOf({ right, fields: [asked, answered], nameOf, typeOf, refuse }: Listed): Judge {
+  const [operation, usualType] = partsOf(right)
+  const typeIn = typeOf ?? (() => usualType)
   return (request, client) => {
     const items = request[asked] as never[]
-    const isAllowed = items.map(item => {
-      const name = nameOf(item)
-      return name === null ? client.may(operation, 'Cluster') : client.may(operation, type, name)
-    })
+    const isAllowed = items.map(item => client.may(operation, typeIn(item), nameOf(item)))
     if (!isAllowed.includes(false)) return wholly(request)
-    const refused = items.filter((_, at) => !isAllowed[at]).map(item => refuse(item, refusalCodes[type]))
+    const refused = items
+      .filter((_, at) => !isAllowed[at])
+      .map(item => refuse(item, refusalCodes[typeIn(item)]))
     return {
       allowed: isAllowed.includes(true)
         ? { ...request, [asked]: items.filter((_, at) => isAllowed[at]) }

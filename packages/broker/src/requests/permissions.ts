@@ -23,8 +23,10 @@ export interface Listed {
   readonly right: Right
   /** The field of the request that lists them, and that of the response. */
   readonly fields: readonly [request: string, response: string]
-  /** Finds the name; null for the cluster itself. */
-  readonly nameOf: (item: never) => string | null
+  /** Finds the name; undefined for the cluster itself. */
+  readonly nameOf: (item: never) => string | undefined
+  /** Finds the type of a resource, if they can have another than `right` names. */
+  readonly typeOf?: (item: never) => ResourceType
   readonly refuse: (item: never, code: number) => object
 }
 
@@ -69,22 +71,27 @@ export function eachId(right: Right, key: string, fields: Listed['fields']): Lis
   return { right, fields, nameOf: String, refuse: (id: string, code) => ({ [key]: id, errorCode: code }) }
 }
 
-const topicResource = 2
+/** The types of resources whose configuration has ACLs of its own, by their numbers in requests. */
+const configuredTypes: ReadonlyMap<number, ResourceType> = new Map([
+  [2, 'Topic'],
+  [32, 'Group'],
+])
 
 interface Resource {
   readonly resourceType: number
   readonly resourceName: string
 }
 
-/** The configuration of a topic needs a right on the topic, and that of brokers and groups one on the cluster. */
+/** The configuration of a topic or a group needs a permission on that resource, and any other one on the cluster. */
 export function eachResource(operation: Operation, answered: string): Listed {
   return {
     right: `${operation} Topic`,
     fields: ['resources', answered],
     nameOf: ({ resourceType, resourceName }: Resource) =>
-      resourceType === topicResource ? resourceName : null,
+      configuredTypes.has(resourceType) ? resourceName : undefined,
+    typeOf: ({ resourceType }: Resource) => configuredTypes.get(resourceType) ?? 'Cluster',
     refuse: ({ resourceType, resourceName }: Resource, code) => ({
-      errorCode: resourceType === topicResource ? code : errorCode.CLUSTER_AUTHORIZATION_FAILED,
+      errorCode: code,
       errorMessage: null,
       resourceType,
       resourceName,

@@ -56,7 +56,7 @@ export interface ResourcePattern {
 /** The operations that exist for each type. */
 export const operationsOf: Readonly<Record<ResourceType, readonly Operation[]>> = {
   Topic: ['Read', 'Write', 'Create', 'Describe', 'Delete', 'Alter', 'DescribeConfigs', 'AlterConfigs'],
-  Group: ['Read', 'Describe', 'Delete'],
+  Group: ['Read', 'Describe', 'Delete', 'DescribeConfigs', 'AlterConfigs'],
   Cluster: [
     'Create',
     'ClusterAction',
