@@ -3,7 +3,9 @@ import { test } from 'node:test'
 import {
   type Api,
   alterShareGroupOffsets,
+  createPartitions,
   decodeRecords,
+  deleteRecords,
   deleteTopics,
   describeGroups,
   describeShareGroupOffsets,
@@ -123,6 +125,50 @@ test('a group that is ahead of its partition, because records were lost, gets th
   assert.equal(await a.acknowledge(jobs, accept), errorCode.NONE)
 })
 
+test('a group gets all records of a partition that was added, also those from before it noticed', async () => {
+  await using cluster = await start()
+  await send(cluster, 0, 'before the group')
+  const a = new Worker(cluster, 'a')
+  await a.join()
+  await a.fetch()
+  const request = { topics: [{ name: 'jobs', count: 2, assignments: null }], timeoutMs: 20_000 }
+  await cluster.client.requestTo(cluster.address(0), createPartitions, 3, request, { timeoutMs: 30_000 })
+  await send(cluster, 1, 'one', 'two')
+  await until(
+    async () => (await a.beat()) === errorCode.NONE && a.partitions.length === 2,
+    () => `the new partition is not assigned:\n${cluster.log()}`,
+  )
+  a.sessionEpoch = 0
+  assert.deepEqual(values(await a.fetch({ maxWaitMs: 5_000 })), ['one', 'two'])
+})
+
+test('records that are deleted before they are done, or run out of deliveries, are logged and counted', async () => {
+  await using cluster = await start(1, ['group.share.delivery.count.limit=2'])
+  const a = new Worker(cluster, 'a')
+  await a.join()
+  await a.fetch()
+  await send(cluster, 0, 'released', 'accepted')
+  await send(cluster, 0, 'never delivered', 'poison')
+  const [released, accepted] = await a.fetch({ maxRecords: 1, maxWaitMs: 5_000 })
+  assert.equal(await a.acknowledge([released!], release), errorCode.NONE)
+  assert.equal(await a.acknowledge([accepted!], accept), errorCode.NONE)
+  const request = {
+    topics: [{ name: 'jobs', partitions: [{ partitionIndex: 0, offset: 3 }] }],
+    timeoutMs: 20_000,
+  }
+  await cluster.client.requestTo(cluster.address(0), deleteRecords, 2, request, { timeoutMs: 30_000 })
+  for (const _ of [1, 2])
+    assert.equal(await a.acknowledge(await a.fetch({ maxWaitMs: 5_000 }), release), errorCode.NONE)
+  const dropped = (reason: string) =>
+    metricOf(
+      cluster.brokers.get(0)!,
+      `vivarium_share_group_dropped_records_total{group="workers",topic="jobs",partition="0",reason="${reason}"}`,
+    )
+  assert.deepEqual([dropped('deleted'), dropped('delivery_limit')], [2, 1])
+  assert.match(cluster.log(), /workers skips 2 unfinished records of jobs-0 between offsets 0 and 2/)
+  assert.match(cluster.log(), /workers gives up offsets 3 to 3 of jobs-0 after 2 deliveries/)
+})
+
 test('a record that is given up waits in the dead-letter topic, and a topic that cannot be used stops nobody', async () => {
   await using cluster = await start(1, ['errors.deadletterqueue.auto.create.topics.enable=true'])
   const copies = { 'errors.deadletterqueue.copy.record.enable': 'true' }
@@ -209,7 +255,7 @@ test('a group that does not exist has no offsets, and clients of Kafka 4 learn t
   }
 })
 
-test('the progress with a deleted topic is not taken for that with a new one of its name', async () => {
+test('a group reads a topic that was deleted and created again from its first record', async () => {
   await using cluster = await start()
   const a = new Worker(cluster, 'a')
   await a.join()
@@ -227,6 +273,7 @@ test('the progress with a deleted topic is not taken for that with a new one of 
       ),
     () => `there is no new topic:\n${cluster.log()}`,
   )
+  await send(cluster, 0, 'first of the new topic')
   const request = { groups: [{ groupId: 'workers', topics: null }] }
   const topicIds = async () => {
     const { groups } = await client.requestTo(address, describeShareGroupOffsets, 1, request, options)
@@ -239,6 +286,8 @@ test('the progress with a deleted topic is not taken for that with a new one of 
     () => `the group does not read the new topic:\n${cluster.log()}`,
   )
   assert.equal((await topicIds()).length, 1)
+  assert.equal(await a.beat(), errorCode.NONE)
+  assert.deepEqual(values(await a.fetch({ maxWaitMs: 5_000 })), ['first of the new topic'])
 })
 
 test('operators see how many records are in hand, and how often they were tried', async () => {

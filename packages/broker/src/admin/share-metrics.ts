@@ -22,6 +22,12 @@ export const shareMetrics: readonly ShareMetric[] = [
     about: 'Records that members of a share group work on (state="held") or that wait for another attempt (state="released"), by the number of their deliveries. Not a metric of Apache’s.',
     read: ({ broker }) => [...broker.sharing.partitions.all()].flatMap(jobsOf),
   },
+  {
+    name: 'vivarium_share_group_dropped_records_total',
+    kind: 'counter',
+    about: 'Records that a share group never finished, because they were deleted from the log first (reason="deleted"), or reached the delivery limit without a dead-letter topic (reason="delivery_limit"). Not a metric of Apache’s.',
+    read: ({ broker }) => Array.from(broker.metrics.shareGroups.dropped.values(), ({ labels, count }): Sample => [labels, count]),
+  },
 ]
 
 function meter(name: string, about: string, read: (broker: Broker) => Sample[]): ShareMetric {

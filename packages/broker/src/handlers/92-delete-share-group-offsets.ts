@@ -15,13 +15,15 @@ export default handler(deleteShareGroupOffsets, [0, 0], async ({ groupId, topics
     if (!client.may('Read', 'Topic', topicName))
       return { topicName, topicId: ZERO_UUID, errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED as number }
     const topicId = broker.metadata.topic(topicName)?.topicId ?? ZERO_UUID
-    const known = group.current.initialized.get(topicId) ?? group.current.unsettled.get(topicId)
-    if (known === undefined)
+    // The group may still know an earlier topic of this name.
+    const { initialized, unsettled } = group.current
+    const known = [...unsettled, ...initialized].filter(([, { name }]) => name === topicName)
+    if (topicId === ZERO_UUID || known.length === 0)
       return {
         ...{ topicName, topicId, errorCode: errorCode.UNKNOWN_TOPIC_OR_PARTITION as number },
         errorMessage: 'There is no offset information to delete.',
       }
-    forgotten.set(topicId, known)
+    for (const [id, topic] of known) forgotten.set(id, topic)
     return { topicName, topicId, errorCode: errorCode.NONE as number }
   })
   const code = forgotten.size === 0 ? errorCode.NONE : await group.forget(forgotten)

@@ -132,10 +132,7 @@ export class Deliveries {
 
   /** Number of records from the start on that are done, or will be when all changes are stored. */
   get completeCount(): number {
-    let count = 0
-    for (const { first, last, state, change, next } of this.#runs)
-      if (isDone(change === null ? state : next)) count += last - first + 1
-    return count
+    return doneIn(this.#runs)
   }
 
   /** Number of runs of neighbouring records with the same state. */
@@ -297,16 +294,23 @@ export class Deliveries {
     return type !== acknowledgeType.gap && this.#rules.keepsDeadLetters ? archiving : archived
   }
 
-  /** Applies a change that has been stored. One that could not be stored leaves the records with their holder. */
-  settle(change: Change, isStored: boolean): void {
+  /**
+   * Applies a change that has been stored. One that could not be stored leaves the records with their holder. Returns the records that are
+   * given up after their last delivery, and that no dead-letter topic gets.
+   */
+  settle(change: Change, isStored: boolean): StateBatch[] {
+    const exhausted: StateBatch[] = []
     for (const run of this.#runs) {
       if (run.change !== change) continue
       run.change = null
       if (!isStored) continue
+      const isLast = run.state === acquired && run.deliveryCount >= this.#rules.maxDeliveries
+      if (isLast && run.next === archived && !run.isRejected) push(exhausted, batchOf(run, archived))
       run.state = run.next
       run.holder = ''
     }
     this.#trim()
+    return exhausted
   }
 
   /** Takes records away from members that have kept them for too long. Returns what to store. */
@@ -323,13 +327,14 @@ export class Deliveries {
     return batches
   }
 
-  /** Forgets the records before this offset, because they are no longer in the log. */
-  moveStart(offset: number): void {
-    if (offset <= this.#start) return
-    this.#runs.splice(0, this.#cut(offset))
+  /** Forgets the records before this offset, because they are no longer in the log. Returns how many were not done. */
+  moveStart(offset: number): number {
+    if (offset <= this.#start) return 0
+    const count = offset - this.#start - doneIn(this.#runs.splice(0, this.#cut(offset)))
     this.#start = offset
     this.#end = Math.max(this.#end, offset)
     this.#trim()
+    return count
   }
 
   // ---- runs ---------------------------------------------------------------------------------------------------------------------
@@ -386,6 +391,13 @@ export class Deliveries {
 
 function isDone(state: number): boolean {
   return state === accepted || state === archived
+}
+
+function doneIn(runs: readonly Run[]): number {
+  let count = 0
+  for (const { first, last, state, change, next } of runs)
+    if (isDone(change === null ? state : next)) count += last - first + 1
+  return count
 }
 
 function isFree({ state }: Run): boolean {

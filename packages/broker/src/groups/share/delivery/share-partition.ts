@@ -1,10 +1,10 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
+import { background, type Clock, type Log, sleep, type Timer } from '@vivarium/platform'
 import type { ShareCounts } from '../../../metrics/share-counts.ts'
 import type { Partition } from '../../../replication/partition.ts'
 import type { RemoteReads } from '../../../tiering/remote-reads.ts'
 import { initializeState, readState, writeState } from '../state/operations.ts'
-import { merged, type SharePartitionId, type StateBatch } from '../state/share-progress.ts'
+import { merged, recordState, type SharePartitionId, type StateBatch } from '../state/share-progress.ts'
 import type { ShareStateStore } from '../state/store.ts'
 import type { DeadLetterWriter } from './dead-letters.ts'
 import {
@@ -183,7 +183,7 @@ export class SharePartition {
       }
       // If another broker leads, this one will learn it soon.
       log.info(`Could not read the state of ${this}: error ${code}`)
-      await new Promise<void>(resolve => clock.after(retryMs, resolve))
+      await sleep(clock, retryMs)
     }
     this.end()
   }
@@ -215,7 +215,7 @@ export class SharePartition {
   /** Gives records to a member; null if there are none now. Records of one partition are read for one member at a time. */
   async fetch(memberId: string, limits: FetchLimits): Promise<Delivered | null> {
     await this.opened
-    this.#deliveries?.moveStart(this.partition.log.logStartOffset)
+    this.#skipDeleted()
     const readFrom = this.#nextOffset
     if (readFrom === null) return null
     const end = this.#readableEnd
@@ -227,6 +227,21 @@ export class SharePartition {
       this.#fruitless = this.#nextOffset === readFrom ? { offset: readFrom, end } : null
       this.serveNext()
     }
+  }
+
+  /** Continues at the start of the log if retention or a deletion of records has overtaken the group. */
+  #skipDeleted(): void {
+    const { topic, log } = this.partition
+    if (this.#deliveries === null || !this.isCurrent) return
+    const { start } = this.#deliveries
+    const count = this.#deliveries.moveStart(log.logStartOffset)
+    if (count === 0) return
+    this.#host.counts.addDropped({ ...this.id, topic }, 'deleted', count)
+    this.#host.log.warn(
+      `Share group ${this.id.groupId} skips ${count} unfinished records of ${log.name} between offsets ${start} and ${log.logStartOffset - 1}, because they were deleted. Fix: raise the retention of the topic, or add members`,
+    )
+    // Otherwise the next leader would report them again.
+    this.#inBackground(this.#store([]), 'store the start of')
   }
 
   async #read(
@@ -296,11 +311,21 @@ export class SharePartition {
 
   async #settle(deliveries: Deliveries, change: Change): Promise<number> {
     const code = change.batches.length === 0 ? errorCode.NONE : await this.#store(change.batches)
-    deliveries.settle(change, code === errorCode.NONE)
+    this.#reportExhausted(deliveries.settle(change, code === errorCode.NONE))
     this.#watchLocks()
     this.serveNext()
     this.#bury()
     return code
+  }
+
+  #reportExhausted(batches: readonly StateBatch[]): void {
+    const { topic, log } = this.partition
+    for (const { firstOffset, lastOffset, deliveryCount } of batches) {
+      this.#host.counts.addDropped({ ...this.id, topic }, 'delivery_limit', lastOffset - firstOffset + 1)
+      this.#host.log.warn(
+        `Share group ${this.id.groupId} gives up offsets ${firstOffset} to ${lastOffset} of ${log.name} after ${deliveryCount} deliveries. To keep such records, set errors.deadletterqueue.topic.name for the group`,
+      )
+    }
   }
 
   /** Sends records that are given up to the dead-letter topic. They are done when that has them. */
@@ -333,6 +358,7 @@ export class SharePartition {
       // Timers may fire a moment too early.
       const batches = this.#deliveries!.expire(Math.max(atMs, clock.monotonicMs()))
       for (const { firstOffset, lastOffset } of batches) this.lockTimeouts += lastOffset - firstOffset + 1
+      this.#reportExhausted(batches.filter(({ deliveryState }) => deliveryState === recordState.archived))
       // The records are available in any case. Storing this only keeps the number of their deliveries.
       if (batches.length > 0) this.#inBackground(this.#store(batches), 'store expired locks of')
       this.#watchLocks()

@@ -5,6 +5,9 @@ import type { SharePartitionId } from '../state/share-progress.ts'
 export const firstEpoch = 0
 export const finalEpoch = -1
 
+/** Each request can add partitions, also some that do not exist. */
+const maxPartitions = 100_000
+
 /** The partitions that a member reads from this broker. Its requests name only those that change. */
 export interface ShareSession {
   readonly groupId: string
@@ -39,6 +42,8 @@ export class ShareSessions {
     const { groupId, memberId, epoch, added, removed } = request
     const key = keyOf(request)
     const known = this.#sessions.get(key)
+    const present = epoch === firstEpoch ? 0 : (known?.partitions.size ?? 0)
+    if (present + added.length > maxPartitions) return errorCode.INVALID_REQUEST
     if (epoch === firstEpoch) {
       if (known === undefined && this.#sessions.size >= this.#maxCount)
         return errorCode.SHARE_SESSION_LIMIT_REACHED

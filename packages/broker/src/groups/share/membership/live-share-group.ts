@@ -3,6 +3,7 @@ import { type Change, Decisions } from '../../decisions.ts'
 import {
   emptyShareGroup,
   type FindTopic,
+  isReading,
   isSameSet,
   type SharedTopic,
   type ShareGroup,
@@ -17,11 +18,16 @@ import {
 } from './share-group.ts'
 import { replayedShare, shareChangesBetween, shareDeletionOf } from './stored-share-group.ts'
 
-/** A partition with the start offset that its state gets; −1 leaves that to the partition's leader. */
+/**
+ * The start of a partition's state. An offset replaces all progress. The other values keep it: without progress, the group begins at
+ * offset 0 (`beginning`), or where `share.auto.offset.reset` says (`configured`).
+ */
+type Start = number | 'beginning' | 'configured'
+
 export interface StateToCreate {
   readonly topicId: string
   readonly partition: number
-  readonly startOffset: number
+  readonly start: Start
 }
 
 /** The parts of its coordinator that a share group uses. */
@@ -120,7 +126,10 @@ export class LiveShareGroup {
   }
 
   #create(topics: ReadonlyMap<string, SharedTopic>): Promise<number> {
-    this.#creating ??= this.initialize(topics, () => -1).finally(() => {
+    const { current } = this
+    const startOf = (topicId: string) =>
+      isReading(current, topics.get(topicId)!.name) ? 'beginning' : 'configured'
+    this.#creating ??= this.initialize(topics, startOf).finally(() => {
       this.#creating = null
     })
     return this.#creating
@@ -148,16 +157,13 @@ export class LiveShareGroup {
    */
   async initialize(
     topics: ReadonlyMap<string, SharedTopic>,
-    startOffsetOf: (topicId: string, partition: number) => number,
+    startOf: (topicId: string, partition: number) => Start,
   ): Promise<number> {
     const noted = { ...this.current, unsettled: unsettled(this.current, topics).unsettled }
     const code = await this.#decisions.put(noted)
     if (code !== errorCode.NONE) return code
     const states = Array.from(topics, ([topicId, { partitions }]) =>
-      Array.from(partitions, partition => ({
-        ...{ topicId, partition },
-        startOffset: startOffsetOf(topicId, partition),
-      })),
+      Array.from(partitions, partition => ({ topicId, partition, start: startOf(topicId, partition) })),
     ).flat()
     const created = await this.#host.createStates(this.id, this.current.epoch, states)
     return created || this.#decisions.put(settled(this.current, topics, true))

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { deleteState, initializeState } from '../state/operations.ts'
+import { deleteState, initializeState, writeState } from '../state/operations.ts'
 import type { ShareStateStore } from '../state/store.ts'
 import type { StateToCreate } from './live-share-group.ts'
 import type { SharedTopic } from './share-group.ts'
@@ -12,9 +12,15 @@ export function createShareStates(
   states: readonly StateToCreate[],
 ): Promise<number> {
   return firstError(
-    states.map(({ topicId, partition, startOffset }) =>
-      store.ask(initializeState, { groupId, topicId, partition }, { stateEpoch, startOffset }),
-    ),
+    states.map(async ({ topicId, partition, start }) => {
+      const id = { groupId, topicId, partition }
+      const startOffset = typeof start === 'number' ? start : -1
+      const created = await store.ask(initializeState, id, { stateEpoch, startOffset })
+      if (start !== 'beginning' || created.errorCode !== errorCode.NONE) return created
+      // A write can only raise the start offset, so a late or repeated one does not undo any progress.
+      const change = { startOffset: 0, deliveryCompleteCount: 0, stateBatches: [] }
+      return store.ask(writeState, id, { stateEpoch, leaderEpoch: -1, ...change })
+    }),
   )
 }
 

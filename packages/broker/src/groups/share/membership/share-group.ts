@@ -157,6 +157,14 @@ export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, S
   return missing
 }
 
+/**
+ * Whether the group already reads a topic of this name. Then partitions without a state were added, or created again with their topic,
+ * after the group began, and all their records are jobs whatever `share.auto.offset.reset` says.
+ */
+export function isReading({ initialized }: ShareGroup, topicName: string): boolean {
+  return initialized.values().some(({ name }) => name === topicName)
+}
+
 /** Notes that the states of these partitions are about to be created or deleted. */
 export function unsettled(group: ShareGroup, topics: ReadonlyMap<string, SharedTopic>): ShareGroup {
   const initialized = new Map(group.initialized)
@@ -178,8 +186,11 @@ export function settled(
 ): ShareGroup {
   const rest = new Map(group.unsettled)
   for (const id of topics.keys()) rest.delete(id)
-  const initialized = exist ? union(group.initialized, topics) : group.initialized
-  return { ...group, initialized, unsettled: rest }
+  if (!exist) return { ...group, unsettled: rest }
+  // A topic replaces a deleted one of its name, whose states their coordinators delete by themselves.
+  const names = new Set(topics.values().map(({ name }) => name))
+  const current = [...group.initialized].filter(([id, { name }]) => topics.has(id) || !names.has(name))
+  return { ...group, initialized: union(new Map(current), topics), unsettled: rest }
 }
 
 function union(
