@@ -52,6 +52,7 @@ const mayImport: Record<string, readonly string[]> = {
     'kafka-client',
     'zookeeper-server',
     'broker',
+    'testing',
   ],
   cli: [
     'streams',

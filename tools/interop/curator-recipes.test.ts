@@ -20,7 +20,7 @@ import {
   takeFromQueue,
 } from '@vivarium/zookeeper-client/recipes'
 import { shortLived } from '../../packages/test-support/src/java.ts'
-import { TestEnsemble } from '../../packages/test-support/src/test-ensemble.ts'
+import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -73,7 +73,7 @@ class Partner implements AsyncDisposable {
 test('a Java and a TypeScript program share locks, elections and services, even while the leader of the ensemble is killed', {
   skip: without('curator'),
 }, async () => {
-  await using ensemble = await TestEnsemble.start(3)
+  await using ensemble = await Processes.start(3)
   await using partner = new Partner(ensemble.connect)
   await using zk = await ZooKeeper.connect(ensemble.connect, { sessionTimeoutMs: 8_000 })
   assert.equal(await partner.answer(), 'ready')
@@ -83,7 +83,7 @@ test('a Java and a TypeScript program share locks, elections and services, even 
   const times = 100
   const theirs = partner.ask(`count ${times}`)
   for (let i = 0; i < times; i++) {
-    if (i === times / 2) await ensemble.kill(await ensemble.leader())
+    if (i === times / 2) await ensemble.kill(await ensemble.serving())
     await using _ = await acquireLock(zk, '/locks/shared')
     const value = Number((await patiently(zk, () => zk.getData('/count'))).data)
     await patiently(zk, () => zk.setData('/count', String(value + 1)))

@@ -103,14 +103,14 @@ test('a broker reports the free space on its disks', async () => {
 
 test('a broker reports why it is not ready, and problems for the operator', async () => {
   assert.deepEqual([broker.notReadyBecause(), broker.problems()], [[], []])
-  cluster.killZooKeeper()
+  await cluster.killZooKeeper()
   await until(
     () => broker.notReadyBecause().length > 0,
     () => cluster.log(),
   )
   assert.match(broker.notReadyBecause()[0]!, /lost the connection to the coordination servers/)
   assert.match(broker.problems()[0]!, /connection to the coordination servers is lost/)
-  cluster.startZooKeeper()
+  await cluster.startZooKeeper()
   await until(
     () => broker.notReadyBecause().length === 0,
     () => cluster.log(),

@@ -160,13 +160,13 @@ test('a broker stops cleanly while the ensemble is down, and has its records whe
   await createTopic(cluster, 'kept', 2, 1)
   const leader = leaderOf(cluster.brokers.get(0)!, 'kept')!
   assert.equal((await send(cluster, leader, 'kept', ['x'])).errorCode, errorCode.NONE)
-  cluster.killZooKeeper()
+  await cluster.killZooKeeper()
   await until(
     () => [...cluster.brokers.values()].every(broker => !broker.zookeeper.isConnected),
     () => `the brokers do not notice:\n${cluster.log()}`,
   )
   await Promise.all([0, 1].map(id => cluster.stopBroker(id)))
-  cluster.startZooKeeper()
+  await cluster.startZooKeeper()
   await Promise.all([0, 1].map(id => cluster.startBroker(id)))
   await until(
     () =>

@@ -5,16 +5,16 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
-import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { Processes } from '../../test-support/src/quorum-processes.ts'
 import { run } from '../src/commands/zk-cli.ts'
 import { hexDump, javaDate, parseAcl } from '../src/zk-shell/format.ts'
 import { parseArguments, splitLine } from '../src/zk-shell/options.ts'
 import { Shell } from '../src/zk-shell/shell.ts'
 
 const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
-let ensemble: TestEnsemble
+let ensemble: Processes
 before(async () => {
-  ensemble = await TestEnsemble.start(1, { jaas: `Server { ${digest} user_anna="secret"; };` })
+  ensemble = await Processes.start(1, { jaas: `Server { ${digest} user_anna="secret"; };` })
 })
 after(() => ensemble[Symbol.asyncDispose]())
 

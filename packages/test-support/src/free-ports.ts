@@ -1,44 +1,57 @@
+// Ports for servers that must know their port before they start, such as the members of an ensemble. All others bind port 0.
+//
+// Nobody can take such a port between its choice and its use. It is below the range that the system gives to outgoing connections
+// and to port 0. And this process leases it until it exits, by binding the UDP port of the same number, which other tests respect.
+import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 
-/**
- * Test ports are below the range that the system uses for outgoing connections. Otherwise one of those could take a port before
- * the test's server does. Each process uses its own range and starts at a random place in it.
- */
-const firstPort = 25_100
-const rangePorts = 100
-const ranges = 76
-const ownFirst = firstPort + (process.pid % ranges) * rangePorts
-let given = Math.floor(Math.random() * rangePorts)
+const singlePorts = { first: 25_100, count: 7_600 }
+const basePorts = { first: 10_000, count: 13_000 }
+/** The ports of a cluster of `vivarium up`, relative to its `--base-port`. */
+const clusterOffsets = [
+  0, 1, 2, 10, 11, 12, 20, 100, 101, 102, 707, 708, 709, 1000, 1001, 1002, 1010, 1011, 1012, 1707, 1708, 1709,
+]
+const maxAttempts = 1_000
 
-/** Returns free ports of 127.0.0.1 for the servers of a test. */
+/** Leases ports of 127.0.0.1. */
 export async function freePorts(count: number): Promise<number[]> {
   const ports: number[] = []
-  for (let tries = 0; ports.length < count; tries++) {
-    if (tries > 2 * rangePorts) throw new Error(`no free ports from ${ownFirst} on`)
-    const port = ownFirst + (given++ % rangePorts)
-    if (!ports.includes(port) && (await isFree(port))) ports.push(port)
-  }
+  while (ports.length < count) ports.push(await freePort())
   return ports
 }
 
-export async function freePort(): Promise<number> {
-  return (await freePorts(1))[0]!
+export function freePort(): Promise<number> {
+  return leaseIn(singlePorts, [0])
 }
 
-/** Finds a first port such that all ports of a cluster of `vivarium up` are free. It is below the range of `freePorts`. */
-export async function freeBasePort(): Promise<number> {
-  for (;;) {
-    const base = 10_000 + Math.floor(Math.random() * 13_000)
-    const offsets = [
-      0, 1, 2, 10, 11, 12, 20, 100, 101, 102, 707, 708, 709, 1000, 1001, 1002, 1010, 1011, 1012, 1707, 1708,
-      1709,
-    ]
-    const areFree = await Promise.all(offsets.map(offset => isFree(base + offset)))
-    if (areFree.every(Boolean)) return base
+/** Leases all ports of a cluster of `vivarium up`, and returns the first. */
+export function freeBasePort(): Promise<number> {
+  return leaseIn(basePorts, clusterOffsets)
+}
+
+async function leaseIn({ first, count }: typeof singlePorts, offsets: readonly number[]): Promise<number> {
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
+    const base = first + Math.floor(Math.random() * count)
+    const leases = await Promise.all(offsets.map(offset => lease(base + offset)))
+    if (!leases.includes(null)) return base
+    for (const socket of leases) socket?.close()
   }
+  throw new Error(`no free ports between ${first} and ${first + count}`)
 }
 
-export function isFree(port: number): Promise<boolean> {
+/** Returns null if another test has leased the port, or another program listens on it. */
+async function lease(port: number): Promise<Socket | null> {
+  const socket = createSocket('udp4')
+  const isLeased = await new Promise<boolean>(resolve => {
+    socket.once('error', () => resolve(false))
+    socket.bind(port, '127.0.0.1', () => resolve(true))
+  })
+  if (isLeased && (await isFree(port))) return socket.unref()
+  socket.close()
+  return null
+}
+
+function isFree(port: number): Promise<boolean> {
   return new Promise(resolve => {
     const server = createServer()
     server.once('error', () => resolve(false))

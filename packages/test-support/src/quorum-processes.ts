@@ -1,22 +1,21 @@
-import { type ChildProcess, spawn } from 'node:child_process'
 import { mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { setTimeout as delay } from 'node:timers/promises'
-import { fileURLToPath } from 'node:url'
+import { ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
 import { freePorts } from './free-ports.ts'
 import { shortLived } from './java.ts'
+import { ServerProcess } from './server-process.ts'
+import { until } from './until.ts'
 import { fourLetterWord } from './wire-client.ts'
-
-const ownMain = fileURLToPath(new URL('../../zookeeper-server/src/main.ts', import.meta.url))
 
 /** The servers of one ensemble, each in its own process, in a folder that is deleted with them. Numbered from 1. */
 export class Processes implements AsyncDisposable {
   readonly clientPorts: readonly number[]
   readonly folder: string
-  readonly #running = new Map<number, ChildProcess>()
-  readonly #output = new Map<number, string>()
-
+  readonly #servers = new Map<number, ServerProcess>()
+  /** The output of each server's earlier processes. */
+  readonly #earlierOutput = new Map<number, string>()
+  #jvmFlags: readonly string[] = []
   readonly #peerPorts: readonly number[]
 
   private constructor(folder: string, clientPorts: readonly number[], peerPorts: readonly number[]) {
@@ -25,7 +24,30 @@ export class Processes implements AsyncDisposable {
     this.#peerPorts = peerPorts
   }
 
-  /** Writes the configuration of `count` servers, of which the last `observers` are observers. Starts no server.. */
+  /**
+   * Starts `count` servers and waits until they serve. They are Apache's if APACHE_ZOOKEEPER_CLASSPATH is set. `jaas` is the content of
+   * a JAAS file with the users who may authenticate with SASL.
+   */
+  static async start(count: number, { jaas }: { jaas?: string } = {}): Promise<Processes> {
+    const ensemble = await Processes.configure(count, { config: { extendedTypesEnabled: 'true' } })
+    if (jaas !== undefined) {
+      const file = join(ensemble.folder, 'jaas.conf')
+      await writeFile(file, jaas)
+      ensemble.#jvmFlags = [
+        `-Djava.security.auth.login.config=${file}`,
+        '-Dzookeeper.authProvider.1=org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
+      ]
+    }
+    try {
+      await ensemble.restart(ensemble.ids)
+    } catch (error) {
+      await ensemble[Symbol.asyncDispose]()
+      throw error
+    }
+    return ensemble
+  }
+
+  /** Writes the configuration of `count` servers, of which the last `observers` are observers. Starts no server. */
   static async configure(
     count: number,
     options: { observers?: number; config?: Record<string, string | number> } = {},
@@ -67,11 +89,30 @@ export class Processes implements AsyncDisposable {
    */
   async setMembers(lines: readonly string[], ids: readonly number[]): Promise<void> {
     for (const id of ids) {
-      const file = join(this.folder, `zoo${id}.cfg`)
+      const file = this.#configFile(id)
       const moved = /^(server\.|clientPort|dynamicConfigFile)/
       const kept = (await readFile(file, 'utf8')).split('\n').filter(line => !moved.test(line))
       await writeFile(file, [...kept, ...lines].join('\n'))
     }
+  }
+
+  get ids(): number[] {
+    return this.clientPorts.map((_, index) => index + 1)
+  }
+
+  /** The addresses of all servers, as clients take them. */
+  get connect(): string {
+    return this.clientPorts.map(port => `127.0.0.1:${port}`).join(',')
+  }
+
+  /** Returns a connected client. */
+  async client({
+    chroot = '',
+    ...options
+  }: Partial<ZooKeeperOptions> & { chroot?: string } = {}): Promise<ZooKeeper> {
+    const zk = new ZooKeeper({ connect: this.connect + chroot, sessionTimeoutMs: 8_000, ...options })
+    await zk.connected(20_000)
+    return zk
   }
 
   port(id: number): number {
@@ -84,45 +125,52 @@ export class Processes implements AsyncDisposable {
   }
 
   start(id: number): void {
-    this.#run(id, process.execPath, ['--conditions=source', ownMain])
+    const env = this.#jvmFlags.length > 0 ? { SERVER_JVMFLAGS: this.#jvmFlags.join(' ') } : {}
+    this.#add(id, ServerProcess.start('zookeeper-server', this.#configFile(id), env))
   }
 
   /** Starts Apache's server instead of ours, with additional JVM flags. */
   startApache(id: number, classpath: string, flags: readonly string[] = []): void {
     const main = 'org.apache.zookeeper.server.quorum.QuorumPeerMain'
-    this.#run(id, 'java', [...shortLived, '-Xmx256m', ...flags, '-cp', classpath, main])
+    const options = [...shortLived, '-Xmx256m', ...this.#jvmFlags, ...flags, '-cp', classpath]
+    this.#add(id, new ServerProcess('java', [...options, main, this.#configFile(id)]))
   }
 
-  #run(id: number, command: string, options: readonly string[]): void {
-    const child = spawn(command, [...options, join(this.folder, `zoo${id}.cfg`)])
-    const collect = (chunk: Buffer) => {
-      this.#output.set(id, `${this.#output.get(id) ?? ''}${chunk}`.slice(-200_000))
+  /** Kills these servers, starts them as `Processes.start` does, and waits until they serve. */
+  async restart(ids: readonly number[]): Promise<void> {
+    const classpath = process.env.APACHE_ZOOKEEPER_CLASSPATH
+    for (const id of ids) {
+      await this.kill(id)
+      if (classpath === undefined) this.start(id)
+      else this.startApache(id, classpath)
     }
-    child.stdout.on('data', collect)
-    child.stderr.on('data', collect)
-    this.#running.set(id, child)
+    await this.serving(this.ids)
+  }
+
+  #configFile(id: number): string {
+    return join(this.folder, `zoo${id}.cfg`)
+  }
+
+  #add(id: number, server: ServerProcess): void {
+    this.#earlierOutput.set(id, this.output(id))
+    this.#servers.set(id, server)
   }
 
   /** Kills a server with SIGKILL. */
   async kill(id: number): Promise<void> {
-    const child = this.#running.get(id)
-    this.#running.delete(id)
-    if (child === undefined || child.exitCode !== null || child.signalCode !== null) return
-    const exited = new Promise(resolve => child.once('exit', resolve))
-    child.kill('SIGKILL')
-    await exited
+    await this.#servers.get(id)?.stop()
   }
 
   /** Sends a signal to a server: SIGSTOP suspends it, SIGCONT resumes it. */
   signal(id: number, name: NodeJS.Signals): void {
-    this.#running.get(id)!.kill(name)
+    this.#servers.get(id)!.signal(name)
   }
 
   output(id: number): string {
-    return this.#output.get(id) ?? ''
+    return (this.#earlierOutput.get(id) ?? '') + (this.#servers.get(id)?.output ?? '')
   }
 
-  /** `leader`, `follower`, `observer`; null while it serves no clients. */
+  /** `leader`, `follower`, `observer` or `standalone`; null while it serves no clients. */
   async mode(id: number): Promise<string | null> {
     // At a certain moment of its start, Apache's server never answers a four-letter word.
     const text = await fourLetterWord(this.port(id), 'srvr', 2_000).catch(() => '')
@@ -130,22 +178,20 @@ export class Processes implements AsyncDisposable {
   }
 
   /** Waits until all these servers accept clients. Returns the leader's number. */
-  async serving(ids: readonly number[]): Promise<number> {
-    const deadlineMs = Date.now() + 30_000
-    for (;;) {
-      const modes = await Promise.all(ids.map(id => this.mode(id)))
-      const leader = ids[modes.indexOf('leader')]
-      if (leader !== undefined && modes.every(mode => mode !== null)) return leader
-      if (Date.now() > deadlineMs)
-        throw new Error(
-          `not serving after 30 s: ${modes}\n${ids.map(id => this.output(id).slice(-4_000)).join('\n----\n')}`,
-        )
-      await delay(20)
+  serving(ids: readonly number[] = this.ids): Promise<number> {
+    let modes: (string | null)[] = []
+    const leader = async () => {
+      modes = await Promise.all(ids.map(id => this.mode(id)))
+      return !modes.includes(null) && ids[modes.findIndex(mode => mode === 'leader' || mode === 'standalone')]
     }
+    return until(
+      leader,
+      () => `not serving: ${modes}\n${ids.map(id => this.output(id).slice(-4_000)).join('\n----\n')}`,
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    await Promise.all([...this.#running.keys()].map(id => this.kill(id)))
+    await Promise.all([...this.#servers.keys()].map(id => this.kill(id)))
     await rm(this.folder, { recursive: true, force: true })
   }
 }

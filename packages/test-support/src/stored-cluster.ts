@@ -1,20 +1,17 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { Cluster } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { freePorts } from './free-ports.ts'
+import { ServerProcess } from './server-process.ts'
+import { until } from './until.ts'
 
-const mainOf = (name: string) => fileURLToPath(new URL(`../../${name}/src/main.ts`, import.meta.url))
 const brokers = [1, 2]
 
-/** A coordination server and two brokers, each in its own process, that use the data in a folder. */
+/** A ZooKeeper server and two brokers, each in its own process, that use the data in a folder. */
 export class StoredCluster implements AsyncDisposable {
   readonly #folder: string
-  readonly #children: ChildProcess[] = []
-  #output = ''
+  readonly #servers: ServerProcess[] = []
   zookeeper!: ZooKeeper
   kafka!: Cluster
   bootstrapServers!: string
@@ -29,7 +26,9 @@ export class StoredCluster implements AsyncDisposable {
       await cluster.#start()
     } catch (error) {
       await cluster[Symbol.asyncDispose]()
-      throw new Error(`${(error as Error).message}\n${cluster.#output}`)
+      throw new Error(
+        `${(error as Error).message}\n${cluster.#servers.map(({ output }) => output).join('\n')}`,
+      )
     }
     return cluster
   }
@@ -66,29 +65,22 @@ export class StoredCluster implements AsyncDisposable {
     this.zookeeper = await ZooKeeper.connect(`127.0.0.1:${clientPort}`, { withinMs: 60_000 })
     this.bootstrapServers = ports.map(port => `127.0.0.1:${port}`).join(',')
     this.kafka = new Cluster({ bootstrapServers: this.bootstrapServers, retryForMs: 60_000 })
-    while (this.kafka.brokers.size < brokers.length)
-      await this.kafka.refresh([]).catch(() => new Promise(setImmediate))
+    await until(async () => {
+      // The brokers refuse connections until they have started.
+      await this.kafka.refresh([]).catch(() => {})
+      return this.kafka.brokers.size === brokers.length
+    }, 'the brokers do not start')
   }
 
-  async #run(program: string, file: string, lines: readonly string[]): Promise<void> {
+  async #run(program: 'zookeeper-server' | 'broker', file: string, lines: readonly string[]): Promise<void> {
     const path = join(this.#folder, file)
     await writeFile(path, `${lines.join('\n')}\n`)
-    const child = spawn(process.execPath, ['--conditions=source', mainOf(program), path], { stdio: 'pipe' })
-    for (const stream of [child.stdout, child.stderr])
-      stream.on('data', (text: Buffer) => {
-        this.#output += text
-      })
-    this.#children.push(child)
+    this.#servers.push(ServerProcess.start(program, path))
   }
 
   /** Stops the servers one after another, the brokers first. */
   async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<void> {
-    for (const child of this.#children.splice(0).reverse()) {
-      if (child.exitCode !== null) continue
-      const exit = once(child, 'exit')
-      child.kill(signal)
-      await exit
-    }
+    for (const server of this.#servers.toReversed()) await server.stop(signal)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,17 +1,13 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import { createTopics, errorCode } from '@vivarium/kafka-protocol'
 import { createLog, kafkaLayout } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
+import { type TestCluster as Ensemble, startCluster } from '@vivarium/testing'
 import { BrokerChannels } from '../../broker/src/cluster/broker-channels.ts'
-import { freePort } from './free-ports.ts'
 import { until } from './until.ts'
-
-const zooKeeperMain = fileURLToPath(new URL('../../zookeeper-server/src/main.ts', import.meta.url))
 
 /** Tests write records with old times. With the default, a broker removes those 30 seconds after its start. */
 export function keepingOldRecords(settings: readonly string[]): readonly string[] {
@@ -19,21 +15,23 @@ export function keepingOldRecords(settings: readonly string[]): readonly string[
   return hasOwn ? settings : ['log.retention.ms=-1', ...settings]
 }
 
-/** Brokers in this process and one coordination server in its own process, with data in a temporary folder. */
+/**
+ * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of `startCluster`, they have the defaults
+ * of production, and tests can inspect their parts.
+ */
 export class TestCluster implements AsyncDisposable {
   readonly folder: string
   readonly brokers = new Map<number, KafkaBroker>()
   readonly client: BrokerChannels
-  #zooKeeper: ChildProcess | null = null
-  readonly #zooKeeperPort: number
+  readonly #ensemble: Ensemble
   readonly #lines: string[] = []
   readonly #settings: readonly string[]
   /** Difference by which the brokers' wall clocks are ahead of the machine's. */
   aheadMs = 0
 
-  private constructor(folder: string, port: number, settings: readonly string[]) {
+  private constructor(folder: string, ensemble: Ensemble, settings: readonly string[]) {
     this.folder = folder
-    this.#zooKeeperPort = port
+    this.#ensemble = ensemble
     this.#settings = settings
     this.client = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'test', () => null)
   }
@@ -41,16 +39,7 @@ export class TestCluster implements AsyncDisposable {
   /** `settings`: further lines of every broker's server.properties. */
   static async start(count: number, settings: readonly string[] = []): Promise<TestCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'broker-'))
-    const port = await freePort()
-    const dataDir = join(folder, 'zookeeper')
-    await mkdir(dataDir)
-    const config = join(folder, 'zoo.cfg')
-    await writeFile(
-      config,
-      `tickTime=500\ndataDir=${dataDir}\nclientPort=${port}\nclientPortAddress=127.0.0.1\nmaxSessionTimeout=600000\nadmin.enableServer=false\n`,
-    )
-    const cluster = new TestCluster(folder, port, settings)
-    cluster.startZooKeeper()
+    const cluster = new TestCluster(folder, await startCluster({ brokers: 0 }), settings)
     try {
       for (let id = 0; id < count; id++) await cluster.startBroker(id)
     } catch (error) {
@@ -67,7 +56,7 @@ export class TestCluster implements AsyncDisposable {
       `broker.id=${id}`,
       'listeners=PLAINTEXT://127.0.0.1:0',
       `log.dirs=${join(this.folder, `broker-${id}`)}`,
-      `zookeeper.connect=127.0.0.1:${this.#zooKeeperPort}/kafka`,
+      `zookeeper.connect=${this.zooKeeperConnect}/kafka`,
       'zookeeper.session.timeout.ms=4000',
       'zookeeper.connection.timeout.ms=20000',
       'group.initial.rebalance.delay.ms=0',
@@ -126,21 +115,18 @@ export class TestCluster implements AsyncDisposable {
     await broker.stop()
   }
 
-  /** The coordination server's address. The brokers' znodes are below `/kafka`. */
+  /** The ZooKeeper server's address. The brokers' znodes are below `/kafka`. */
   get zooKeeperConnect(): string {
-    return `127.0.0.1:${this.#zooKeeperPort}`
+    return this.#ensemble.zookeeperConnect
   }
 
-  startZooKeeper(): void {
-    const config = join(this.folder, 'zoo.cfg')
-    this.#zooKeeper = spawn(process.execPath, ['--conditions=source', zooKeeperMain, config], {
-      stdio: 'ignore',
-    })
+  startZooKeeper(): Promise<void> {
+    return this.#ensemble.server(1).start()
   }
 
-  /** Kills the coordination server. The brokers keep running without it. */
-  killZooKeeper(): void {
-    this.#zooKeeper?.kill('SIGKILL')
+  /** Kills the ZooKeeper server. The brokers keep running without it. */
+  killZooKeeper(): Promise<void> {
+    return this.#ensemble.server(1).kill()
   }
 
   /** The last lines that the brokers logged. */
@@ -165,7 +151,7 @@ export class TestCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.client.close()
     await Promise.all([...this.brokers.keys()].map(id => this.stopBroker(id)))
-    this.killZooKeeper()
+    await this.#ensemble.stop()
     await rm(this.folder, { recursive: true, force: true })
   }
 }

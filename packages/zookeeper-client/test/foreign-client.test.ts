@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'
-import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { Processes } from '../../test-support/src/quorum-processes.ts'
 import { until } from '../../test-support/src/until.ts'
 
 interface Event {
@@ -42,7 +42,7 @@ function result(call: (done: Done) => void): Promise<unknown[]> {
 }
 
 test('this client and node-zookeeper-client see each other’s changes', async () => {
-  await using ensemble = await TestEnsemble.start(1)
+  await using ensemble = await Processes.start(1)
   await using zk = await ensemble.client()
   const { PERSISTENT, EPHEMERAL_SEQUENTIAL } = library.CreateMode
   const foreign = library.createClient(ensemble.connect, { sessionTimeout: 6_000 })

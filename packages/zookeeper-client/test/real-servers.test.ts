@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import type { Connection, Network } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { Processes } from '../../test-support/src/quorum-processes.ts'
 import { until } from '../../test-support/src/until.ts'
 import {
   errorCode,
@@ -14,9 +14,9 @@ import {
   ZooKeeperError,
 } from '../src/index.ts'
 
-let ensemble: TestEnsemble
+let ensemble: Processes
 before(async () => {
-  ensemble = await TestEnsemble.start(1)
+  ensemble = await Processes.start(1)
 })
 after(() => ensemble[Symbol.asyncDispose]())
 
@@ -265,7 +265,7 @@ test('a request that is too long fails, and the client stays usable', async () =
 })
 
 test('four-letter words have limits for time and size', async () => {
-  const address = { host: '127.0.0.1', port: ensemble.ports[0]! }
+  const address = { host: '127.0.0.1', port: ensemble.port(1) }
   const options = { network: nodeNetwork, clock: nodeClock, timeoutMs: 5_000 }
   assert.equal(await fourLetterWord(address, 'ruok', options), 'imok')
   assert.match(await fourLetterWord(address, 'mntr', options), /^zk_server_state\tstandalone$/m)
@@ -280,7 +280,7 @@ test('four-letter words have limits for time and size', async () => {
 })
 
 test('sessions, watches and acknowledged writes survive the loss of the leader', async () => {
-  await using three = await TestEnsemble.start(3)
+  await using three = await Processes.start(3)
   await using zk = await three.client()
   await zk.create('/kept')
   await zk.create('/kept/session', null, { mode: 'ephemeral' })
@@ -307,7 +307,7 @@ test('sessions, watches and acknowledged writes survive the loss of the leader',
     )
   }
   await progress()
-  await three.kill(await three.leader())
+  await three.kill(await three.serving())
   await progress()
   isOver = true
   await Promise.all(writers)

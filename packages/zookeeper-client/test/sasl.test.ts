@@ -1,14 +1,14 @@
 // Tests with a real server that has users. Set APACHE_ZOOKEEPER_CLASSPATH to use Apache's.
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { TestEnsemble } from '../../test-support/src/test-ensemble.ts'
+import { Processes } from '../../test-support/src/quorum-processes.ts'
 import { errorCode, ZooKeeperError } from '../src/index.ts'
 
-let ensemble: TestEnsemble
+let ensemble: Processes
 before(async () => {
   const users = 'user_anna="secret" user_bert="geheim"'
   const jaas = `Server { org.apache.zookeeper.server.auth.DigestLoginModule required ${users}; };`
-  ensemble = await TestEnsemble.start(1, { jaas })
+  ensemble = await Processes.start(1, { jaas })
 })
 after(() => ensemble[Symbol.asyncDispose]())
 
@@ -21,9 +21,7 @@ test('a client that logs in owns the znodes that it creates, even after it has r
   assert.deepEqual((await anna.getAcl('/hers')).acl, [{ perms: 31, id: { scheme: 'sasl', id: 'anna' } }])
   await using bert = await ensemble.client({ sasl: { username: 'bert', password: 'geheim' } })
   await assert.rejects(bert.getData('/hers'), error => codeOf(error) === errorCode.NOAUTH)
-  await ensemble.kill(0)
-  ensemble.startServer(0)
-  await ensemble.serving()
+  await ensemble.restart([1])
   await anna.connected(20_000)
   assert.equal((await anna.getData('/hers')).data?.toString(), 'x')
 })

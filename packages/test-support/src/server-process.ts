@@ -1,0 +1,50 @@
+import { type ChildProcess, spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { fileURLToPath } from 'node:url'
+
+const keptOutput = 200_000
+
+/** A server in a process of its own, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
+export class ServerProcess {
+  readonly #child: ChildProcess
+  #output = ''
+
+  constructor(command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
+    this.#child = spawn(command, args, { env: { ...process.env, ...env } })
+    for (const stream of [this.#child.stdout!, this.#child.stderr!])
+      stream.on('data', (chunk: Buffer) => {
+        this.#output = `${this.#output}${chunk}`.slice(-keptOutput)
+      })
+  }
+
+  /** Starts one of our servers from its sources. */
+  static start(
+    program: 'zookeeper-server' | 'broker',
+    configFile: string,
+    env?: NodeJS.ProcessEnv,
+  ): ServerProcess {
+    const main = fileURLToPath(new URL(`../../${program}/src/main.ts`, import.meta.url))
+    return new ServerProcess(process.execPath, ['--conditions=source', main, configFile], env)
+  }
+
+  /** The end of what the server has printed. */
+  get output(): string {
+    return this.#output
+  }
+
+  get hasExited(): boolean {
+    return this.#child.exitCode !== null || this.#child.signalCode !== null
+  }
+
+  signal(name: NodeJS.Signals): void {
+    this.#child.kill(name)
+  }
+
+  /** Sends a signal, and waits until the process has exited and its output is read. */
+  async stop(signal: NodeJS.Signals = 'SIGKILL'): Promise<void> {
+    if (this.hasExited) return
+    const closed = once(this.#child, 'close')
+    this.signal(signal)
+    await closed
+  }
+}
