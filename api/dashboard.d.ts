@@ -1,0 +1,124 @@
+import * as $monitor from './monitor.js';
+import * as $platform from './platform.js';
+import * as $zod from 'zod';
+export interface BrokerView extends $monitor.BrokerStatus {
+    silentMs?: number;
+}
+export interface BrokersView extends $monitor.BrokersRecord {
+    brokers: BrokerView[];
+}
+export declare class Dashboard {
+    constructor(config: DashboardConfig, world: DashboardWorld);
+    start(): Promise<number>;
+    stop(): Promise<void>;
+}
+export type DashboardConfig = $zod.z.infer<typeof schema>;
+export interface DashboardWorld {
+    clock: $platform.Clock;
+    disk: $platform.Disk;
+    network: $platform.Network;
+    random: $platform.Random;
+    log: $platform.Log;
+}
+export interface Live {
+    servers: ServerView[];
+    brokers: BrokersView | null;
+    groups: $monitor.GroupRecord[];
+    alerts: $monitor.AlertRecord[];
+    history: $monitor.AlertRecord[];
+    silences: SilenceView[];
+}
+export interface Me {
+    name: string | null;
+    role: Role;
+    canLogOut: boolean;
+}
+export type Role = (typeof roles)[number];
+export interface Sample {
+    ts: number;
+    server: string;
+    role: $monitor.MetricsRecord['role'];
+    latencyMs: number | null;
+    requestsPerSecond: number | null;
+    connections: number | null;
+}
+export interface ServerView {
+    name: string;
+    address: string;
+    metrics: $monitor.MetricsRecord | null;
+}
+export interface SilenceView extends $monitor.Silence {
+    key: string;
+}
+export interface Snapshot extends Live {
+    cluster: string;
+    isReadOnly: boolean;
+    me: Me;
+    nowMs: number;
+    lastDataMs: number | null;
+    trouble: string | null;
+    samples: Sample[];
+    throughput: ThroughputSample[];
+}
+export interface ThroughputSample {
+    ts: number;
+    recordsPerSecond: number;
+}
+export interface Update extends Partial<Live> {
+    nowMs: number;
+    lastDataMs: number | null;
+    trouble: string | null;
+    samples?: Sample[];
+    throughput?: ThroughputSample[];
+}
+export declare const roles: readonly ['read', 'write', 'administer'];
+export declare const schema: $zod.z.ZodObject<{
+    cluster: $zod.z.ZodDefault<$zod.z.ZodString>;
+    servers: $zod.z.ZodArray<$zod.z.ZodObject<{
+        name: $zod.z.ZodString;
+        myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
+        address: $zod.z.ZodString;
+        logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    }, $zod.z.core.$strict>>;
+    bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
+    client: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+            mechanism: $zod.z.ZodEnum<{
+                PLAIN: "PLAIN";
+                "SCRAM-SHA-256": "SCRAM-SHA-256";
+                "SCRAM-SHA-512": "SCRAM-SHA-512";
+            }>;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+    zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+    host: $zod.z.ZodDefault<$zod.z.ZodString>;
+    port: $zod.z.ZodDefault<$zod.z.ZodNumber>;
+    superUsers: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodString>>;
+    readOnly: $zod.z.ZodDefault<$zod.z.ZodBoolean>;
+    tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        certificate: $zod.z.ZodString;
+        key: $zod.z.ZodString;
+    }, $zod.z.core.$strict>>;
+    asksForToken: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+    tokenFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    peopleFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    auditFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    schemaRegistry: $zod.z.ZodOptional<$zod.z.ZodURL>;
+}, $zod.z.core.$strict>;

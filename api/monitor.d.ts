@@ -1,0 +1,315 @@
+import * as $platform from './platform.js';
+import * as $zod from 'zod';
+export interface AlertRecord {
+    id: string;
+    fingerprint: string;
+    rule: string;
+    state: AlertState;
+    severity: Severity;
+    labels: Record<string, string>;
+    annotations: {
+        summary: string;
+        advice: string;
+        runbook: string;
+    };
+    value: number | null;
+    ts: number;
+    startsAt: number;
+    firedAt: number | null;
+    endsAt: number | null;
+}
+export type AlertState = 'pending' | 'firing' | 'resolved' | 'inactive';
+export interface Attempts {
+    attempt: number;
+    held: number;
+    released: number;
+}
+export interface BrokerCounters {
+    idleRatio?: number;
+    networkIdleRatio?: number;
+    isController?: number;
+    heapUsed?: number;
+    heapMax?: number;
+    uncleanElections?: number;
+    isrShrinks?: number;
+    lateTransactions?: number;
+    uncleanable?: number;
+    deadCleaners?: number;
+    dirtyPercent?: number;
+    zookeeperExpires?: number;
+    writes?: number;
+    failedWrites?: number;
+    reads?: number;
+    failedReads?: number;
+}
+export interface BrokerStatus {
+    id: number;
+    address: string | null;
+    isUp: boolean;
+    isController: boolean;
+    leads: number;
+    holds: number;
+    disk: {
+        totalBytes: number;
+        freeBytes: number;
+    } | null;
+    produceMs: number | null;
+    fetchMs?: number;
+    queuedMs?: number;
+    certificateEndsMs?: number;
+    lostLogs: number;
+    remoteStalledSeconds?: number;
+    remote?: RemoteStorage;
+    offlineLogDirs: number;
+    counters?: BrokerCounters;
+}
+export interface BrokersRecord {
+    ts: number;
+    cluster: string;
+    brokers: BrokerStatus[];
+    topics: number;
+    partitions: number;
+    written: number;
+    offline: Trouble;
+    underReplicated: Trouble;
+    underMinIsr: Trouble;
+    notPreferred: number;
+    singleCopy?: Trouble;
+    needAll?: Trouble;
+    silentTopics?: Trouble;
+    scrapeMs: number;
+}
+export interface DeadLetter {
+    ts: number;
+    server: string;
+    cluster: string;
+    reason: string;
+    raw: string;
+    source: {
+        kind: 'file';
+        file: string;
+        offset: number;
+    };
+}
+export interface GroupRecord {
+    ts: number;
+    cluster: string;
+    group: string;
+    state: string;
+    members: number;
+    lag: number;
+    oldestMs?: number;
+    written?: number;
+    rebalances?: number;
+    verdict: GroupVerdict;
+    attempts?: readonly Attempts[];
+}
+export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' | 'new';
+export interface LogFile {
+    readonly inode: string;
+    size(): Promise<number>;
+    read(into: Buffer, position: number): Promise<number>;
+    close(): Promise<void>;
+}
+export interface LogFiles {
+    open(path: string): Promise<LogFile | null>;
+    rotated(path: string): Promise<string[]>;
+    disk(path: string): Promise<{
+        totalBytes: number;
+        freeBytes: number;
+    } | null>;
+}
+export interface LogRecord {
+    ts: number;
+    server: string;
+    myid: number | null;
+    cluster: string;
+    level: string;
+    thread: string;
+    class: string;
+    line: number;
+    message: string;
+    stack?: string;
+    template: string;
+    params: string[];
+    source: {
+        kind: 'file';
+        file: string;
+        offset: number;
+    };
+    truncated?: true;
+}
+export interface MetricsRecord {
+    ts: number;
+    server: string;
+    cluster: string;
+    role: ServerRole;
+    values: Record<string, number>;
+    version?: string;
+    settings?: ServerSettings;
+    scrapeMs: number;
+    error?: string;
+}
+export declare class Monitor {
+    constructor(config: MonitorConfig, world: MonitorWorld, fail: (error: Error) => void);
+    start(): Promise<void>;
+    stop(): Promise<void>;
+}
+export type MonitorConfig = $zod.z.infer<typeof schema>;
+export interface MonitorWorld {
+    clock: $platform.Clock;
+    disk: $platform.Disk;
+    network: $platform.Network;
+    log: $platform.Log;
+    files: LogFiles;
+}
+export type Named = Pick<AlertRecord, 'rule' | 'fingerprint' | 'labels'>;
+export interface RemoteStorage {
+    storedBytes: number;
+    waitingBytes: number;
+    requests: number;
+}
+export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only' | 'looking' | 'down';
+export interface ServerSettings {
+    tickTime: number;
+    voters: number[];
+}
+export type Severity = 'info' | 'warning' | 'critical';
+export interface Silence {
+    until: number;
+    note: string;
+}
+export interface Trouble {
+    count: number;
+    names: string[];
+}
+export declare const clusterSettings: {
+    cluster: $zod.z.ZodDefault<$zod.z.ZodString>;
+    servers: $zod.z.ZodArray<$zod.z.ZodObject<{
+        name: $zod.z.ZodString;
+        myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
+        address: $zod.z.ZodString;
+        logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    }, $zod.z.core.$strict>>;
+    bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
+    client: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+            mechanism: $zod.z.ZodEnum<{
+                PLAIN: "PLAIN";
+                "SCRAM-SHA-256": "SCRAM-SHA-256";
+                "SCRAM-SHA-512": "SCRAM-SHA-512";
+            }>;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+    zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+};
+export declare function failedIn({ rule, labels }: Pick<AlertRecord, 'rule' | 'labels'>): string | null;
+export declare function followsFrom(failed: string, alert: Named): boolean;
+export declare function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean;
+export declare function maintenanceKey(name: string): string;
+export declare function parseSettings<T>(schema: $zod.z.ZodType<T>, text: string, path: string, page: string): T;
+export declare function readSettings<T>(disk: $platform.Disk, path: string, schema: $zod.z.ZodType<T>, page: string): Promise<T>;
+export declare const schema: $zod.z.ZodObject<{
+    cluster: $zod.z.ZodDefault<$zod.z.ZodString>;
+    servers: $zod.z.ZodArray<$zod.z.ZodObject<{
+        name: $zod.z.ZodString;
+        myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
+        address: $zod.z.ZodString;
+        logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    }, $zod.z.core.$strict>>;
+    bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
+    client: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+            mechanism: $zod.z.ZodEnum<{
+                PLAIN: "PLAIN";
+                "SCRAM-SHA-256": "SCRAM-SHA-256";
+                "SCRAM-SHA-512": "SCRAM-SHA-512";
+            }>;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+    zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+            cert: $zod.z.ZodOptional<$zod.z.ZodString>;
+            key: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+        sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
+    brokers: $zod.z.ZodDefault<$zod.z.ZodArray<$zod.z.ZodObject<{
+        name: $zod.z.ZodString;
+        logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        metrics: $zod.z.ZodOptional<$zod.z.ZodURL>;
+    }, $zod.z.core.$strict>>>;
+    stateDirectory: $zod.z.ZodString;
+    scrapeIntervalMs: $zod.z.ZodDefault<$zod.z.ZodNumber>;
+    receivers: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodObject<{
+        url: $zod.z.ZodURL;
+        form: $zod.z.ZodDefault<$zod.z.ZodEnum<{
+            alertmanager: "alertmanager";
+            pagerduty: "pagerduty";
+            slack: "slack";
+        }>>;
+        secret: $zod.z.ZodOptional<$zod.z.ZodString>;
+        routingKey: $zod.z.ZodOptional<$zod.z.ZodString>;
+        minimum: $zod.z.ZodDefault<$zod.z.ZodEnum<{
+            critical: "critical";
+            info: "info";
+            warning: "warning";
+        }>>;
+    }, $zod.z.core.$strict>>>;
+    webhook: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        url: $zod.z.ZodURL;
+        form: $zod.z.ZodDefault<$zod.z.ZodEnum<{
+            alertmanager: "alertmanager";
+            pagerduty: "pagerduty";
+            slack: "slack";
+        }>>;
+        secret: $zod.z.ZodOptional<$zod.z.ZodString>;
+        routingKey: $zod.z.ZodOptional<$zod.z.ZodString>;
+        minimum: $zod.z.ZodDefault<$zod.z.ZodEnum<{
+            critical: "critical";
+            info: "info";
+            warning: "warning";
+        }>>;
+    }, $zod.z.core.$strict>>;
+    alertsFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+}, $zod.z.core.$strict>;
+export declare const topics: {
+    readonly logs: 'zookeeper-logs';
+    readonly brokerLogs: 'kafka-logs';
+    readonly metrics: 'zookeeper-metrics';
+    readonly brokers: 'kafka-metrics';
+    readonly groups: 'consumer-lag';
+    readonly alerts: 'alerts';
+    readonly history: 'alerts-history';
+    readonly silences: 'alert-silences';
+    readonly deadLetters: 'monitor-dlq';
+};
+export declare function underMaintenance(key: string): string | null;

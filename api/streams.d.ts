@@ -1,0 +1,691 @@
+import * as $kafka_client from './kafka-client.js';
+import * as $platform from './platform.js';
+export interface Aggregation<K, V, R> {
+    start: () => R;
+    add: (result: R, value: V, key: K) => R;
+    value?: $kafka_client.Format<R>;
+}
+export type AnyStores = Readonly<Record<string, StoreFormats<any, any> | WindowStoreFormats<any, any>>>;
+export type AnyTimeOf = TimeOf<any, any>;
+export declare class App {
+    readonly id: string;
+    constructor(id: string);
+    stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V>;
+    streamMatching<V>(pattern: RegExp, options: TopicOptions<string, V>): Stream<string, V>;
+    streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V> & {
+        key: $kafka_client.Format<K>;
+    }): Stream<K, V>;
+    table<K, V>(topic: Topic<K, V>, { history }?: TableOptions): Table<K, V>;
+    globalTable<K, V>(topic: Topic<K, V>): GlobalTable<K, V>;
+    store<F extends AnyStores[string]>(name: string, formats: F): F & {
+        readonly spec: StoreSpec;
+    };
+    get topology(): Topology;
+    start(options: StartOptions): Promise<Running>;
+    connect(options: $kafka_client.ClusterOptions): Promise<Reading>;
+}
+export interface ApplicationDetails extends ApplicationState {
+    readonly tasks: readonly ApplicationTask[];
+    readonly isComplete: boolean;
+    readonly topology: DescribedTopology | null;
+}
+export interface ApplicationInstance {
+    readonly clientId: string;
+    readonly host: string;
+    readonly address: string | null;
+    readonly active: readonly string[];
+    readonly standby: readonly string[];
+}
+export interface ApplicationState {
+    readonly id: string;
+    readonly state: string;
+    readonly instances: readonly ApplicationInstance[];
+    readonly owners: Work['owners'];
+    readonly parts: Work['shape'];
+}
+export interface ApplicationTask {
+    readonly id: string;
+    readonly lag: number;
+    readonly restoring: number;
+}
+export declare class Builder {
+    readonly applicationId: string;
+    readonly nodes: Node[];
+    readonly sharedStores: Set<StoreSpec>;
+    constructor(applicationId: string);
+    add(operator: Operator, inputs: readonly Node[], options?: {
+        name?: string;
+        source?: SourceTopics;
+        sink?: string | null;
+    }): Node;
+    claim(name: string): string;
+    store(name: string, kind: StoreSpec['kind'], key: $kafka_client.Format<unknown>, value: $kafka_client.Format<unknown>, more?: Partial<StoreSpec>): StoreSpec;
+    internalTopic(name: string, suffix?: string): string;
+}
+export interface CallHost {
+    wake(): void;
+    pause(ms: number, task: () => void): $platform.Timer;
+    timeLimit(ms: number, task: () => void): $platform.Timer;
+}
+export interface CallLimits {
+    readonly atOnce: number;
+    readonly tries: number;
+    readonly timeoutMs: number;
+}
+export interface CallOptions {
+    atOnce?: number;
+    tries?: number;
+    timeout?: Duration;
+}
+export interface CalledRecord extends RecordInfo {
+    readonly signal: AbortSignal;
+}
+export declare class Calls {
+    constructor(limits: CallLimits, host: CallHost);
+    get count(): number;
+    get isFull(): boolean;
+    get isReady(): boolean;
+    get next(): Promise<void>;
+    begin(key: unknown, record: KeptRecord, ask: (record: CalledRecord) => unknown, handOn: (answer: unknown) => void): void;
+    handOn(look: (record: KeptRecord) => void): void;
+    stop(): void;
+}
+export type Changes = ReadonlyMap<Id, Buffer | null>;
+export declare class Cogrouped<K, R> {
+    constructor(inputs: readonly Input<K, R>[], result: {
+        start: () => R;
+        value?: $kafka_client.Format<R>;
+    });
+    with<V>(other: Grouped<K, V>, add: (result: R, value: V, key: K) => R): Cogrouped<K, R>;
+    aggregate(name: string): Table<K, R, never>;
+    window(spec: SessionSpec): CogroupedSessions<K, R>;
+    window(spec: FixedWindowSpec): CogroupedWindows<K, R>;
+}
+export interface CogroupedSessions<K, R> {
+    aggregate(name: string, merge: (a: R, b: R, key: K) => R): Table<Windowed<K>, R>;
+}
+export interface CogroupedWindows<K, R> {
+    aggregate(name: string): Table<Windowed<K>, R, never>;
+}
+export interface Commit {
+    readonly changes: ReadonlyMap<string, Changes>;
+    readonly expired: ReadonlyMap<string, Id>;
+    readonly marks: ReadonlyMap<string, Mark>;
+}
+export interface CommitReport {
+    applicationId: string;
+    ms: number;
+    tasks: TaskProgress[];
+}
+export interface DescribedStep {
+    readonly name: string;
+    readonly type: string;
+    readonly reads: readonly string[];
+    readonly writes: readonly string[];
+    readonly stores: readonly string[];
+    readonly to: readonly string[];
+}
+export interface DescribedTopology {
+    readonly application: string;
+    readonly subTopologies: readonly {
+        readonly id: number | 'global';
+        readonly steps: readonly DescribedStep[];
+    }[];
+}
+export interface DrivenRecord<K, V> {
+    readonly key: K;
+    readonly value: V;
+    readonly timestampMs: number;
+    readonly headers: readonly $kafka_client.Header[];
+}
+export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
+export interface Engine {
+    get(store: string, id: Id): Buffer | null;
+    range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>;
+    commit(commit: Commit): void;
+    load(store: string, entries: Changes, mark: Mark): void;
+    markOf(changelog: string): Mark;
+    originOf(changelog: string): string | null;
+    setOrigin(changelog: string, origin: string): void;
+    clear(store: string, changelog: string): void;
+    close(): Promise<void>;
+}
+export interface Entry<K, V> {
+    readonly key: K;
+    readonly value: V;
+    readonly timestampMs: number;
+}
+export type ErrorAction = 'stop' | 'skip' | {
+    deadLetters: string;
+};
+export type FixedWindowSpec = WindowSpec & {
+    readonly type: 'tumbling' | 'hopping' | 'sliding';
+};
+export interface Flow {
+    readonly builder: Builder;
+    readonly node: Node;
+    readonly key: $kafka_client.Format<unknown> | null;
+    readonly value: $kafka_client.Format<unknown> | null;
+    readonly isScattered: boolean;
+}
+export declare class GlobalTable<K, V> {
+    readonly flow: Flow;
+    readonly store: StoreSpec;
+    readonly types: {
+        key: K;
+        value: V;
+    };
+    constructor(flow: Flow, store: StoreSpec);
+}
+export declare class Grouped<K, V> {
+    readonly flow: Flow;
+    readonly types: {
+        key: K;
+        value: V;
+    };
+    constructor(flow: Flow);
+    count(name: string): Table<K, number, never>;
+    reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never>;
+    aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<K, R, never>;
+    cogroup<R>(aggregation: Aggregation<K, V, R>): Cogrouped<K, R>;
+    window(spec: SessionSpec): SessionGrouped<K, V>;
+    window(spec: FixedWindowSpec): WindowGrouped<K, V>;
+}
+export declare class GroupedTable<K, V> {
+    constructor(flow: Flow);
+    count(name: string): Table<K, number, never>;
+    aggregate<R>(name: string, aggregation: TableAggregation<K, V, R>): Table<K, R, never>;
+    reduce(name: string, combine: {
+        add: (result: V, value: V, key: K) => V;
+        subtract: (result: V, value: V, key: K) => V;
+    }): Table<K, V, never>;
+}
+export type Handler = (key: unknown, value: unknown, old: unknown) => void;
+export type Id = string;
+export interface Input<K, R> {
+    readonly flow: Flow;
+    readonly add: (result: R, value: never, key: K) => R;
+}
+export interface KeptRecord {
+    readonly info: RecordInfo;
+    readonly origin: OriginalRecord;
+}
+export interface KeyValueStore<K, V> {
+    get(key: K): V | null;
+    put(key: K, value: V): void;
+    delete(key: K): void;
+    entries(from?: K, to?: K): Iterable<readonly [K, V]>;
+}
+export interface Mark {
+    readonly changelog: string;
+    readonly offset: number;
+    readonly epoch: number;
+    readonly atMs: number;
+}
+export interface MutableRecordInfo extends RecordInfo {
+    topic: string;
+    partition: number;
+    offset: number;
+    timestampMs: number;
+    headers: readonly $kafka_client.Header[];
+}
+export interface Node {
+    readonly id: number;
+    readonly name: string;
+    readonly inputs: readonly Node[];
+    readonly operator: Operator;
+    readonly source: SourceTopics | null;
+    readonly sink: {
+        readonly topic: string | null;
+    } | null;
+    sendsOld: boolean;
+}
+export type OpenStores<S extends AnyStores> = {
+    readonly [N in keyof S]: S[N] extends WindowStoreFormats<infer K, infer V> ? WindowStore<K, V> : S[N] extends StoreFormats<infer K, infer V> ? KeyValueStore<K, V> : never;
+};
+export interface Operator {
+    readonly type: string;
+    readonly stores?: readonly StoreSpec[];
+    readonly calls?: CallLimits;
+    readonly keepsHistory?: boolean;
+    readonly takesOutdated?: boolean;
+    build(task: TaskContext, next: Handler, node: Node): readonly Handler[];
+    view?(task: TaskContext, node: Node): View;
+}
+export interface OriginalRecord extends RecordInfo {
+    readonly key: Uint8Array | null;
+    readonly value: Uint8Array | null;
+}
+export interface Part {
+    readonly reads: readonly string[];
+    readonly keeps: readonly string[];
+}
+export type Passing<T, V> = T extends (value: any, ...rest: any[]) => value is infer W ? W : V;
+export type Place = number | Uint8Array | ((partitionCount: number) => number) | null;
+export type PlainKey<K> = K extends Windowed<infer P> ? P : K;
+export interface ProcessorContext<S extends AnyStores> {
+    readonly stores: OpenStores<S>;
+    readonly streamTimeMs: number;
+    readonly wallClockMs: number;
+}
+export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
+    stores?: S;
+    process: (value: V, key: K, context: ProcessorContext<S>, record: RecordInfo) => Results<K2, W>;
+    timers?: readonly {
+        every: Duration;
+        by: 'stream-time' | 'wall-clock';
+        run: (context: ProcessorContext<S>, nowMs: number) => Results<K2, W>;
+    }[];
+    key?: $kafka_client.Format<K2>;
+}
+export interface ReadRange {
+    fromMs?: number;
+    toMs?: number;
+    limit?: number;
+}
+export declare class Reading implements AsyncDisposable {
+    constructor(application: App, options: $kafka_client.ClusterOptions);
+    table<K, V>(table: Table<K, V>): RemoteTable<K, V>;
+    close(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+export declare class RecordError extends Error {
+    name: string;
+    readonly during: 'read' | 'process' | 'write';
+    readonly record: OriginalRecord;
+    constructor(during: 'read' | 'process', record: OriginalRecord, error: unknown);
+}
+export interface RecordInfo {
+    readonly topic: string;
+    readonly partition: number;
+    readonly offset: number;
+    readonly timestampMs: number;
+    readonly headers: readonly $kafka_client.Header[];
+}
+export interface RemoteTable<K, V> {
+    get(key: PlainKey<K>, options?: {
+        atMs?: number;
+    }): Promise<V | null>;
+    entries(key?: PlainKey<K>, range?: ReadRange): Promise<Entry<K, V>[]>;
+    changes(signal?: AbortSignal): AsyncIterable<Entry<K, V | null>>;
+}
+export type Results<K, V> = Iterable<readonly [K, V]> | undefined;
+export interface Row {
+    readonly value: unknown;
+    readonly timestampMs: number;
+}
+export interface Running extends AsyncDisposable {
+    readonly done: Promise<void>;
+    readonly status: TaskStatus;
+    readonly address: string | null;
+    table<K, V>(table: Table<K, V>): RemoteTable<K, V>;
+    pause(): void;
+    resume(): void;
+    close(): Promise<void>;
+}
+export interface SessionAggregation<K, V, R> extends Aggregation<K, V, R> {
+    merge: (a: R, b: R, key: K) => R;
+}
+export declare class SessionGrouped<K, V> {
+    constructor(flow: Flow, windows: WindowSpec);
+    count(name: string): Table<Windowed<K>, number>;
+    reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V>;
+    aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R>): Table<Windowed<K>, R>;
+}
+export type SessionSpec = WindowSpec & {
+    readonly type: 'session';
+};
+export interface SinkOptions<K, V> {
+    readonly timeOf?: (value: V, key: K, record: RecordInfo) => number;
+    readonly headersOf?: (value: V, key: K, record: RecordInfo) => readonly $kafka_client.Header[];
+    readonly partitionOf?: (value: V, key: K, partitionCount: number) => number;
+}
+export interface SourceTopics {
+    topics: readonly string[];
+    readonly pattern?: RegExp;
+    readonly key: $kafka_client.Format<unknown>;
+    readonly value: $kafka_client.Format<unknown>;
+    readonly timeOf?: (topic: string) => AnyTimeOf | undefined;
+    readonly startsAtLatest?: (topic: string) => boolean;
+    readonly internal: {
+        readonly partitions: number | null;
+    } | null;
+    readonly isGlobal: boolean;
+}
+export interface StartOptions extends $kafka_client.ClusterOptions {
+    guarantee?: 'at-least-once' | 'exactly-once';
+    state?: 'memory' | {
+        folder: string;
+    };
+    commitEvery?: Duration;
+    standbys?: number;
+    rackId?: string;
+    sessionTimeout?: Duration;
+    instanceId?: string;
+    replicationFactor?: number;
+    onError?: ErrorAction | ((error: RecordError) => ErrorAction);
+    queries?: {
+        host?: string;
+        port?: number;
+    };
+    workers?: {
+        count: number;
+        module: string;
+    };
+    onEvent?: (event: StreamsEvent) => void;
+}
+export declare class StateStore {
+    readonly spec: StoreSpec;
+    constructor(spec: StoreSpec, engine: Engine);
+    get(id: Id): Buffer | null;
+    put(id: Id, value: Buffer | null): void;
+    range(from: Id, to: Id): (readonly [Id, Buffer])[];
+    scan(from: Id, to: Id): Generator<readonly [Id, Buffer]>;
+    buckets(): Id[];
+    isEmpty(): boolean;
+    expireBefore(id: Id): void;
+    get pending(): {
+        changes: Changes;
+        expiredBefore: Id | null;
+    };
+    committed(): void;
+}
+export interface StoreFormats<K, V> {
+    readonly key: $kafka_client.Format<K>;
+    readonly value: $kafka_client.Format<V>;
+    readonly spec?: StoreSpec;
+}
+export interface StoreSpec {
+    readonly name: string;
+    readonly kind: 'key-value' | 'window' | 'series' | 'session';
+    readonly key: $kafka_client.Format<unknown>;
+    readonly value: $kafka_client.Format<unknown>;
+    readonly retentionMs: number;
+    readonly advanceMs?: number;
+    readonly sizeMs?: number;
+    readonly changelog: string;
+    readonly isSourceTopic: boolean;
+    readonly timeOf?: AnyTimeOf | undefined;
+}
+export declare class Stream<K, V> {
+    readonly flow: Flow;
+    readonly types: {
+        key: K;
+        value: V;
+    };
+    constructor(flow: Flow);
+    filter<W extends V>(test: (value: V, key: K, record: RecordInfo) => value is W): Stream<K, W>;
+    filter(test: Test<K, V>): Stream<K, V>;
+    mapValues<W>(change: (value: V, key: K, record: RecordInfo) => W): Stream<K, W>;
+    mapValuesAsync<W>(change: (value: V, key: K, record: CalledRecord) => Promise<W>, options?: CallOptions): Stream<K, W>;
+    flatMapValues<W>(change: (value: V, key: K, record: RecordInfo) => Iterable<W>): Stream<K, W>;
+    map<K2, W>(change: (value: V, key: K, record: RecordInfo) => readonly [K2, W], format?: $kafka_client.Format<K2>): Stream<K2, W>;
+    flatMap<K2, W>(change: (value: V, key: K, record: RecordInfo) => Iterable<readonly [K2, W]>, format?: $kafka_client.Format<K2>): Stream<K2, W>;
+    keyBy(select: (value: V, key: K, record: RecordInfo) => string): Stream<string, V>;
+    keyBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: $kafka_client.Format<K2>): Stream<K2, V>;
+    peek(look: (value: V, key: K, record: RecordInfo) => void): Stream<K, V>;
+    merge<W>(...others: readonly Stream<K, W>[]): Stream<K, V | W>;
+    branch<T extends Readonly<Record<string, Test<K, V>>>>(tests: T): {
+        readonly [B in keyof T]: Stream<K, Passing<T[B], V>>;
+    };
+    branch<N extends string>(tests: Readonly<Record<N, Test<K, V>>>): {
+        readonly [B in N]: Stream<K, V>;
+    };
+    to(topic: WritableTopic<K, Exclude<V, null>>, options?: SinkOptions<K, V>): void;
+    toChosen(choose: (value: V, key: K, record: RecordInfo) => string, formats: {
+        key: $kafka_client.WriteFormat<K>;
+        value: $kafka_client.WriteFormat<Exclude<V, null>>;
+    }): void;
+    toTable(name: string, { history }?: TableOptions): Table<K, Exclude<V, null>>;
+    groupByKey(): Grouped<K, V>;
+    groupBy(select: (value: V, key: K, record: RecordInfo) => string): Grouped<string, V>;
+    groupBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: $kafka_client.Format<K2>): Grouped<K2, V>;
+    repartition(name: string, options?: {
+        partitions?: number;
+    }): Stream<K, V>;
+    join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R): Stream<K, R>;
+    join<F, W, R>(name: string, table: GlobalTable<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, row: W, key: K) => R): Stream<K, R>;
+    join<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V, other: W, key: K) => R): Stream<K, R>;
+    leftJoin<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W | null, key: K) => R): Stream<K, R>;
+    leftJoin<F, W, R>(name: string, table: GlobalTable<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, row: W | null, key: K) => R): Stream<K, R>;
+    leftJoin<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V, other: W | null, key: K) => R): Stream<K, R>;
+    outerJoin<W, R>(name: string, other: Stream<K, W>, within: Within, combine: (value: V | null, other: W | null, key: K) => R): Stream<K, R>;
+    process<K2, W, S extends AnyStores = Record<never, never>>(name: string, options: ProcessorOptions<K, V, K2, W, S>): Stream<K2, W>;
+}
+export type StreamsEvent = {
+    readonly type: 'assigned';
+    readonly active: readonly string[];
+    readonly standby: readonly string[];
+} | {
+    readonly type: 'restored';
+    readonly task: string;
+    readonly records: number;
+    readonly ms: number;
+} | {
+    readonly type: 'record-failed';
+    readonly error: Error;
+} | {
+    readonly type: 'retrying';
+    readonly error: Error;
+} | {
+    readonly type: 'warning';
+    readonly message: string;
+};
+export interface SubTopology {
+    readonly id: number;
+    readonly nodes: readonly Node[];
+    readonly sources: readonly Node[];
+    readonly stores: readonly StoreSpec[];
+}
+export declare class Table<K, V, Deleted extends null = null> {
+    readonly flow: Flow;
+    readonly store: StoreSpec | null;
+    readonly types: {
+        key: K;
+        value: V;
+        deleted: Deleted;
+    };
+    constructor(flow: Flow, store: StoreSpec | null);
+    filter<W extends V>(test: (value: V, key: K) => value is W): Table<K, W>;
+    filter(test: (value: V, key: K) => boolean): Table<K, V>;
+    mapValues<W>(change: (value: V, key: K) => W, format?: $kafka_client.Format<W>): Table<K, W, Deleted>;
+    toStream(): Stream<K, V | Deleted>;
+    suppress(name: string, limit: Duration, { maxRows, idle }?: {
+        maxRows?: number;
+        idle?: Duration;
+    }): Table<K, V, Deleted>;
+    groupBy<W>(select: (value: V, key: K) => readonly [string, W]): GroupedTable<string, W>;
+    groupBy<K2, W>(select: (value: V, key: K) => readonly [K2, W], formats: {
+        key: $kafka_client.Format<K2>;
+        value?: $kafka_client.Format<W>;
+    }): GroupedTable<K2, W>;
+    join<W, R>(other: Table<K, W>, combine: (value: V, other: W, key: K) => R): Table<K, R>;
+    leftJoin<W, R>(other: Table<K, W>, combine: (value: V, other: W | null, key: K) => R): Table<K, R>;
+    outerJoin<W, R>(other: Table<K, W>, combine: (value: V | null, other: W | null, key: K) => R): Table<K, R>;
+    foreignJoin<F, W, R>(name: string, other: Table<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, other: W, key: K) => R): Table<K, R>;
+    leftForeignJoin<F, W, R>(name: string, other: Table<F, W>, select: (value: V, key: K) => F | null, combine: (value: V, other: W | null, key: K) => R): Table<K, R>;
+}
+export interface TableAggregation<K, V, R> extends Aggregation<K, V, R> {
+    subtract: (result: R, value: V, key: K) => R;
+}
+export interface TableOptions {
+    history?: Duration;
+}
+export interface TableReader<K, V> {
+    get(key: PlainKey<K>, options?: {
+        atMs?: number;
+    }): V | null;
+    entries(key?: PlainKey<K>, range?: ReadRange): {
+        key: K;
+        value: V;
+        timestampMs: number;
+    }[];
+}
+export interface TaskContext {
+    readonly at: MutableRecordInfo;
+    readonly streamTimeMs: number;
+    readonly wallClockMs: number;
+    readonly readUntilMs: number;
+    readonly partition: number;
+    readonly isStrict: boolean;
+    readonly mostCachedItems: number;
+    store(spec: StoreSpec): StateStore;
+    view(node: Node): View;
+    send(topic: string, key: Uint8Array | null, value: Uint8Array | null, place?: Place, timestampMs?: number, headers?: readonly $kafka_client.Header[]): void;
+    keep(): KeptRecord;
+    calls(limits: CallLimits): Calls;
+    drop(reason: 'late' | 'no-key' | 'no-value'): void;
+    fail(error: unknown): void;
+    addTimer(timer: Timer): void;
+    note(name: string): {
+        value: number;
+    };
+    onFlush(flush: () => void): void;
+}
+export interface TaskProgress {
+    task: string;
+    processed: number;
+    dropped: number;
+    lag: number;
+    streamTimeMs: number;
+}
+export interface TaskStatus {
+    readonly running: readonly string[];
+    readonly restoring: readonly string[];
+    readonly standby: readonly string[];
+}
+export type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean;
+export declare class TestDriver {
+    constructor(application: App, options?: {
+        startMs?: number;
+    });
+    reads(topic: Topic<never, never> | Topic<string, string>): boolean;
+    send<K, V>(topic: Topic<K, V>, key: K | null, value: V | null, atMs?: number, headers?: readonly $kafka_client.Header[]): void;
+    settle(): Promise<void>;
+    read<K, V>(topic: Topic<K, V>): DrivenRecord<K, V>[];
+    get writtenTopics(): string[];
+    advance(duration: Duration): void;
+    restart(): void;
+    table<K, V>(table: Table<K, V, null> | Table<K, V, never>): TableReader<K, V>;
+    get dropped(): {
+        late: number;
+        'no-key': number;
+        'no-value': number;
+    };
+}
+export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number;
+export interface Timer {
+    everyMs: number;
+    by: 'stream-time' | 'wall-clock';
+    run(nowMs: number): void;
+}
+export interface Topic<K, V> {
+    readonly name: string;
+    readonly key: $kafka_client.Format<K>;
+    readonly value: $kafka_client.Format<V>;
+    readonly timeOf?: TimeOf<K, V> | undefined;
+    readonly startAt?: 'earliest' | 'latest' | undefined;
+}
+export interface TopicOptions<K, V> {
+    key?: $kafka_client.Format<K>;
+    value: $kafka_client.Format<V>;
+    timeOf?: TimeOf<K, V>;
+    startAt?: 'earliest' | 'latest';
+}
+export declare class Topology {
+    readonly applicationId: string;
+    readonly nodes: readonly Node[];
+    readonly subTopologies: readonly SubTopology[];
+    readonly globalNodes: readonly Node[];
+    constructor(applicationId: string, nodes: readonly Node[]);
+    get stores(): readonly StoreSpec[];
+    get repartitionTopics(): readonly {
+        name: string;
+        partitions: number | null;
+    }[];
+}
+export type View = (key: unknown, atMs?: number) => Row | null;
+export declare class WindowGrouped<K, V> {
+    constructor(flow: Flow, windows: WindowSpec);
+    count(name: string): Table<Windowed<K>, number, never>;
+    reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<Windowed<K>, V, never>;
+    aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<Windowed<K>, R, never>;
+}
+export interface WindowOptions {
+    grace?: Duration;
+    emit?: 'update' | 'close';
+    idle?: Duration;
+    keep?: Duration;
+}
+export interface WindowSpec {
+    readonly type: 'tumbling' | 'hopping' | 'sliding' | 'session';
+    readonly sizeMs: number;
+    readonly advanceMs: number;
+    readonly graceMs: number;
+    readonly emit: 'update' | 'close';
+    readonly idleMs: number | null;
+    readonly retentionMs: number;
+}
+export interface WindowStore<K, V> {
+    get(key: K, timeMs: number): V | null;
+    put(key: K, timeMs: number, value: V): void;
+    delete(key: K, timeMs: number): void;
+    entries(key: K, fromMs?: number, toMs?: number): readonly (readonly [timeMs: number, value: V])[];
+}
+export interface WindowStoreFormats<K, V> extends StoreFormats<K, V> {
+    readonly keepMs: number;
+}
+export interface Windowed<K> {
+    readonly key: K;
+    readonly start: number;
+    readonly end: number;
+}
+export interface Within {
+    readonly beforeMs: number;
+    readonly afterMs: number;
+    readonly graceMs: number;
+}
+export interface Work {
+    readonly active: readonly string[];
+    readonly standby: readonly string[];
+    readonly warmup: readonly string[];
+    readonly shape: readonly Part[];
+    readonly owners: Readonly<Record<string, string | null>>;
+    readonly producers?: readonly string[];
+    readonly matches?: readonly (readonly string[])[];
+}
+export interface WritableTopic<K, V> {
+    readonly name: string;
+    readonly key: $kafka_client.WriteFormat<K>;
+    readonly value: $kafka_client.WriteFormat<V>;
+}
+export declare function app(id: string): App;
+export declare function asMermaid({ subTopologies }: DescribedTopology): string;
+export declare function asText({ application, subTopologies }: DescribedTopology): string;
+export declare function describe(topology: Topology): DescribedTopology;
+export declare function describeApplication(cluster: $kafka_client.Cluster, id: string): Promise<ApplicationState | null>;
+export declare function hopping(size: Duration, advance: Duration, options?: WindowOptions): FixedWindowSpec;
+export declare function inspectApplication(cluster: $kafka_client.Cluster, id: string): Promise<ApplicationDetails | null>;
+export declare function session(gap: Duration, options?: WindowOptions): SessionSpec;
+export declare function sessionKey<K>(key: $kafka_client.Format<K>): $kafka_client.Format<Windowed<K>>;
+export declare function sliding(difference: Duration, options?: WindowOptions): FixedWindowSpec;
+export declare function store<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>): StoreFormats<K, V>;
+export declare function testDriver(application: App, options?: {
+    startMs?: number;
+}): TestDriver;
+export declare function topic<V>(name: string, options: TopicOptions<string, V> & {
+    key?: never;
+}): Topic<string, V>;
+export declare function topic<K, V>(name: string, options: TopicOptions<K, V> & {
+    key: $kafka_client.Format<K>;
+}): Topic<K, V>;
+export declare function tumbling(size: Duration, options?: WindowOptions): FixedWindowSpec;
+export declare function windowStore<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>, { keep }: {
+    keep: Duration;
+}): WindowStoreFormats<K, V>;
+export declare function windowed<K>(key: $kafka_client.Format<K>, sizeMs: number): $kafka_client.Format<Windowed<K>>;
+export declare function within(difference: Duration, options?: {
+    before?: Duration;
+    after?: Duration;
+    grace?: Duration;
+}): Within;

@@ -1,0 +1,275 @@
+import * as $broker from './broker.js';
+import * as $platform from './platform.js';
+import * as $zookeeper_server from './zookeeper-server.js';
+export declare class Activity {
+    calls: number;
+    pending: number;
+    lastRequestMs: number;
+    rest(isUnderWay: () => boolean): Promise<void>;
+}
+export interface ClusterOptions {
+    brokers?: number;
+    servers?: number;
+    zookeeper?: string;
+    secure?: boolean;
+    schemaRegistry?: boolean;
+    brokerSettings?: Settings;
+    serverSettings?: Settings;
+    kafkaOpts?: string;
+}
+export type CoordinatedKind = 'group' | 'transaction';
+export interface Dialect {
+    readonly client: string;
+    read(frame: Buffer): SeenRequest;
+    isAnswer(head: Buffer, length: number): boolean;
+}
+export declare class EmbeddedBroker extends Member {
+    readonly id: number;
+    readonly port: number;
+    protected readonly known: {
+        requests: ReadonlySet<string>;
+        errors: ReadonlySet<string>;
+    };
+    constructor(id: number, surroundings: Surroundings, options: {
+        port: number;
+        settings: Settings;
+        flags: ReadonlyMap<string, $platform.Property>;
+    });
+    get address(): string;
+    get knownBrokers(): number[];
+    coordinatorPartition(kind: CoordinatedKind, id: string): {
+        topic: string;
+        partition: number;
+    };
+    protected newDialect(): KafkaDialect;
+    protected run(world: World, onFailure: (error: Error) => void): Promise<$broker.KafkaBroker>;
+}
+export declare class EmbeddedServer extends Member {
+    readonly id: number;
+    readonly ports: ServerPorts;
+    protected readonly known: {
+        requests: ReadonlySet<string>;
+        errors: ReadonlySet<string>;
+    };
+    constructor(id: number, surroundings: Surroundings, options: {
+        ports: ServerPorts;
+        ensemble: readonly ServerPorts[];
+        settings: Settings;
+    });
+    get address(): string;
+    get role(): string | null;
+    protected newDialect(): ZooKeeperDialect;
+    protected run(world: World, onFailure: (error: Error) => void): Promise<$zookeeper_server.ZooKeeperServer>;
+}
+export interface Endpoint {
+    readonly name: string;
+    gate(wire: Wire): RequestGate;
+}
+export interface Ends {
+    toServer: (chunk: Buffer) => void;
+    toClient: (bytes: Uint8Array) => void;
+    cut: () => void;
+    seen: (request: string) => void;
+}
+export interface Fault {
+    error?: string;
+    delayMs?: number;
+    disconnect?: boolean;
+    loseAnswer?: boolean;
+    times?: number;
+}
+export declare class Faults {
+    add(request: string, fault: Fault): () => void;
+    take(request: string): Fault | null;
+    clear(): void;
+}
+export interface GroupState {
+    id: string;
+    state: string;
+    members: string[];
+    lag: number;
+}
+export declare class KafkaDialect implements Dialect {
+    client: string;
+    read(frame: Buffer): SeenRequest;
+    isAnswer(): boolean;
+}
+export declare abstract class Member<Request extends string = string> implements Endpoint {
+    readonly name: string;
+    protected readonly surroundings: Surroundings;
+    constructor(name: string, surroundings: Surroundings);
+    protected abstract run(world: World, onFailure: (error: Error) => void): Promise<Server>;
+    protected abstract newDialect(): Dialect;
+    protected abstract readonly known: {
+        requests: ReadonlySet<string>;
+        errors: ReadonlySet<string>;
+    };
+    protected get folder(): string;
+    get isRunning(): boolean;
+    get log(): string;
+    start(): Promise<void>;
+    stop(): Promise<void>;
+    kill(): Promise<void>;
+    restart(): Promise<void>;
+    erase(): Promise<void>;
+    pause(): void;
+    resume(): void;
+    disconnect(): void;
+    reconnect(): void;
+    inject(request: Request, fault: Fault): () => void;
+    recover(): Promise<void>;
+    gate(wire: Wire): RequestGate;
+}
+export declare class MovableClock implements $platform.Clock {
+    constructor();
+    monotonicMs(): number;
+    wallMs(): number;
+    soon(task: () => void): void;
+    after(delayMs: number, task: () => void): $platform.Timer;
+    every(intervalMs: number, task: () => void): $platform.Timer;
+    step(ms: number): void;
+    setForward(ms: number): void;
+    rearm(): void;
+    stop(): void;
+}
+export interface NewTopic {
+    partitions?: number;
+    replicationFactor?: number;
+    settings?: Readonly<Record<string, string>>;
+}
+export declare class ProcessLife {
+    constructor(activity: Activity);
+    get isOver(): boolean;
+    run(task: () => void): void;
+    pause(): void;
+    resume(): void;
+    onEnd(task: () => void): void;
+    end(): Promise<void>;
+    clock(clock: $platform.Clock): $platform.Clock;
+    disk(disk: $platform.Disk): $platform.Disk;
+}
+export declare class RequestGate {
+    constructor(dialect: Dialect, faults: Faults, clock: $platform.Clock, ends: Ends);
+    get client(): string;
+    receive(chunk: Buffer): void;
+    sent(bytes: Uint8Array): boolean;
+}
+export interface SeenRequest {
+    name: string;
+    isAnswered: boolean;
+    refusal: (error: string) => Uint8Array;
+}
+export interface Server {
+    stop(): Promise<void>;
+}
+export interface ServerPorts {
+    client: number;
+    quorum: number;
+    election: number;
+}
+export type Settings = Readonly<Record<string, string | number | boolean>>;
+export interface Surroundings {
+    folder: string;
+    clock: MovableClock;
+    activity: Activity;
+    wiring: Wiring;
+}
+export declare class TestCluster implements AsyncDisposable {
+    readonly brokers: EmbeddedBroker[];
+    readonly servers: EmbeddedServer[];
+    constructor(folder: string, startedAt: string);
+    get bootstrapServers(): string[];
+    get schemaRegistry(): string;
+    get access(): {
+        username: string;
+        password: string;
+        ca: string;
+    } | null;
+    get zookeeperConnect(): string;
+    broker(id: number): EmbeddedBroker;
+    server(id: number): EmbeddedServer;
+    get leader(): EmbeddedServer;
+    createTopic(name: string, options?: NewTopic): Promise<void>;
+    topics(): Promise<TopicState[]>;
+    groups(): Promise<GroupState[]>;
+    znodes(path?: string): Promise<Record<string, string>>;
+    untilCaughtUp(group: string, options?: {
+        withinMs?: number;
+    }): Promise<void>;
+    moveLeader(topic: string, partition?: number): Promise<number>;
+    moveCoordinator(id: string, kind?: CoordinatedKind): Promise<number>;
+    elapse(ms: number): Promise<void>;
+    reset(): Promise<void>;
+    stop(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+export interface TopicState {
+    name: string;
+    partitions: {
+        leader: number;
+        replicas: number[];
+        isr: number[];
+        firstOffset: number;
+        nextOffset: number;
+    }[];
+}
+export declare class Wire implements $platform.Connection {
+    readonly owner: Endpoint;
+    readonly remote: $platform.Address;
+    readonly local: $platform.Address;
+    readonly peerName: string | undefined;
+    onData: (chunk: Buffer) => void;
+    onClose: (error: Error | null) => void;
+    onDrain: () => void;
+    onEnd: () => void;
+    sentBytes: number;
+    receivedBytes: number;
+    constructor(options: WireOptions);
+    get peer(): string | null;
+    get isReading(): boolean;
+    get isFromOutside(): boolean;
+    get client(): string;
+    get pendingBytes(): number;
+    write(bytes: Uint8Array, onDone?: () => void): boolean;
+    writeNow(bytes: Uint8Array): boolean;
+    writeUnseen(bytes: Uint8Array): void;
+    pause(): void;
+    resume(): void;
+    setCut(isCut: boolean): void;
+    end(): void;
+    destroy(): void;
+}
+export interface WireOptions {
+    owner: Endpoint;
+    life: ProcessLife;
+    connection: $platform.Connection;
+    isIncoming: boolean;
+    peer: () => string | null;
+}
+export declare class Wiring {
+    constructor(network: $platform.Network);
+    reserve(owner: string): Promise<number>;
+    network(owner: Endpoint, life: ProcessLife, clock: $platform.Clock): $platform.Network;
+    setCutOff(member: string, isCutOff: boolean): void;
+    get hasBytesUnderWay(): boolean;
+    get clients(): {
+        client: string;
+        member: string;
+    }[];
+    close(): Promise<void>;
+}
+export interface World {
+    clock: $platform.Clock;
+    disk: $platform.Disk;
+    network: $platform.Network;
+    random: $platform.Random;
+    log: $platform.Log;
+}
+export declare class ZooKeeperDialect implements Dialect {
+    client: string;
+    read(frame: Buffer): SeenRequest;
+    isAnswer(head: Buffer, length: number): boolean;
+}
+export declare function startCluster(options?: ClusterOptions): Promise<TestCluster>;
+export declare function useCluster(options?: ClusterOptions): () => TestCluster;
+export declare function useCluster$vitest(options?: ClusterOptions): () => TestCluster;

@@ -1,0 +1,280 @@
+import * as $bytes from './bytes.js';
+import * as $platform from './platform.js';
+import * as $zookeeper_protocol from './zookeeper-protocol.js';
+export interface ClientAccess {
+    readonly sasl: $zookeeper_protocol.Credentials | null;
+    readonly tls: (() => Promise<$platform.TlsClient>) | null;
+}
+export type ClientTls = TlsOptions | (() => Promise<$platform.TlsClient>) | null;
+export interface ConnectString {
+    hosts: $platform.Address[];
+    chroot: string;
+}
+export interface CreateOptions {
+    mode?: Mode | undefined;
+    acl?: readonly $zookeeper_protocol.Acl[] | undefined;
+    ttlMs?: number | undefined;
+}
+export type Data = Buffer | string | null;
+export declare class Held implements AsyncDisposable {
+    readonly token: bigint;
+    readonly signal: AbortSignal;
+    constructor(zk: ZooKeeper, place: Place);
+    release(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+export type Mode = 'persistent' | 'ephemeral' | 'persistent-sequential' | 'ephemeral-sequential' | 'container';
+export declare class MultiError extends $zookeeper_protocol.ZooKeeperError {
+    name: string;
+    readonly errors: readonly number[];
+    readonly failedIndex: number;
+    constructor(errors: readonly number[], operations: readonly Operation[]);
+}
+export type NodeEvent = 'NodeCreated' | 'NodeDeleted' | 'NodeDataChanged' | 'NodeChildrenChanged';
+export type Operation = {
+    op: 'create';
+    path: string;
+    data?: Buffer | string | null;
+    mode?: CreateOptions['mode'];
+    acl?: readonly $zookeeper_protocol.Acl[];
+    ttlMs?: number;
+} | {
+    op: 'delete';
+    path: string;
+    version?: number;
+} | {
+    op: 'setData';
+    path: string;
+    data: Buffer | string | null;
+    version?: number;
+} | {
+    op: 'check';
+    path: string;
+    version?: number;
+};
+export interface OperationResult {
+    op: Operation['op'];
+    path: string;
+    stat: $zookeeper_protocol.Stat | null;
+}
+export interface Place {
+    parent: string;
+    name: string;
+    path: string;
+    czxid: bigint;
+}
+export declare class Presence implements AsyncDisposable {
+    readonly path: string;
+    private constructor();
+    static create(zk: ZooKeeper, path: string, data: string): Promise<Presence>;
+    update(data: string): Promise<void>;
+    close(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+export type Properties = ReadonlyMap<string, $platform.Property>;
+export type ReadFile = (path: string) => Promise<Buffer>;
+export type RemovedEvent = 'DataWatchRemoved' | 'ChildWatchRemoved' | 'PersistentWatchRemoved';
+export declare class ServiceDirectory<Payload = unknown> {
+    constructor(zk: ZooKeeper, path: string);
+    register(service: Pick<ServiceInstance<Payload>, 'name' | 'address' | 'port'> & Partial<ServiceInstance<Payload>>): Promise<Presence>;
+    find(name: string, options?: {
+        signal?: AbortSignal;
+    }): Promise<ServiceInstance<Payload>>;
+    follow(name: string, options?: {
+        signal?: AbortSignal;
+    }): AsyncGenerator<ServiceInstance<Payload>[], void, void>;
+    names(): Promise<string[]>;
+}
+export interface ServiceInstance<Payload = unknown> {
+    name: string;
+    id: string;
+    address: string;
+    port: number;
+    payload: Payload | null;
+}
+export declare abstract class SessionClient implements AsyncDisposable {
+    protected readonly hasExtensions: boolean;
+    protected readonly watches: WatchRegistry;
+    constructor(options: ZooKeeperOptions);
+    get state(): State;
+    get sessionId(): bigint;
+    get session(): SessionSecret | null;
+    get sessionTimeoutMs(): number;
+    get isReadOnly(): boolean;
+    get server(): $platform.Address | null;
+    get lastZxid(): bigint;
+    onState(listener: (state: State) => void): () => void;
+    connected(timeoutMs?: number): Promise<void>;
+    close(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+    addAuth(scheme: string, auth: string | Buffer): Promise<void>;
+    protected request<T>(op: number, path: string | null, body: Buffer, read: (reader: $bytes.ByteReader) => T, outcome?: (code: number) => T | undefined): Promise<T>;
+    retry<T>(work: () => Promise<T>, forMs?: number): Promise<T>;
+    protected reconnect(reason: string): void;
+    protected full(path: string): string;
+    protected own(path: string): string;
+}
+export interface SessionSecret {
+    id: bigint;
+    password: Buffer;
+}
+export type Setting = string | number | boolean;
+export type SettingsOf<D extends Record<string, Setting>> = {
+    readonly [K in keyof D]: D[K] extends string ? string : D[K] extends number ? number : boolean;
+};
+export declare class SharedConfig<D extends Record<string, Setting>> implements AsyncDisposable {
+    private constructor();
+    static open<const D extends Record<string, Setting>>(zk: ZooKeeper, path: string, defaults: D): Promise<SharedConfig<D>>;
+    get values(): SettingsOf<D>;
+    onChange(listener: (values: SettingsOf<D>) => void): () => void;
+    set(changes: Partial<SettingsOf<D>>): Promise<void>;
+    close(): Promise<void>;
+    [Symbol.asyncDispose](): Promise<void>;
+}
+export type State = 'connecting' | 'connected' | 'expired' | 'auth-failed' | 'closed';
+export type Term = Held;
+export interface TlsOptions {
+    ca?: string | undefined;
+    cert?: string | undefined;
+    key?: string | undefined;
+}
+export interface WaitOptions {
+    withinMs?: number;
+    signal?: AbortSignal;
+    owner?: string;
+}
+export interface WatchEvent {
+    type: NodeEvent | RemovedEvent;
+    path: string;
+    zxid: bigint;
+}
+export type WatchKind = 'data' | 'exist' | 'child' | 'persistent' | 'persistentRecursive';
+export type WatchListener = (event: WatchEvent) => void;
+export declare class WatchRegistry {
+    add(kind: WatchKind, path: string, listener: WatchListener): void;
+    remove(kinds: readonly WatchKind[], path: string, only: WatchListener | null): {
+        type: RemovedEvent;
+        listener: WatchListener;
+    }[];
+    hasOthers(kind: WatchKind, path: string, listener: WatchListener): boolean;
+    fire(type: NodeEvent, path: string): Set<WatchListener>;
+    registrations(relativeZxid: bigint, chroot: string): {
+        op: number;
+        body: Buffer;
+    }[];
+}
+export type WatcherKind = 'children' | 'data' | 'any' | 'persistent' | 'persistent-recursive';
+export declare class ZooKeeper extends SessionClient {
+    static connect(connect: string, options?: Omit<ZooKeeperOptions, 'connect'> & {
+        withinMs?: number;
+    }): Promise<ZooKeeper>;
+    create(path: string, data?: Data, options?: CreateOptions): Promise<{
+        path: string;
+        stat: $zookeeper_protocol.Stat;
+    }>;
+    createRecursive(path: string, data?: Data, acl?: readonly $zookeeper_protocol.Acl[]): Promise<void>;
+    delete(path: string, version?: number): Promise<void>;
+    getData(path: string, options?: {
+        watch?: WatchListener | undefined;
+    }): Promise<{
+        data: Buffer | null;
+        stat: $zookeeper_protocol.Stat;
+    }>;
+    exists(path: string, options?: {
+        watch?: WatchListener | undefined;
+    }): Promise<$zookeeper_protocol.Stat | null>;
+    getChildren(path: string, options?: {
+        watch?: WatchListener | undefined;
+    }): Promise<{
+        children: string[];
+        stat: $zookeeper_protocol.Stat;
+    }>;
+    setData(path: string, data: Data, version?: number): Promise<$zookeeper_protocol.Stat>;
+    getAcl(path: string): Promise<{
+        acl: $zookeeper_protocol.Acl[];
+        stat: $zookeeper_protocol.Stat;
+    }>;
+    setAcl(path: string, acl: readonly $zookeeper_protocol.Acl[], aversion?: number): Promise<$zookeeper_protocol.Stat>;
+    multi(operations: readonly Operation[]): Promise<OperationResult[]>;
+    sync(path?: string): Promise<void>;
+    getEphemerals(prefix?: string): Promise<string[]>;
+    getAllChildrenNumber(path: string): Promise<number>;
+    whoAmI(): Promise<$zookeeper_protocol.ClientInfo[]>;
+    reconfig(change: {
+        joining?: string | null;
+        leaving?: string | null;
+        members?: string | null;
+        fromConfig?: bigint;
+    }): Promise<{
+        data: Buffer | null;
+        stat: $zookeeper_protocol.Stat;
+    }>;
+    childrenPages(path: string, size?: number): AsyncGenerator<string[], void, void>;
+    addWatch(path: string, mode: 'persistent' | 'persistent-recursive', listener: WatchListener): Promise<void>;
+    removeWatches(path: string, kind: WatcherKind, listener?: WatchListener | null, { isLocal }?: {
+        isLocal?: boolean | undefined;
+    }): Promise<void>;
+    followData(path: string, options?: {
+        signal?: AbortSignal;
+    }): AsyncGenerator<{
+        data: Buffer | null;
+        stat: $zookeeper_protocol.Stat;
+    } | null, void, void>;
+    followChildren(path: string, options?: {
+        signal?: AbortSignal;
+    }): AsyncGenerator<string[] | null, void, void>;
+}
+export interface ZooKeeperOptions {
+    connect: string;
+    sessionTimeoutMs?: number;
+    network?: $platform.Network;
+    clock?: $platform.Clock;
+    random?: $platform.Random;
+    log?: $platform.Log;
+    readOnly?: boolean;
+    auth?: readonly {
+        scheme: string;
+        auth: string | Buffer;
+    }[];
+    sasl?: $zookeeper_protocol.Credentials | null | undefined;
+    tls?: ClientTls | undefined;
+    session?: SessionSecret;
+    renewsSession?: boolean;
+    hasExtensions?: boolean;
+}
+export declare function acquireLease(zk: ZooKeeper, path: string, count: number, options?: WaitOptions): Promise<Held>;
+export declare function acquireLock(zk: ZooKeeper, path: string, options?: WaitOptions): Promise<Held>;
+export declare function acquireReadLock(zk: ZooKeeper, path: string, options?: WaitOptions): Promise<Held>;
+export declare function acquireWriteLock(zk: ZooKeeper, path: string, options?: WaitOptions): Promise<Held>;
+export declare function addToCounter(zk: ZooKeeper, path: string, amount: bigint): Promise<bigint>;
+export declare function addToQueue(zk: ZooKeeper, path: string, item: Buffer | string): Promise<void>;
+export declare function awaitBarrier(zk: ZooKeeper, path: string, options?: {
+    signal?: AbortSignal;
+}): Promise<void>;
+export declare function candidatesOf(zk: ZooKeeper, path: string): Promise<string[]>;
+export declare function fourLetterWord(address: $platform.Address, word: string, options: {
+    network: $platform.Network;
+    clock: $platform.Clock;
+    timeoutMs: number;
+    maxBytes?: number;
+    tls?: ClientTls | undefined;
+}): Promise<string>;
+export declare function isAccessFlag(key: string): boolean;
+export declare function joinGroup(zk: ZooKeeper, path: string, name: string, data?: string): Promise<Presence>;
+export declare function leadershipOf(zk: ZooKeeper, path: string, candidate: string, options?: {
+    signal?: AbortSignal;
+}): AsyncGenerator<Term, void, void>;
+export declare function lowerBarrier(zk: ZooKeeper, path: string): Promise<void>;
+export declare function meetOthers(zk: ZooKeeper, path: string, name: string, count: number, options?: {
+    signal?: AbortSignal;
+}): Promise<void>;
+export declare function membersOf(zk: ZooKeeper, path: string, options?: {
+    signal?: AbortSignal;
+}): AsyncGenerator<ReadonlyMap<string, string>, void, void>;
+export declare function parseConnectString(text: string): ConnectString;
+export declare function raiseBarrier(zk: ZooKeeper, path: string): Promise<void>;
+export declare function readAccess(properties: Properties, readFile: ReadFile): Promise<ClientAccess>;
+export declare function readCounter(zk: ZooKeeper, path: string): Promise<bigint>;
+export declare function takeFromQueue(zk: ZooKeeper, path: string, options?: {
+    signal?: AbortSignal;
+}): AsyncGenerator<Buffer, void, void>;
