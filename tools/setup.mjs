@@ -1,5 +1,6 @@
 // `npm run setup` prepares a clone: it installs the dependencies, bundles the programs and builds the dashboard, skipping what is
-// up to date. Written in plain JavaScript for Node 20, because it runs before the pinned Node version is installed.
+// up to date. With `--no-bundles`, the programs run from their sources if those have changed.
+// Written in plain JavaScript for Node 20, because it runs before the pinned Node version is installed.
 import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
@@ -32,20 +33,7 @@ if (!isCurrent(installStamp, lock)) {
 
 const web = join('packages', 'dashboard', 'src', 'web')
 const bundles = join(root, 'node_modules', '.cache', 'servers')
-const bundleStamp = join(bundles, '.bundled-from')
-const readAt = new Date()
-const serverSources = fingerprint(['tools/bundle.mjs', ...sources()])
-if (!isCurrent(bundleStamp, serverSources)) {
-  demandWritable()
-  console.error('Preparing the programs (once) …')
-  run(runtime, [join('tools', 'bundle.mjs'), bundles])
-  compile()
-}
-// Written even if nothing was bundled: bin/runtime.sh treats sources newer than this file as changed.
-if (isWritable()) {
-  writeFileSync(bundleStamp, serverSources)
-  fs.utimesSync(bundleStamp, readAt, readAt)
-}
+if (!process.argv.includes('--no-bundles')) bundle()
 
 if (existsSync(join(web, 'index.html'))) {
   const webStamp = join('packages', 'dashboard', 'dist', 'web', '.built-from')
@@ -60,6 +48,23 @@ if (existsSync(join(web, 'index.html'))) {
     console.error('Building the dashboard (once) …')
     buildPage()
     writeFileSync(webStamp, sources)
+  }
+}
+
+function bundle() {
+  const stamp = join(bundles, '.bundled-from')
+  const readAt = new Date()
+  const serverSources = fingerprint(['tools/bundle.mjs', ...sources()])
+  if (!isCurrent(stamp, serverSources)) {
+    demandWritable()
+    console.error('Preparing the programs (once) …')
+    run(runtime, [join('tools', 'bundle.mjs'), bundles])
+    compile()
+  }
+  // Written even if nothing was bundled: bin/runtime.sh treats sources newer than this file as changed.
+  if (isWritable()) {
+    writeFileSync(stamp, serverSources)
+    fs.utimesSync(stamp, readAt, readAt)
   }
 }
 

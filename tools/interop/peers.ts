@@ -175,6 +175,8 @@ const sources = {
 export type PeerName = keyof typeof sources
 
 export const peerNames = Object.keys(sources) as PeerName[]
+/** The programs that the core scenarios use. */
+export const corePeers: readonly PeerName[] = ['apache-3.9', 'apache-4', 'apache-4.4', 'python', 'kcat']
 
 /** Downloads a program unless it is already installed. Returns null, or the reason of the failure. */
 export async function fetchPeer(name: PeerName): Promise<string | null> {

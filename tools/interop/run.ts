@@ -1,17 +1,17 @@
 // `npm run interop`: downloads Apache's servers and tools, and clients in other languages, and tests this clone against them.
 // `npm run interop -- clients znodes` runs only `clients.test.ts` and `znodes.test.ts`. `--lag` works as in `npm test`.
-// `--download` runs no tests.
+// `--core` runs only the scenarios named `*.core.test.ts`. `--download` runs no tests.
 import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { runTests, withLag } from '../run-tests.ts'
-import { classpath, fetchPeer, peerNames, whatIs, without } from './peers.ts'
+import { runTests, withLag } from '../tests/run-tests.ts'
+import { classpath, corePeers, fetchPeer, peerNames, whatIs, without } from './peers.ts'
 
 const { positionals: wanted, values } = parseArgs({
   allowPositionals: true,
-  options: { lag: { type: 'boolean' }, download: { type: 'boolean' } },
+  options: { lag: { type: 'boolean' }, core: { type: 'boolean' }, download: { type: 'boolean' } },
 })
-const scenarios = globSync('tools/interop/*.test.ts').sort()
-const names = scenarios.map(path => path.replace(/^.*\/|\.test\.ts$/g, ''))
+const scenarios = globSync(`tools/interop/*${values.core ? '.core' : ''}.test.ts`).sort()
+const names = scenarios.map(path => path.replace(/^.*\/|(\.core)?\.test\.ts$/g, ''))
 const unknown = wanted.filter(name => !names.includes(name))
 if (unknown.length > 0) {
   console.error(`Unknown scenario ${unknown.join(', ')}. Choose from: ${names.join(', ')}.`)
@@ -20,7 +20,7 @@ if (unknown.length > 0) {
 
 console.error('Downloading the programs to test against (once; takes a few minutes) …')
 const missing: string[] = []
-for (const name of peerNames) {
+for (const name of values.core ? corePeers : peerNames) {
   const reason = await fetchPeer(name)
   console.error(
     `  ${reason === null ? 'have' : 'MISS'}  ${whatIs(name)}${reason === null ? '' : `: ${reason}`}`,
@@ -31,7 +31,7 @@ if (values.download) process.exit(missing.length === 0 ? 0 : 1)
 
 // These files of `npm test` test against Apache's servers, too, if APACHE_ZOOKEEPER_CLASSPATH is set.
 const shared =
-  wanted.length > 0 || without('apache-3.9')
+  wanted.length > 0 || values.core || without('apache-3.9')
     ? []
     : [
         'packages/zookeeper-server/test/quorum-apache.test.ts',
@@ -47,7 +47,7 @@ const env = {
 const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
 for (const [concurrency, group] of byConcurrency) {
   // `--test-force-exit` ends a file whose failed test left something running.
-  const options = [`--test-concurrency=${concurrency}`, '--test-timeout=600000', '--test-force-exit']
+  const options = [`--test-concurrency=${concurrency}`, '--test-force-exit']
   const code = await runTests(options, group, env)
   process.exitCode ||= code
 }

@@ -1,0 +1,22 @@
+import { globSync } from 'node:fs'
+
+/** The name of a test file shows its tier: `backoff.unit.test.ts`. A file without such a word is in the tier `integration`. */
+export const tiers = {
+  unit: 'starts no server and waits for no real timer; all of these share one process',
+  integration: 'starts servers or programs, and needs nothing but Node',
+  browser: 'needs Chromium',
+  install: 'packs the project and installs it',
+  slow: 'takes long, or needs root or another program',
+} as const
+
+export type Tier = keyof typeof tiers
+
+export function tierOf(file: string): Tier {
+  const [, word = ''] = /\.(\w+)\.test\.ts$/.exec(file) ?? []
+  return Object.hasOwn(tiers, word) ? (word as Tier) : 'integration'
+}
+
+/** The test files below a folder, except those of `npm run interop`. */
+export function testFilesIn(folder: string): string[] {
+  return globSync(`${folder}/**/*.test.ts`, { exclude: ['**/node_modules', 'tools/interop'] }).sort()
+}
