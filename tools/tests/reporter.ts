@@ -12,7 +12,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   const failures: { file: string; text: string }[] = []
   const skipped: string[] = []
   for await (const event of events) {
-    const file = 'file' in event.data && event.data.file ? relative('.', event.data.file) : ''
+    const file = event.data && 'file' in event.data && event.data.file ? relative('.', event.data.file) : ''
     switch (event.type) {
       case 'test:stdout':
       case 'test:stderr':
