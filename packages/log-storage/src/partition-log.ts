@@ -280,7 +280,7 @@ export class PartitionLog extends AppendableLog {
     signal: AbortSignal,
   ): Promise<void> {
     const { cleanable } = dirtiness
-    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs = null }: CompactedGroup) => {
+    const replace = async ({ baseOffsets, isUnchanged, deleteHorizonMs }: CompactedGroup) => {
       if (!this.config.cleanupPolicy.includes('compact'))
         throw new Error(`${this.name} is no longer compacted`)
       const merged = cleanable.filter(({ baseOffset }) => baseOffsets.includes(baseOffset))
@@ -292,7 +292,7 @@ export class PartitionLog extends AppendableLog {
       signal.throwIfAborted()
       // Later segments must keep their tombstones as long as an earlier one has older values of those keys.
       if (result === null) throw new Error(`segments of ${this.name} were removed during its compaction`)
-      result.deleteHorizonMs = deleteHorizonMs
+      result.deleteHorizonMs = deleteHorizonMs ?? null
     }
     await this.context.saveRecoveryPoints()
     const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, cleanable.at(-1)!.nextOffset)
