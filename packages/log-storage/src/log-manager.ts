@@ -60,6 +60,7 @@ export interface LogManagerOptions {
 
 /** Intervals beyond the limit of timers mean "never". */
 const longestIntervalMs = 2 ** 31 - 1
+const maxPreferred = 100_000
 
 /** The logs of a broker in all its directories. Opens and creates them and, after `start`, maintains them. */
 export class LogManager {
@@ -200,6 +201,8 @@ export class LogManager {
   /** Creates future replicas of a partition in the directory at `path`. */
   prefer(topic: string, partition: number, path: string): void {
     this.#preferred.set(`${topic} ${partition}`, path)
+    // Requests can name partitions that never come.
+    if (this.#preferred.size > maxPreferred) this.#preferred.delete(this.#preferred.keys().next().value!)
   }
 
   /** Running moves, with their incomplete copies. */

@@ -1,5 +1,5 @@
 import { type AlterPartitionRequest, errorCode, randomUuid } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log, type Random, type Timer, unreachable } from '@vivarium/platform'
+import { type Clock, type Log, type Random, type Timer, unreachable } from '@vivarium/platform'
 import type { WatchEvent } from '@vivarium/zookeeper-client'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
@@ -15,6 +15,7 @@ import { type ShutdownAnswer, shutDownBroker } from './controlled-shutdown.ts'
 import { type ControlledPartition, ControllerContext } from './controller-context.ts'
 import type { ControlRequest, Deciding, Effect } from './effects.ts'
 import { elect, rebalanceLeaders } from './elections.ts'
+import { EventQueue } from './event-queue.ts'
 import { isrsChanged, logDirsFailed, preferredElectionRequested, takeOver } from './failover.ts'
 import { bringAllOnline } from './partition-states.ts'
 import { type AllocationAnswer, allocateProducerIds } from './producer-id-blocks.ts'
@@ -56,14 +57,17 @@ class TermOver extends Error {
 
 /**
  * A broker's controller. It takes part in the election and, while elected, carries out the decisions that the other files of this
- * folder make. Events wait in one queue and are handled one at a time, because each decision builds on the one before. Few can wait:
- * ZooKeeper reports a change once until it is read, other brokers and clients wait for their answers, and no term outlives its session.
+ * folder make.
  */
 export class Controller {
   readonly #broker: ControllerHost
   readonly #log: Log
-  readonly #events: { name: string; run: () => Promise<void> }[] = []
-  #isRunning = false
+  readonly #events = new EventQueue(
+    (name, run) => this.#handle(name, run),
+    (name, error) => this.#log.error(`Controller event ${name} failed`, error),
+  )
+  #isUncleanElectionQueued = false
+  #hasWarnedOfLoad = false
   #isStopped = false
   #term: Term | null = null
   /** Id in `/controller`; null if that znode does not exist. */
@@ -132,10 +136,10 @@ export class Controller {
         this.#activeId = null
         this.#resign('its ZooKeeper session has expired')
       },
-      onRenewed: () => this.#enqueue('reelect', () => this.#elect()),
+      onRenewed: () => this.#events.add('reelect', () => this.#elect()),
     })
     this.#broker.configs.onTopicChange(topic => this.#topicConfigChanged(topic))
-    return this.#enqueue('startup', () => this.#elect())
+    return this.#events.add('startup', () => this.#elect())
   }
 
   /** Resigns. Another controller can be elected as soon as the session ends, which deletes `/controller`. */
@@ -204,36 +208,14 @@ export class Controller {
 
   // ---- the queue -----------------------------------------------------------------------------------------------------
 
-  /** Adds an event. Resolves when it has been handled, even if that failed. */
-  #enqueue(name: string, run: () => Promise<void>): Promise<void> {
-    return new Promise(resolve => {
-      this.#events.push({
-        name,
-        run: async () => {
-          try {
-            await run()
-          } finally {
-            resolve()
-          }
-        },
-      })
-      if (this.#isRunning) return
-      this.#isRunning = true
-      background(this.#runAll(), error => this.#log.error('The controller stopped handling events', error))
-    })
-  }
-
-  async #runAll(): Promise<void> {
-    for (let event = this.#events.shift(); event !== undefined; event = this.#events.shift()) {
-      const term = this.#term
-      try {
-        await event.run()
-      } catch (error) {
-        await this.#handleFailure(event.name, term, error)
-      }
-      this.#term?.queues.keep(this.#term.context.brokers)
+  async #handle(name: string, run: () => Promise<void>): Promise<void> {
+    const term = this.#term
+    try {
+      await run()
+    } catch (error) {
+      await this.#handleFailure(name, term, error)
     }
-    this.#isRunning = false
+    this.#term?.queues.keep(this.#term.context.brokers)
   }
 
   async #handleFailure(event: string, term: Term | null, error: unknown): Promise<void> {
@@ -257,13 +239,18 @@ export class Controller {
 
   /** Adds an event without waiting for it. */
   #later(name: string, run: () => Promise<void>): void {
-    background(this.#enqueue(name, run), error => this.#log.error(`Controller event ${name} failed`, error))
+    void this.#events.add(name, run)
   }
 
-  /** Queues a decision and returns its result; null if this broker is not the controller when its turn comes. */
+  /** Queues a decision and returns its result; null if this broker is not the controller when its turn comes, or is overloaded. */
   async #ask<T>(name: string, decide: (context: ControllerContext) => Deciding<T>): Promise<T | null> {
+    const { isFull, length } = this.#events
+    if (isFull && !this.#hasWarnedOfLoad)
+      this.#log.warn(`Refusing ${name} and further requests while ${length} events are queued`)
+    this.#hasWarnedOfLoad = isFull
+    if (isFull) return null
     let answer: T | null = null
-    await this.#enqueue(name, async () => {
+    await this.#events.add(name, async () => {
       if (this.#term !== null) answer = await this.#carryOut(this.#term, decide(this.#term.context))
     })
     return answer
@@ -336,8 +323,13 @@ export class Controller {
   }
 
   #topicConfigChanged(topic: string): void {
-    if (this.#term === null) return
+    if (this.#term === null || this.#isUncleanElectionQueued) return
     if (this.#broker.configs.topicTexts(topic).get('unclean.leader.election.enable') !== 'true') return
+    // One event looks at all topics.
+    this.#isUncleanElectionQueued = true
+    this.#later('TopicConfigChange', async () => {
+      this.#isUncleanElectionQueued = false
+    })
     this.#decide('TopicUncleanLeaderElectionEnable', function* (context) {
       const batch = new ControlBatch(context)
       yield* bringAllOnline(context, batch)

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Clock } from '@vivarium/platform'
+import type { Clock, Log } from '@vivarium/platform'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
@@ -11,10 +11,15 @@ interface Host {
   readonly controller: Controller
   readonly zookeeper: ZooKeeperSession
   readonly clock: Clock
+  readonly log: Log
 }
 
 /** Longest wait for the news of a broker that has registered. */
 const newBrokerMs = 2_000
+/** From this timeout on, a change that takes long is confirmed early. A shorter one asks whether the change is quick. */
+const longTimeoutMs = 10_000
+/** Clients give up their request after 30 seconds by default, whatever timeout it names. */
+const maxWaitMs = 20_000
 /** Errors that another broker could solve. */
 const tooFewBrokers: ReadonlySet<number> = new Set([
   errorCode.INVALID_REPLICATION_FACTOR,
@@ -34,6 +39,28 @@ export async function changeKnown(
   if (!(await knownHere(broker, isReached, timeoutMs))) return false
   await broker.controller.brokersInformed(deadlineMs - broker.clock.monotonicMs())
   return true
+}
+
+/**
+ * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a change completes in any
+ * case, so it is confirmed before the client gives up. Otherwise the client would retry, and learn that its own topic already exists.
+ */
+export async function storedChangeKnown(
+  broker: Host,
+  change: string,
+  isReached: () => boolean,
+  { startMs, timeoutMs }: { startMs: number; timeoutMs: number },
+): Promise<boolean> {
+  const isLong = timeoutMs >= longTimeoutMs
+  const waitMs = isLong ? Math.min((2 * timeoutMs) / 3, maxWaitMs) : timeoutMs
+  if (await changeKnown(broker, isReached, startMs + waitMs - broker.clock.monotonicMs())) return true
+  if (isLong)
+    broker.log
+      .named('kafka.server.ZkAdminManager')
+      .warn(
+        `${change} is stored and confirmed, but the brokers have not completed it after ${Math.round(waitMs)} ms`,
+      )
+  return isLong
 }
 
 /**

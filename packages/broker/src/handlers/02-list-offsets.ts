@@ -1,5 +1,5 @@
 import { errorCode, type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
-import type { PartitionLog, TimestampedOffset } from '@vivarium/log-storage'
+import { type PartitionLog, type TimestampedOffset, Turns } from '@vivarium/log-storage'
 import type { Broker } from '../broker.ts'
 import { handler } from '../requests/handler.ts'
 import { eachTopic, type Permission } from '../requests/permissions.ts'
@@ -22,6 +22,9 @@ const firstVersionOf = new Map([
   [earliestLocal, 8],
   [latestTiered, 9],
 ])
+
+/** A search for a timestamp reads up to a megabyte at a time. */
+const maxSearches = 32
 
 interface Found {
   errorCode: number
@@ -52,18 +55,21 @@ export default handler(listOffsets, [0, 9], async (request, { apiVersion }, brok
 })
 
 function offsetsOf(broker: Broker, request: ListOffsetsRequest, apiVersion: number) {
+  const searches = new Turns(maxSearches)
   return Promise.all(
     request.topics.map(async ({ name, partitions }) => ({
       name,
       partitions: await Promise.all(
         partitions.map(async ({ partitionIndex, currentLeaderEpoch, timestamp }) => {
-          const { leaderEpoch, ...found } = await find(broker, name, partitionIndex, {
-            currentLeaderEpoch,
-            timestamp,
-            replicaId: request.replicaId,
-            isCommittedOnly: request.isolationLevel === 1,
-            apiVersion,
-          })
+          const { leaderEpoch, ...found } = await searches.run(() =>
+            find(broker, name, partitionIndex, {
+              currentLeaderEpoch,
+              timestamp,
+              replicaId: request.replicaId,
+              isCommittedOnly: request.isolationLevel === 1,
+              apiVersion,
+            }),
+          )
           // Older versions have no field for the epoch.
           return { partitionIndex, ...found, ...(apiVersion >= 4 ? { leaderEpoch } : {}) }
         }),

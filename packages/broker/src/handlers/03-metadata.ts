@@ -1,5 +1,6 @@
 import { errorCode, metadata, ZERO_UUID } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import { maxNewPartitions } from '../metadata/limits.ts'
 import { autoCreateTopic } from '../metadata/topic-creation.ts'
 import { internalTopics, topicNameProblem } from '../metadata/topic-names.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
@@ -29,6 +30,7 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
     : request.topics!
   const topics = []
   const seen = new Set<string>()
+  const allowance = { partitions: maxNewPartitions }
   for (const { name, topicId } of asked) {
     const key = name ?? topicId
     if (seen.has(key)) continue
@@ -36,7 +38,7 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
     // Names may be null from version 12 on only.
     if (invalid) topics.push(missing(name ?? '', topicId, errorCode.INVALID_REQUEST))
     else if (name === null || topicId !== ZERO_UUID) topics.push(byId(broker, context, topicId, request))
-    else topics.push(await byName(broker, context, name, request))
+    else topics.push(await byName(broker, context, name, request, allowance))
   }
   return {
     brokers: broker.metadata
@@ -52,6 +54,9 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
 })
 
 type Request = { allowAutoTopicCreation: boolean; includeTopicAuthorizedOperations: boolean }
+
+/** The number of partitions that a request may still create. */
+type Allowance = { partitions: number }
 
 /** A topic asked for by id, which only version 12 and later allow. */
 function isUnreadable({ name, topicId }: { name: string | null; topicId: string }): boolean {
@@ -76,13 +81,19 @@ function byId(broker: Broker, context: RequestContext, topicId: string, request:
   return known(broker, context, name, request)
 }
 
-async function byName(broker: Broker, context: RequestContext, name: string, request: Request) {
+async function byName(
+  broker: Broker,
+  context: RequestContext,
+  name: string,
+  request: Request,
+  allowance: Allowance,
+) {
   const { client } = context
   if (!client.may('Describe', 'Topic', name))
     return missing(name, ZERO_UUID, errorCode.TOPIC_AUTHORIZATION_FAILED)
   if (broker.metadata.topic(name) !== null) return known(broker, context, name, request)
   return {
-    ...missing(name, ZERO_UUID, await problemOf(broker, context, name, request)),
+    ...missing(name, ZERO_UUID, await problemOf(broker, context, name, request, allowance)),
     ...operationsOf(context, name, request),
   }
 }
@@ -93,6 +104,7 @@ async function problemOf(
   context: RequestContext,
   name: string,
   request: Request,
+  allowance: Allowance,
 ): Promise<number> {
   if (topicNameProblem(name) !== null) return errorCode.INVALID_TOPIC_EXCEPTION
   const mayCreate = context.apiVersion < 4 || request.allowAutoTopicCreation
@@ -101,6 +113,9 @@ async function problemOf(
   const { client } = context
   if (!client.sees('Create', 'Cluster') && !client.may('Create', 'Topic', name))
     return errorCode.TOPIC_AUTHORIZATION_FAILED
+  // The client will ask again, and that request creates further topics.
+  if (allowance.partitions <= 0) return errorCode.LEADER_NOT_AVAILABLE
+  allowance.partitions -= broker.settings.values['num.partitions']
   return autoCreateTopic(broker, name)
 }
 

@@ -4,6 +4,7 @@ import { partitionKey, splitPartition } from '../coordination/topic-partitions.t
 import { storedOffset } from '../groups/zookeeper-offsets.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
 
 export const permission: Permission = { inHandler: ['Describe Group', 'Describe Topic'] }
@@ -30,14 +31,16 @@ export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client
   if (apiVersion >= firstVersionWithGroups) {
     return {
       groups: await Promise.all(
-        request.groups.map(async ({ groupId, topics, ...member }) => {
-          const refused = checkMember(broker, groupId, member)
-          if (refused !== errorCode.NONE) return { groupId, errorCode: refused }
-          return {
-            groupId,
-            ...(await allowedOffsetsOf(broker, client, groupId, topics, request.requireStable)),
-          }
-        }),
+        withFewRepeats(request.groups, ({ groupId }) => groupId).map(
+          async ({ groupId, topics, ...member }) => {
+            const refused = checkMember(broker, groupId, member)
+            if (refused !== errorCode.NONE) return { groupId, errorCode: refused }
+            return {
+              groupId,
+              ...(await allowedOffsetsOf(broker, client, groupId, topics, request.requireStable)),
+            }
+          },
+        ),
       ),
     }
   }
@@ -131,23 +134,25 @@ async function offsetsOf(broker: Broker, groupId: string, asked: Asked, requireS
       })),
     }
   const stored = offsets.of(groupId)
-  const topics = (asked ?? allOf(stored.keys())).map(({ name, partitionIndexes }) => ({
-    name,
-    partitions: partitionIndexes.map(partitionIndex => {
-      const key = partitionKey({ topic: name, partition: partitionIndex })
-      if (requireStable && offsets.isUnstable(groupId, key))
-        return { ...absent(partitionIndex), errorCode: errorCode.UNSTABLE_OFFSET_COMMIT as number }
-      const commit = stored.get(key)
-      if (commit === undefined) return absent(partitionIndex)
-      return {
-        partitionIndex,
-        committedOffset: commit.offset,
-        committedLeaderEpoch: commit.leaderEpoch,
-        metadata: commit.metadata,
-        errorCode: errorCode.NONE as number,
-      }
+  const topics = withFewRepeats(asked ?? allOf(stored.keys()), ({ name }) => name).map(
+    ({ name, partitionIndexes }) => ({
+      name,
+      partitions: withFewRepeats(partitionIndexes).map(partitionIndex => {
+        const key = partitionKey({ topic: name, partition: partitionIndex })
+        if (requireStable && offsets.isUnstable(groupId, key))
+          return { ...absent(partitionIndex), errorCode: errorCode.UNSTABLE_OFFSET_COMMIT as number }
+        const commit = stored.get(key)
+        if (commit === undefined) return absent(partitionIndex)
+        return {
+          partitionIndex,
+          committedOffset: commit.offset,
+          committedLeaderEpoch: commit.leaderEpoch,
+          metadata: commit.metadata,
+          errorCode: errorCode.NONE as number,
+        }
+      }),
     }),
-  }))
+  )
   return { errorCode: errorCode.NONE as number, topics }
 }
 
@@ -162,8 +167,9 @@ function absent(partitionIndex: number) {
 }
 
 function allOf(keys: Iterable<string>): { name: string; partitionIndexes: number[] }[] {
-  const topics = new Map<string, number[]>()
-  for (const { topic, partition } of [...keys].map(splitPartition))
-    topics.set(topic, [...(topics.get(topic) ?? []), partition])
-  return [...topics].map(([name, partitionIndexes]) => ({ name, partitionIndexes }))
+  const topics = Map.groupBy(Array.from(keys, splitPartition), ({ topic }) => topic)
+  return Array.from(topics, ([name, list]) => ({
+    name,
+    partitionIndexes: list.map(({ partition }) => partition),
+  }))
 }

@@ -2,6 +2,7 @@ import { describeGroups, errorCode } from '@vivarium/kafka-protocol'
 import type { AnyGroup } from '../groups/groups-of-partition.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 
 export const permission: Permission = { listed: eachId('Describe Group', 'groupId', ['groups', 'groups']) }
 
@@ -18,7 +19,7 @@ export default handler(
   describeGroups,
   [0, 6],
   (request, { apiVersion }, broker) => ({
-    groups: request.groups.map(groupId => {
+    groups: withFewRepeats(request.groups).map(groupId => {
       const operations =
         apiVersion >= 3 && request.includeAuthorizedOperations
           ? { authorizedOperations: groupOperations }

@@ -14,10 +14,10 @@ export default handler(listGroups, [0, 5], (request, { client }, broker) => {
   const groups = broker.groups.groups()
   if (typeof groups === 'number') return { errorCode: groups }
   const seesAll = client.sees('Describe', 'Cluster')
-  const states = request.statesFilter.map(state => state.toLowerCase())
-  const types = request.typesFilter.map(type => type.toLowerCase())
-  const isWanted = (word: string, filter: readonly string[]) =>
-    filter.length === 0 || filter.includes(word.toLowerCase())
+  const states = new Set(request.statesFilter.map(state => state.toLowerCase()))
+  const types = new Set(request.typesFilter.map(type => type.toLowerCase()))
+  const isWanted = (word: string, filter: ReadonlySet<string>) =>
+    filter.size === 0 || filter.has(word.toLowerCase())
   return {
     errorCode: errorCode.NONE,
     groups: groups

@@ -1,38 +1,51 @@
 import { type CreateTopicsRequest, createTopics, errorCode } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
-import { changeKnown, withNewBrokers } from '../controller/known-changes.ts'
+import { storedChangeKnown, withNewBrokers } from '../controller/known-changes.ts'
+import { maxNewPartitions, tooManyNewPartitions } from '../metadata/limits.ts'
 import { topicKeys, topicSetting } from '../metadata/topic-configs.ts'
-import { planTopic, storeTopic, type TopicPlan } from '../metadata/topic-creation.ts'
+import {
+  partitionCountOf,
+  planTopic,
+  storeTopic,
+  type TopicPlan,
+  topicNamesIn,
+} from '../metadata/topic-creation.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
+import { distinct, duplicatesIn } from '../requests/repeated-items.ts'
 
 export const permission: Permission = {
   inHandler: ['Create Cluster', 'Create Topic', 'DescribeConfigs Topic'],
 }
 
 /**
- * Creates topics, and replies when the brokers know a leader for every partition, or after the timeout. Only the controller
+ * Creates topics, and replies when the brokers know a leader for every partition, or before the client gives up. Only the controller
  * accepts it.
  *
  *  v5   returns the topic's partitions and configuration (KIP-525)
  *  v7   returns the topic's id (KIP-516)
  */
 export default handler(createTopics, [0, 7], async (request, context, broker) => {
-  const names = request.topics.map(({ name }) => name)
-  const isTwice = (name: string) => names.indexOf(name) !== names.lastIndexOf(name)
-  const deadlineMs = broker.clock.monotonicMs() + request.timeoutMs
-  const asked = request.topics.filter(({ name }, at) => names.indexOf(name) === at)
+  const { controller, clock } = broker
+  const duplicates = duplicatesIn(request.topics.map(({ name }) => name))
+  const asked = distinct(request.topics, ({ name }) => name)
+  // A topic that is too large by itself gets an error of its own.
+  const counts = asked.map(topic => partitionCountOf(broker, topic))
+  const total = counts.reduce((sum, count) => sum + (count > 0 && count <= maxNewPartitions ? count : 1), 0)
   const { apiVersion, client } = context
   const mayCreateAll = client.sees('Create', 'Cluster')
+  let names: Promise<readonly string[]> | undefined
+  const shared = { startMs: clock.monotonicMs(), topicNames: () => (names ??= topicNamesIn(broker)) }
   const topics = await Promise.all(
     asked.map(async topic => {
-      if (!broker.controller.isActive) return refused(topic.name, errorCode.NOT_CONTROLLER, null)
-      if (isTwice(topic.name)) {
+      if (!controller.isActive) return refused(topic.name, errorCode.NOT_CONTROLLER, null)
+      if (duplicates.has(topic.name))
         return refused(topic.name, errorCode.INVALID_REQUEST, 'Duplicate topic name.')
-      }
       if (!mayCreateAll && !client.may('Create', 'Topic', topic.name))
         return refused(topic.name, errorCode.TOPIC_AUTHORIZATION_FAILED, 'Authorization failed.')
-      const result = await create(broker, topic, request, context, deadlineMs)
+      if (total > maxNewPartitions)
+        return refused(topic.name, tooManyNewPartitions.code, tooManyNewPartitions.message)
+      const result = await create(broker, topic, request, context, shared)
       return client.sees('DescribeConfigs', 'Topic', topic.name) ? result : withoutConfigs(result, apiVersion)
     }),
   )
@@ -55,11 +68,11 @@ async function create(
   topic: CreateTopicsRequest['topics'][number],
   { validateOnly, timeoutMs }: CreateTopicsRequest,
   context: RequestContext,
-  deadlineMs: number,
+  { startMs, topicNames }: { startMs: number; topicNames: () => Promise<readonly string[]> },
 ) {
   const { name } = topic
   const { apiVersion } = context
-  const plan = await withNewBrokers<TopicPlan>(broker, () => planTopic(broker, topic))
+  const plan = await withNewBrokers<TopicPlan>(broker, () => planTopic(broker, topic, topicNames))
   if ('code' in plan) return refused(name, plan.code, plan.message)
   if (validateOnly) return created(broker, name, plan, apiVersion, false)
   if (!broker.security.quotas.mayChange(context, plan.assignment.length, apiVersion >= 6))
@@ -68,8 +81,7 @@ async function create(
   if (refusal !== null) return refused(name, refusal.code, refusal.message)
   const isReady = () =>
     plan.assignment.every((_, index) => (broker.metadata.partition(name, index)?.leader ?? -1) >= 0)
-  const leftMs = timeoutMs <= 0 ? 0 : deadlineMs - broker.clock.monotonicMs()
-  if (!(await changeKnown(broker, isReady, leftMs))) {
+  if (!(await storedChangeKnown(broker, `The creation of topic ${name}`, isReady, { startMs, timeoutMs }))) {
     return refused(
       name,
       errorCode.REQUEST_TIMED_OUT,

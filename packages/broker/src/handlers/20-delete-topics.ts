@@ -1,6 +1,5 @@
 import { deleteTopics, errorCode, ZERO_UUID } from '@vivarium/kafka-protocol'
-import type { Broker } from '../broker.ts'
-import { changeKnown } from '../controller/known-changes.ts'
+import { storedChangeKnown } from '../controller/known-changes.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
@@ -8,7 +7,7 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { inHandler: ['Delete Topic', 'Describe Topic'] }
 
 /**
- * Deletes topics, and replies when the brokers' metadata no longer has them, or after the timeout. Only the controller
+ * Deletes topics, and replies when the brokers' metadata no longer has them, or before the client gives up. Only the controller
  * accepts it.
  *
  *  v3   TOPIC_DELETION_DISABLED instead of INVALID_REQUEST if `delete.topic.enable` is false
@@ -18,7 +17,7 @@ export default handler(deleteTopics, [0, 6], async (request, context, broker) =>
   const { apiVersion, client } = context
   const asked =
     apiVersion >= 6 ? request.topics : request.topicNames.map(name => ({ name, topicId: ZERO_UUID }))
-  const deadlineMs = broker.clock.monotonicMs() + request.timeoutMs
+  const time = { startMs: broker.clock.monotonicMs(), timeoutMs: request.timeoutMs }
   const seen = new Set<string>()
   // Apache's brokers refuse the whole request then.
   const isAmbiguous = asked.some(({ name, topicId }) => name !== null && topicId !== ZERO_UUID)
@@ -64,15 +63,11 @@ export default handler(deleteTopics, [0, 6], async (request, context, broker) =>
       if (!broker.security.quotas.mayChange(context, topic.partitions.size, apiVersion >= 5))
         return answer(errorCode.THROTTLING_QUOTA_EXCEEDED, 'The throttling quota has been exceeded.')
       const confirmed = answer(errorCode.NONE)
-      const leftMs = request.timeoutMs <= 0 ? 0 : deadlineMs - broker.clock.monotonicMs()
-      const isGone = await remove(broker, name, leftMs)
+      await broker.zookeeper.ensure(paths.deleteTopic(name))
+      const isForgotten = () => broker.metadata.topic(name) === null
+      const isGone = await storedChangeKnown(broker, `The deletion of topic ${name}`, isForgotten, time)
       return isGone ? confirmed : answer(errorCode.REQUEST_TIMED_OUT, 'The topic is marked for deletion.')
     }),
   )
   return { responses }
 })
-
-async function remove(broker: Broker, name: string, timeoutMs: number): Promise<boolean> {
-  await broker.zookeeper.ensure(paths.deleteTopic(name))
-  return changeKnown(broker, () => broker.metadata.topic(name) === null, timeoutMs)
-}

@@ -6,6 +6,7 @@ import type { Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
 import { handler } from '../requests/handler.ts'
 import { eachResource, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 import {
   brokerSynonyms,
   type ConfigInForce,
@@ -20,6 +21,13 @@ import { declarationOf, isLive } from '../settings/live-settings.ts'
 import { groupResource, otherBroker, resourceType, unsupported } from './config-resources.ts'
 
 export const permission: Permission = { listed: eachResource('DescribeConfigs', 'results') }
+
+/** Every group has a configuration, even one that does not exist. */
+const maxResources = 100_000
+const tooMany: Refusal = {
+  code: errorCode.INVALID_REQUEST,
+  message: `One request can describe at most ${maxResources} resources.`,
+}
 
 /** Kafka's numbers for the types of configuration values. */
 const configType: Record<ConfigKey<unknown>['type'], number> = {
@@ -40,22 +48,20 @@ const configType: Record<ConfigKey<unknown>['type'], number> = {
  *  v3   adds type and documentation (KIP-569)
  */
 export default handler(describeConfigs, [0, 4], async (request, { apiVersion }, broker) => {
-  if (request.resources.some(({ resourceType: type }) => type !== resourceType.topic))
-    await broker.configs.catchUp()
+  const resources = withFewRepeats(request.resources, one => `${one.resourceType} ${one.resourceName}`)
+  if (resources.some(({ resourceType: type }) => type !== resourceType.topic)) await broker.configs.catchUp()
   // A topic's configuration is loaded together with its replicas, so it is missing on brokers that have none.
-  for (const { resourceType: type, resourceName } of request.resources) {
+  for (const { resourceType: type, resourceName } of resources.slice(0, maxResources)) {
     const isTopic = type === resourceType.topic && broker.metadata.topic(resourceName) !== null
     if (isTopic) await broker.configs.loadTopic(resourceName)
   }
-  const results = request.resources.map(({ resourceType: type, resourceName, configurationKeys }) => {
-    const found = entriesOf(broker, type, resourceName)
+  const results = resources.map(({ resourceType: type, resourceName, configurationKeys }, at) => {
+    const keys = new Set(configurationKeys)
+    const found = at >= maxResources ? tooMany : entriesOf(broker, type, resourceName)
     const head = { resourceType: type, resourceName }
     if ('code' in found) return { ...head, errorCode: found.code, errorMessage: found.message }
     const configs = found
-      .filter(
-        ({ name }) =>
-          configurationKeys === null || configurationKeys.length === 0 || configurationKeys.includes(name),
-      )
+      .filter(({ name }) => keys.size === 0 || keys.has(name))
       .map(({ name, key, isReadOnly, value, source, synonyms }) => {
         const isSensitive = key.type === 'password'
         return {

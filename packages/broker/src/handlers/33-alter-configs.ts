@@ -3,7 +3,7 @@ import type { Broker } from '../broker.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { handler } from '../requests/handler.ts'
 import { eachResource, type Permission } from '../requests/permissions.ts'
-import { type ConfigResource, configResource } from './config-resources.ts'
+import { type ConfigResource, configResource, problemOf } from './config-resources.ts'
 
 export const permission: Permission = { listed: eachResource('AlterConfigs', 'responses') }
 
@@ -34,7 +34,7 @@ async function replace(
   const config = Object.fromEntries(
     Object.entries(given).map(([name, value]) => [name, resource.stored(name, value)]),
   )
-  const refusal = await resource.problemOf(config, given)
+  const refusal = await problemOf(resource, config, given)
   if (refusal === null && !validateOnly)
     await broker.configs.write(resource.entityType, resource.entity, config)
   return refusal

@@ -17,15 +17,20 @@ export const permission: Permission = {
  * far they are.
  */
 export default handler(alterReplicaLogDirs, [0, 2], (request, _context, { replicas }) => {
-  const results = new Map<string, { partitionIndex: number; errorCode: number }[]>()
-  for (const { path, topics } of request.dirs) {
-    for (const { name, partitions } of topics) {
-      const answers = partitions.map(partitionIndex => ({
+  const moves = request.dirs.flatMap(({ path, topics }) =>
+    topics.map(({ name, partitions }) => ({
+      name,
+      answers: partitions.map(partitionIndex => ({
         partitionIndex,
         errorCode: replicas.moveReplica(name, partitionIndex, path),
-      }))
-      results.set(name, [...(results.get(name) ?? []), ...answers])
-    }
+      })),
+    })),
+  )
+  const byTopic = Map.groupBy(moves, ({ name }) => name)
+  return {
+    results: Array.from(byTopic, ([topicName, list]) => ({
+      topicName,
+      partitions: list.flatMap(({ answers }) => answers),
+    })),
   }
-  return { results: Array.from(results, ([topicName, partitions]) => ({ topicName, partitions })) }
 })

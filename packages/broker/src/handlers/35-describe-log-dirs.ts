@@ -26,7 +26,8 @@ export default handler(describeLogDirs, [0, 4], async (request, _context, { repl
     const topics = new Map<string, ReplicaSize[]>()
     const add = (topic: string, size: ReplicaSize) => {
       if (asked !== null && asked.get(topic)?.has(size.partitionIndex) !== true) return
-      topics.set(topic, [...(topics.get(topic) ?? []), size])
+      if (!topics.has(topic)) topics.set(topic, [])
+      topics.get(topic)!.push(size)
     }
     for (const { topic, partition, sizeBytes, highWatermark, logEndOffset } of directory.partitions()) {
       const offsetLag = Math.max(0, highWatermark - logEndOffset)

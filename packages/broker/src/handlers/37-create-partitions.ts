@@ -1,6 +1,12 @@
 import { type CreatePartitionsRequest, createPartitions, errorCode } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
-import { changeKnown, withNewBrokers } from '../controller/known-changes.ts'
+import { storedChangeKnown, withNewBrokers } from '../controller/known-changes.ts'
+import {
+  maxNewPartitions,
+  partitionCountProblem,
+  tooManyNewPartitions,
+  znodeSizeProblem,
+} from '../metadata/limits.ts'
 import { assignReplicas } from '../metadata/replica-assignment.ts'
 import { assignmentProblem, placeOrRefuse, type Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
@@ -8,6 +14,7 @@ import { paths, readTopic, writeTopic } from '../metadata/zookeeper-layout.ts'
 import { isCode, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import { eachTopic, type NamedTopic, type Permission } from '../requests/permissions.ts'
+import { distinct, duplicatesIn } from '../requests/repeated-items.ts'
 
 export const permission: Permission = {
   listed: eachTopic(
@@ -19,22 +26,25 @@ export const permission: Permission = {
 
 /** Adds partitions to topics. Only the controller accepts it. */
 export default handler(createPartitions, [0, 3], async (request, context, broker) => {
-  const names = request.topics.map(({ name }) => name)
-  const deadlineMs = broker.clock.monotonicMs() + request.timeoutMs
-  const asked = request.topics.filter(({ name }, at) => names.indexOf(name) === at)
+  const duplicates = duplicatesIn(request.topics.map(({ name }) => name))
+  const time = { startMs: broker.clock.monotonicMs(), timeoutMs: request.timeoutMs }
+  const asked = distinct(request.topics, ({ name }) => name)
+  // A topic that grows too much by itself gets an error of its own.
+  const added = asked.map(({ name, count }) => count - (broker.metadata.topic(name)?.partitions.size ?? 0))
+  const total = added.reduce((sum, count) => sum + (count > 0 && count <= maxNewPartitions ? count : 1), 0)
   const results = await Promise.all(
     asked.map(async topic => {
       const { name } = topic
       let refusal: Refusal | null
       if (!broker.controller.isActive) refusal = { code: errorCode.NOT_CONTROLLER, message: '' }
-      else if (names.indexOf(name) !== names.lastIndexOf(name)) {
+      else if (duplicates.has(name)) {
         refusal = { code: errorCode.INVALID_REQUEST, message: 'Duplicate topic in request.' }
-      } else
+      } else if (total > maxNewPartitions) refusal = tooManyNewPartitions
+      else
         refusal = await withNewBrokers<null>(broker, () => grow(broker, topic, request.validateOnly, context))
       if (refusal === null && !request.validateOnly) {
         const isReady = () => (broker.metadata.partition(name, topic.count - 1)?.leader ?? -1) >= 0
-        const leftMs = request.timeoutMs <= 0 ? 0 : deadlineMs - broker.clock.monotonicMs()
-        if (!(await changeKnown(broker, isReady, leftMs))) {
+        if (!(await storedChangeKnown(broker, `The addition of partitions to ${name}`, isReady, time))) {
           refusal = { code: errorCode.REQUEST_TIMED_OUT, message: 'The partitions are not ready yet.' }
         }
       }
@@ -76,6 +86,8 @@ async function grow(
           : `Topic currently has ${present} partitions, which is higher than the requested ${count}.`,
     }
   }
+  const tooMany = partitionCountProblem(count, present)
+  if (tooMany !== null) return tooMany
   const first = topic.partitions.get(0)?.replicas ?? []
   const brokers = broker.metadata.liveBrokers()
   let lists: readonly (readonly number[])[]
@@ -97,17 +109,18 @@ async function grow(
     if ('code' in spread) return spread
     lists = spread
   }
+  const partitions = new Map(topic.partitions)
+  for (const [at, replicas] of lists.entries())
+    partitions.set(present + at, { replicas, adding: [], removing: [] })
+  const data = writeTopic({ topicId: topic.topicId, partitions })
+  const tooLarge = znodeSizeProblem('The assignment of the topic', data)
+  if (tooLarge !== null) return { code: errorCode.INVALID_PARTITIONS, message: tooLarge }
   if (validateOnly) return null
   if (!broker.security.quotas.mayChange(context, count - present, context.apiVersion >= 3)) {
     const message = 'The throttling quota has been exceeded.'
     return { code: errorCode.THROTTLING_QUOTA_EXCEEDED, message }
   }
-  const partitions = new Map(topic.partitions)
-  for (const [at, replicas] of lists.entries()) {
-    partitions.set(present + at, { replicas, adding: [], removing: [] })
-  }
   try {
-    const data = writeTopic({ topicId: topic.topicId, partitions })
     await broker.zookeeper.setData(paths.topic(name), data, found.stat.version)
     return null
   } catch (error) {

@@ -14,7 +14,9 @@ export default handler(
     const refusal = tokenRefusal(tokens, client)
     if (refusal !== null) return { errorCode: refusal }
     await tokens!.catchUp()
-    const asked = owners?.map(({ principalType, principalName }) => `${principalType}:${principalName}`)
+    const asked = new Set(
+      owners?.map(({ principalType, principalName }) => `${principalType}:${principalName}`),
+    )
     const isSeen = ({
       id,
       owner,
@@ -24,9 +26,7 @@ export default handler(
       [owner, requester, ...renewers].includes(client.principal) ||
       client.sees('Describe', 'DelegationToken', id) ||
       client.sees('DescribeTokens', 'User', owner)
-    const found = tokens!
-      .all()
-      .filter(token => (asked === undefined || asked.includes(token.owner)) && isSeen(token))
+    const found = tokens!.all().filter(token => (owners === null || asked.has(token.owner)) && isSeen(token))
     return {
       errorCode: errorCode.NONE,
       tokens: found.map(token => {

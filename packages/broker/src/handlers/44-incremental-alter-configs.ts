@@ -7,7 +7,14 @@ import type { Broker } from '../broker.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { handler } from '../requests/handler.ts'
 import { eachResource, type Permission } from '../requests/permissions.ts'
-import { type ConfigResource, configResource, otherBroker, resourceType } from './config-resources.ts'
+import { duplicatesIn } from '../requests/repeated-items.ts'
+import {
+  type ConfigResource,
+  configResource,
+  otherBroker,
+  problemOf,
+  resourceType,
+} from './config-resources.ts'
 import { alterLogLevels } from './log-levels.ts'
 
 export const permission: Permission = { listed: eachResource('AlterConfigs', 'responses') }
@@ -22,12 +29,11 @@ const operation = { set: 0, delete: 1, append: 2, subtract: 3 } as const
  */
 export default handler(incrementalAlterConfigs, [0, 1], async (request, _context, broker) => {
   const responses = []
+  const keyOf = (one: Resource) => `${one.resourceType} ${one.resourceName}`
+  const duplicates = duplicatesIn(request.resources.map(keyOf))
   for (const resource of request.resources) {
     const { resourceType: type, resourceName } = resource
-    const isTwice =
-      request.resources.filter(other => other.resourceType === type && other.resourceName === resourceName)
-        .length > 1
-    const refusal = isTwice
+    const refusal = duplicates.has(keyOf(resource))
       ? { code: errorCode.INVALID_REQUEST, message: 'Each resource must appear at most once.' }
       : await alter(broker, resource, request.validateOnly)
     responses.push({
@@ -45,8 +51,7 @@ async function alter(
   { resourceType: type, resourceName, configs }: Resource,
   validateOnly: boolean,
 ): Promise<Refusal | null> {
-  const names = configs.map(({ name }) => name)
-  const twice = names.filter((name, at) => names.indexOf(name) !== at)
+  const twice = [...duplicatesIn(configs.map(({ name }) => name))]
   if (twice.length > 0)
     return {
       code: errorCode.INVALID_REQUEST,
@@ -70,7 +75,7 @@ async function alter(
       changed[change.name] = next
     }
   }
-  const refusal = await resource.problemOf(config, changed)
+  const refusal = await problemOf(resource, config, changed)
   if (refusal === null && !validateOnly)
     await broker.configs.write(resource.entityType, resource.entity, config)
   return refusal
@@ -95,13 +100,11 @@ function changedValue(
       code: errorCode.INVALID_CONFIG,
       message: `Config value append/subtract is not allowed for config key: ${name}`,
     }
-  const present = words(list)
-  const given = words(value)
-  const next =
-    configOperation === operation.append
-      ? [...present, ...given.filter(word => !present.includes(word))]
-      : present.filter(word => !given.includes(word))
-  return next.join(',')
+  const present = new Set(words(list))
+  const given = new Set(words(value))
+  return [...(configOperation === operation.append ? present.union(given) : present.difference(given))].join(
+    ',',
+  )
 }
 
 function words(text: string): string[] {

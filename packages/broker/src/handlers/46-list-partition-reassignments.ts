@@ -8,12 +8,14 @@ export const permission: Permission = { needs: ['Describe Cluster'] }
 export default handler(listPartitionReassignments, [0, 0], (request, _context, { controller }) => {
   const moving = controller.reassignments()
   if (moving === null) return { errorCode: errorCode.NOT_CONTROLLER, errorMessage: null }
+  const asked = new Set(
+    request.topics?.flatMap(({ name, partitionIndexes }) =>
+      partitionIndexes.map(index => `${name} ${index}`),
+    ),
+  )
   const topics = new Map<string, object[]>()
   for (const { topic, index, replicas, adding, removing } of moving) {
-    const isAsked =
-      request.topics === null ||
-      request.topics.some(one => one.name === topic && one.partitionIndexes.includes(index))
-    if (!isAsked) continue
+    if (request.topics !== null && !asked.has(`${topic} ${index}`)) continue
     const entry = {
       partitionIndex: index,
       replicas: [...replicas],

@@ -1,6 +1,7 @@
 import { describeUserScramCredentials, errorCode } from '@vivarium/kafka-protocol'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
+import { duplicatesIn } from '../requests/repeated-items.ts'
 import { readScramCredential, scramMechanisms } from '../security/scram-users.ts'
 
 export const permission: Permission = { needs: ['Describe Cluster'] }
@@ -22,6 +23,7 @@ export default handler(describeUserScramCredentials, [0, 0], async ({ users }, _
     }
   }
   const names = users.map(({ name }) => name)
+  const duplicates = duplicatesIn(names)
   return {
     results: [...new Set(names)].map(user => {
       const refuse = (code: number, errorMessage: string) => ({
@@ -30,7 +32,7 @@ export default handler(describeUserScramCredentials, [0, 0], async ({ users }, _
         errorMessage,
         credentialInfos: [],
       })
-      if (names.indexOf(user) !== names.lastIndexOf(user))
+      if (duplicates.has(user))
         return refuse(
           errorCode.DUPLICATE_RESOURCE,
           `Cannot describe SCRAM credentials for the same user twice in a single request: ${user}`,

@@ -5,8 +5,9 @@ import {
   scramCredential,
 } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import { znodeSizeProblem } from '../metadata/limits.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
-import { sanitized } from '../metadata/zookeeper-layout.ts'
+import { sanitized, writeConfig } from '../metadata/zookeeper-layout.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 import { scramIterations, scramMechanisms, writeScramCredential } from '../security/scram-users.ts'
@@ -27,11 +28,12 @@ export const permission: Permission = {
  * password itself. Only the controller accepts it (KIP-554).
  */
 export default handler(alterUserScramCredentials, [0, 0], async (request, _context, broker) => {
-  const changes = [...request.deletions, ...request.upsertions]
+  const deletions = Map.groupBy(request.deletions, ({ name }) => name)
+  const upsertions = Map.groupBy(request.upsertions, ({ name }) => name)
   const results = []
-  for (const user of new Set(changes.map(({ name }) => name))) {
+  for (const user of new Set([...deletions.keys(), ...upsertions.keys()])) {
     const refusal = broker.controller.isActive
-      ? await alter(broker, user, request)
+      ? await alter(broker, user, deletions.get(user) ?? [], upsertions.get(user) ?? [])
       : { code: errorCode.NOT_CONTROLLER, message: null }
     results.push({
       user,
@@ -45,10 +47,9 @@ export default handler(alterUserScramCredentials, [0, 0], async (request, _conte
 async function alter(
   broker: Broker,
   user: string,
-  { deletions, upsertions }: AlterUserScramCredentialsRequest,
+  removed: AlterUserScramCredentialsRequest['deletions'],
+  added: AlterUserScramCredentialsRequest['upsertions'],
 ): Promise<{ code: number; message: string | null } | null> {
-  const removed = deletions.filter(({ name }) => name === user)
-  const added = upsertions.filter(({ name }) => name === user)
   const ids = [...removed, ...added].map(({ mechanism }) => mechanism)
   if (user === '') return { code: errorCode.UNACCEPTABLE_CREDENTIAL, message: 'Username must not be empty' }
   if (new Set(ids).size < ids.length) {
@@ -72,6 +73,8 @@ async function alter(
     if (problem !== null) return problem
     config[name] = writeScramCredential(scramCredential(name, saltedPassword, salt, iterations))
   }
+  const tooLarge = znodeSizeProblem('The credential', writeConfig(config))
+  if (tooLarge !== null) return { code: errorCode.UNACCEPTABLE_CREDENTIAL, message: tooLarge }
   await broker.configs.write('users', sanitized(user), config)
   return null
 }

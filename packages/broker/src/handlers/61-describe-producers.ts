@@ -3,6 +3,7 @@ import type { Broker } from '../broker.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
 import { handler } from '../requests/handler.ts'
 import { eachTopic, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 
 export const permission: Permission = { listed: eachTopic('Read') }
 
@@ -11,9 +12,9 @@ export const permission: Permission = { listed: eachTopic('Read') }
  * so that tools can compare replicas.
  */
 export default handler(describeProducers, [0, 0], (request, _context, broker) => ({
-  topics: request.topics.map(({ name, partitionIndexes }) => ({
+  topics: withFewRepeats(request.topics, ({ name }) => name).map(({ name, partitionIndexes }) => ({
     name,
-    partitions: partitionIndexes.map(partitionIndex => ({
+    partitions: withFewRepeats(partitionIndexes).map(partitionIndex => ({
       partitionIndex,
       ...producersOf(broker, name, partitionIndex),
     })),

@@ -2,6 +2,7 @@ import { describeTransactions, errorCode } from '@vivarium/kafka-protocol'
 import { topicsOf } from '../coordination/topic-partitions.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 
 export const permission: Permission = {
   listed: eachId('Describe TransactionalId', 'transactionalId', ['transactionalIds', 'transactionStates']),
@@ -9,7 +10,7 @@ export const permission: Permission = {
 
 /** Describes the last transaction of each transactional id (KIP-664). */
 export default handler(describeTransactions, [0, 0], (request, _context, broker) => ({
-  transactionStates: request.transactionalIds.map(transactionalId => {
+  transactionStates: withFewRepeats(request.transactionalIds).map(transactionalId => {
     const found =
       transactionalId === '' ? errorCode.INVALID_REQUEST : broker.transactions.find(transactionalId)
     if (found === null || typeof found === 'number') {

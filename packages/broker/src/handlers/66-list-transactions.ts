@@ -14,6 +14,7 @@ export default handler(listTransactions, [0, 1], (request, { client }, broker) =
   const { stateFilters, producerIdFilters, durationFilter } = request
   const all = broker.transactions.all()
   if (typeof all === 'number') return { errorCode: all, unknownStateFilters: [], transactionStates: [] }
+  const [states, producerIds] = [new Set(stateFilters), new Set(producerIdFilters)]
   const nowMs = broker.clock.wallMs()
   const known: ReadonlySet<string> = new Set(transactionStatuses)
   return {
@@ -23,8 +24,8 @@ export default handler(listTransactions, [0, 1], (request, { client }, broker) =
       .filter(
         ({ id, transaction: { status, producerId, startedMs } }) =>
           client.sees('Describe', 'TransactionalId', id) &&
-          (stateFilters.length === 0 || stateFilters.includes(status)) &&
-          (producerIdFilters.length === 0 || producerIdFilters.includes(producerId)) &&
+          (states.size === 0 || states.has(status)) &&
+          (producerIds.size === 0 || producerIds.has(producerId)) &&
           (durationFilter < 0 || (startedMs >= 0 && nowMs - startedMs > durationFilter)),
       )
       .map(({ id, transaction: { producerId, status } }) => ({

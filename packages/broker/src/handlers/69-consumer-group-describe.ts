@@ -7,6 +7,7 @@ import { byTopic } from '../groups/consumer/stored-group.ts'
 import { preferredAssignor } from '../groups/consumer/targets.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
 
 export const permission: Permission = {
@@ -26,7 +27,7 @@ export default handler(
   consumerGroupDescribe,
   [0, 1],
   ({ groupIds, includeAuthorizedOperations }, { client }, broker) => ({
-    groups: groupIds.map(groupId => {
+    groups: withFewRepeats(groupIds).map(groupId => {
       const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
       if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND)
         return { groupId, errorCode: group }

@@ -4,6 +4,7 @@ import { byTopic } from '../groups/consumer/stored-group.ts'
 import type { LiveShareGroup } from '../groups/share/membership/live-share-group.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
 
 export const permission: Permission = {
@@ -16,7 +17,7 @@ export default handler(
   shareGroupDescribe,
   [1, 1],
   ({ groupIds, includeAuthorizedOperations }, { client }, broker) => ({
-    groups: groupIds.map(groupId => {
+    groups: withFewRepeats(groupIds).map(groupId => {
       const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
       if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND)
         return { groupId, errorCode: group }

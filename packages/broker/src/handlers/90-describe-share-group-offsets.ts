@@ -9,6 +9,7 @@ import type { Broker } from '../broker.ts'
 import { summarizeState } from '../groups/share/state/operations.ts'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
+import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
 
 type Asked = DescribeShareGroupOffsetsRequest['groups'][number]
@@ -30,13 +31,17 @@ export const permission: Permission = {
  */
 export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { client }, broker) => ({
   groups: await Promise.all(
-    groups.map(async asked => {
+    withFewRepeats(groups, ({ groupId }) => groupId).map(async asked => {
       const { groupId } = asked
       const found = topicsOf(asked, client, broker)
       if (typeof found === 'number') return { groupId, errorCode: found }
       const describe = ({ topicName, partitions }: Topics[number]) =>
-        describeTopic(broker, client, groupId, topicName, partitions)
-      return { groupId, topics: await Promise.all(found.map(describe)), errorCode: errorCode.NONE }
+        describeTopic(broker, client, groupId, topicName, withFewRepeats(partitions))
+      return {
+        groupId,
+        topics: await Promise.all(withFewRepeats(found, ({ topicName }) => topicName).map(describe)),
+        errorCode: errorCode.NONE,
+      }
     }),
   ),
 }))
@@ -78,6 +83,8 @@ async function describeTopic(
     ...{ topicName, topicId },
     partitions: await Promise.all(
       partitions.map(async partitionIndex => {
+        if (broker.metadata.partition(topicName, partitionIndex) === null)
+          return { partitionIndex, ...nothing }
         const id = { groupId, topicId, partition: partitionIndex }
         const answer = await broker.shareStore.ask(summarizeState, id, { leaderEpoch: -1 })
         const { startOffset, leaderEpoch, deliveryCompleteCount } = answer

@@ -1,10 +1,11 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
+import { znodeSizeProblem } from '../metadata/limits.ts'
 import { remoteStorageProblem } from '../metadata/remote-storage-configs.ts'
 import { topicConfigProblem, topicKeys, topicSetting } from '../metadata/topic-configs.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
-import { type ConfigEntityType, defaultEntity, sanitized } from '../metadata/zookeeper-layout.ts'
+import { type ConfigEntityType, defaultEntity, sanitized, writeConfig } from '../metadata/zookeeper-layout.ts'
 import { brokerSynonyms } from '../settings/config-values.ts'
 import { groupConfigProblem } from '../settings/group-settings.ts'
 import { brokerKeys } from '../settings/keys.ts'
@@ -33,6 +34,16 @@ export function configResource(broker: Broker, type: number, name: string): Conf
   if (type === resourceType.broker) return brokerResource(broker, name)
   if (type === resourceType.group) return groupResource(broker, name)
   return unsupported(type)
+}
+
+/** Tells why `config` cannot be stored for a resource, or null. `changed` are the entries that the client gave. */
+export async function problemOf(
+  resource: ConfigResource,
+  config: Config,
+  changed: Config,
+): Promise<Refusal | null> {
+  const tooLarge = znodeSizeProblem('The configuration', writeConfig(config))
+  return refusal(errorCode.INVALID_CONFIG, tooLarge) ?? resource.problemOf(config, changed)
 }
 
 export function unsupported(type: number): Refusal {

@@ -1,6 +1,7 @@
 import { type CreateTopicsRequest, errorCode, randomUuid } from '@vivarium/kafka-protocol'
 import type { Clock, Log, Random } from '@vivarium/platform'
 import type { BrokerSettings } from '../settings.ts'
+import { partitionCountProblem, znodeSizeProblem } from './limits.ts'
 import type { MetadataCache } from './metadata-cache.ts'
 import { remoteStorageProblem } from './remote-storage-configs.ts'
 import { AssignmentError, assignReplicas } from './replica-assignment.ts'
@@ -37,8 +38,12 @@ export interface Refusal {
   message: string
 }
 
-/** Checks the request and chooses brokers for the replicas. Writes nothing. */
-export async function planTopic(broker: TopicHost, wanted: WantedTopic): Promise<TopicPlan | Refusal> {
+/** Checks the request and chooses brokers for the replicas. Writes nothing. `topicNames` lists the existing topics. */
+export async function planTopic(
+  broker: TopicHost,
+  wanted: WantedTopic,
+  topicNames = () => topicNamesIn(broker),
+): Promise<TopicPlan | Refusal> {
   const { name } = wanted
   if (await isTaken(broker, name))
     return { code: errorCode.TOPIC_ALREADY_EXISTS, message: `Topic '${name}' already exists.` }
@@ -47,24 +52,46 @@ export async function planTopic(broker: TopicHost, wanted: WantedTopic): Promise
   const problem = topicNameProblem(name)
   if (problem !== null) return { code: errorCode.INVALID_TOPIC_EXCEPTION, message: problem }
   if (/[._]/.test(name)) {
-    const { children } = await broker.zookeeper.getChildren(paths.topics)
-    const colliding = collidingTopics(name, children)
+    const colliding = collidingTopics(name, await topicNames())
     if (colliding.length > 0) {
       const message = `Topic '${name}' collides with existing topics: ${colliding.join(', ')}`
       return { code: errorCode.INVALID_TOPIC_EXCEPTION, message }
     }
   }
-  const config: Record<string, string> = {}
+  const given = new Map<string, string>()
   for (const { name: key, value } of wanted.configs) {
-    if (key in config)
+    if (given.has(key))
       return { code: errorCode.INVALID_CONFIG, message: `Configuration ${key} is given twice` }
-    config[key] = value!
+    given.set(key, value!)
   }
+  const config = Object.fromEntries(given)
   const assignment = assignmentFor(broker, wanted)
   if ('code' in assignment) return assignment
   const configProblem = topicConfigProblem(config) ?? remoteStorageProblem(broker.settings, name, config)
   if (configProblem !== null) return { code: errorCode.INVALID_CONFIG, message: configProblem }
+  const tooLarge = znodeSizeProblem(
+    'The topic',
+    writeTopic({ topicId: null, partitions: partitionsOf(assignment) }) + writeConfig(config),
+  )
+  if (tooLarge !== null) return { code: errorCode.INVALID_REQUEST, message: tooLarge }
   return { topicId: randomUuid(count => broker.random.bytes(count)), assignment, config }
+}
+
+export async function topicNamesIn({ zookeeper }: TopicHost): Promise<readonly string[]> {
+  return (await zookeeper.getChildren(paths.topics)).children
+}
+
+/** The number of partitions that a topic is to get; not checked yet. */
+export function partitionCountOf(
+  { settings }: TopicHost,
+  { numPartitions, assignments }: WantedTopic,
+): number {
+  if (assignments.length > 0) return assignments.length
+  return numPartitions === -1 ? settings.values['num.partitions'] : numPartitions
+}
+
+function partitionsOf(assignment: TopicPlan['assignment']): Map<number, PartitionAssignment> {
+  return new Map(assignment.map((replicas, index) => [index, { replicas, adding: [], removing: [] }]))
 }
 
 function contradictionIn(wanted: WantedTopic): Refusal | null {
@@ -86,9 +113,7 @@ function contradictionIn(wanted: WantedTopic): Refusal | null {
 /** Writes the topic to ZooKeeper, where the controller notices it. Returns null, or why that is impossible. */
 export async function storeTopic(broker: TopicHost, name: string, plan: TopicPlan): Promise<Refusal | null> {
   const { zookeeper } = broker
-  const partitions = new Map<number, PartitionAssignment>(
-    plan.assignment.map((replicas, index) => [index, { replicas, adding: [], removing: [] }]),
-  )
+  const partitions = partitionsOf(plan.assignment)
   const configPath = paths.config('topics', name)
   const config = writeConfig(plan.config)
   const topic = writeTopic({ topicId: plan.topicId, partitions })
@@ -233,8 +258,11 @@ async function isTaken({ zookeeper }: TopicHost, name: string): Promise<boolean>
 }
 
 function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readonly number[])[] | Refusal {
-  const { numPartitions, replicationFactor, assignments } = wanted
+  const { replicationFactor, assignments } = wanted
   const { values } = broker.settings
+  const count = partitionCountOf(broker, wanted)
+  const tooMany = partitionCountProblem(count)
+  if (tooMany !== null) return tooMany
   if (assignments.length > 0) {
     const sorted = [...assignments].sort((a, b) => a.partitionIndex - b.partitionIndex)
     if (sorted.some(({ partitionIndex }, at) => partitionIndex !== at)) {
@@ -243,7 +271,6 @@ function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readon
     const lists = sorted.map(({ brokerIds }) => brokerIds)
     return assignmentProblem(broker, lists, lists[0]!.length) ?? lists
   }
-  const count = numPartitions === -1 ? values['num.partitions'] : numPartitions
   const factor = replicationFactor === -1 ? values['default.replication.factor'] : replicationFactor
   return placeOrRefuse(() => assignReplicas(broker.metadata.liveBrokers(), count, factor, broker.random))
 }

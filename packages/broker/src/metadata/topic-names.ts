@@ -23,7 +23,8 @@ export function collidingTopics(name: string, existing: Iterable<string>): strin
   const key = name.replaceAll('.', '_')
   const colliding: string[] = []
   for (const other of existing) {
-    if (other !== name && other.replaceAll('.', '_') === key) colliding.push(other)
+    if (other.length === name.length && other !== name && other.replaceAll('.', '_') === key)
+      colliding.push(other)
   }
   return colliding
 }

@@ -11,6 +11,7 @@ import {
   ZooKeeperError,
 } from '@vivarium/zookeeper-client'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
+import { maxZnodeBytes } from './limits.ts'
 import type { Acl } from './zookeeper-acl.ts'
 import { aclOf } from './zookeeper-layout.ts'
 
@@ -162,7 +163,7 @@ export class ZooKeeperSession {
   }
 
   setData(path: string, data: Data, version = -1): Promise<Stat> {
-    return this.#retry(client => client.setData(path, data, version))
+    return this.#retry(client => client.setData(path, data, version), [{ path, data }])
   }
 
   create(
@@ -170,7 +171,10 @@ export class ZooKeeperSession {
     data: Data = null,
     options: { mode?: 'persistent' | 'ephemeral' | 'persistent-sequential' } = {},
   ): Promise<{ path: string; stat: Stat }> {
-    return this.#retry(client => client.create(path, data, { ...options, acl: this.#acl(path) }))
+    return this.#retry(
+      client => client.create(path, data, { ...options, acl: this.#acl(path) }),
+      [{ path, data }],
+    )
   }
 
   /** Creates a persistent znode and its missing parents, unless it exists. */
@@ -197,7 +201,7 @@ export class ZooKeeperSession {
     const withAcls = operations.map(operation =>
       operation.op === 'create' ? { ...operation, acl: this.#acl(operation.path) } : operation,
     )
-    return this.#retry(client => client.multi(withAcls))
+    return this.#retry(client => client.multi(withAcls), operations)
   }
 
   sync(path: string): Promise<void> {
@@ -259,8 +263,11 @@ export class ZooKeeperSession {
     }
   }
 
-  /** Repeats a request after lost connections, as long as its session lives. */
-  async #retry<T>(request: (client: ZooKeeper) => Promise<T>): Promise<T> {
+  /** Repeats a request after lost connections, as long as its session lives, unless the size of its `writes` may be the cause. */
+  async #retry<T>(
+    request: (client: ZooKeeper) => Promise<T>,
+    writes: readonly { path: string; data?: Uint8Array | string | null }[] = [],
+  ): Promise<T> {
     const client = this.#client
     const { clock, metrics } = this.#options
     const startMs = clock.monotonicMs()
@@ -272,6 +279,12 @@ export class ZooKeeperSession {
         return answer
       } catch (error) {
         if (!isCode(error, errorCode.CONNECTIONLOSS) || this.#isClosed) throw error
+        const sizeBytes = writes.reduce((sum, { data }) => sum + Buffer.byteLength(data ?? ''), 0)
+        if (sizeBytes > maxZnodeBytes)
+          throw new Error(
+            `ZooKeeper closed the connection over ${sizeBytes} bytes for ${writes.at(-1)!.path}. Fix: raise jute.maxbuffer on its servers`,
+            { cause: error },
+          )
         await client.connected()
       }
     }

@@ -7,6 +7,7 @@ import {
   type StopReplicaResponse,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
+import { Turns } from '@vivarium/log-storage'
 import { LateRequests } from '../requests/late-requests.ts'
 import type { Isolation } from './isolation.ts'
 import type { LostRecords } from './lost-records.ts'
@@ -34,6 +35,9 @@ export interface ReplicaRole {
   /** The replica has never been here before. */
   isNew: boolean
 }
+
+/** A new replica waits for several syncs, and file systems commit concurrent ones together. */
+const concurrentRoles = 8
 
 type States = LeaderAndIsrRequest['ungroupedPartitionStates']
 
@@ -90,30 +94,43 @@ export class ControlRequests {
 
   applyLeaderAndIsr(request: LeaderAndIsrRequest): Promise<LeaderAndIsrResponse> {
     return this.#inOrder(async () => {
-      const response: LeaderAndIsrResponse = {
-        errorCode: this.#check(request),
-        partitionErrors: [],
-        topics: [],
-      }
-      if (response.errorCode !== errorCode.NONE) return response
+      const stale = this.#check(request)
+      if (stale !== errorCode.NONE) return { errorCode: stale, partitionErrors: [], topics: [] }
       // A controller that knows this run has read its registration.
       if (request.brokerEpoch === this.#broker.epoch) await this.#replicas.losses.noted()
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))
-      for (const { topicName, topicId, partitionStates } of topics) {
-        const partitionErrors = []
-        for (const state of partitionStates) {
-          const code = await this.#become(topicName, topicId, state)
-          partitionErrors.push({ topicName, partitionIndex: state.partitionIndex, errorCode: code })
-        }
-        response.topics.push({ topicId, partitionErrors })
-        response.partitionErrors.push(...partitionErrors)
-      }
+      const answers = await this.#becomeAll(topics)
       // Controllers of old versions do not name the registration.
       if (request.brokerEpoch < 0 || request.brokerEpoch === this.#broker.epoch)
         this.#replicas.isolation.rolesGiven()
-      return response
+      return {
+        errorCode: errorCode.NONE,
+        topics: answers,
+        partitionErrors: answers.flatMap(one => one.partitionErrors),
+      }
     })
+  }
+
+  #becomeAll(topics: LeaderAndIsrRequest['topicStates']): Promise<LeaderAndIsrResponse['topics']> {
+    const turns = new Turns(concurrentRoles)
+    const last = new Map<string, Promise<number>>()
+    return Promise.all(
+      topics.map(async ({ topicName, topicId, partitionStates }) => ({
+        topicId,
+        partitionErrors: await Promise.all(
+          partitionStates.map(async state => {
+            const { partitionIndex } = state
+            const name = `${topicName}-${partitionIndex}`
+            const become = () => turns.run(() => this.#become(topicName, topicId, state))
+            // A partition that is named twice must not get two logs.
+            const code = last.get(name)?.then(become) ?? become()
+            last.set(name, code)
+            return { topicName, partitionIndex, errorCode: await code }
+          }),
+        ),
+      })),
+    )
   }
 
   #become(topic: string, topicId: string, state: States[number]): Promise<number> {

@@ -95,6 +95,9 @@ export class FetchSession {
 /** After being idle for this long, a session may be replaced by another. */
 const evictAfterMs = 120_000
 
+/** Each request can add partitions to its session, also some that do not exist. A larger fetch works without a session. */
+const maxPartitions = 100_000
+
 export type SessionVerdict =
   | { kind: 'error'; error: 'not-found' | 'wrong-epoch' }
   /** The request names all partitions, and so does the response. `session` is the one that the request opens, if any. */
@@ -134,10 +137,14 @@ export class FetchSessions {
     nowMs: number,
   ): SessionVerdict {
     const { sessionId, sessionEpoch } = request
-    if (sessionEpoch === -1 || sessionEpoch === 0) {
+    const isFull = sessionEpoch === -1 || sessionEpoch === 0
+    if (isFull || (this.#sessions.get(sessionId)?.size ?? 0) > maxPartitions) {
       this.#sessions.get(sessionId)?.clear()
       this.#sessions.delete(sessionId)
-      const session = sessionEpoch === 0 ? this.#create(nowMs) : null
+    }
+    if (isFull) {
+      const count = request.topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
+      const session = sessionEpoch === 0 && count <= maxPartitions ? this.#create(nowMs) : null
       const partitions = session ?? new Map<string, FetchedFrom>()
       merge(partitions, request, usesIds, nameOf)
       const all = partitions instanceof FetchSession ? partitions.awake : [...partitions.values()]

@@ -167,7 +167,7 @@ export const brokerKeys = {
   'log.retention.check.interval.ms': long(300000, 'How often to look for records to delete.', { min: 1 }),
   'log.cleanup.policy': list(['delete'], 'delete: delete old records. compact: keep the latest record of each key.', { oneOf: ['compact', 'delete'], ...live }),
   'log.cleaner.enable': boolean(true, 'Whether to compact topics with cleanup.policy=compact.'),
-  'log.cleaner.threads': int(1, 'How many partitions can be compacted at the same time.', { min: 0, ...live }),
+  'log.cleaner.threads': int(1, 'How many partitions can be compacted at the same time.', { min: 0, max: 256, ...live }),
   'log.cleaner.io.max.bytes.per.second': double(1.7976931348623157e+308, 'Most bytes per second that compaction reads and writes.', { ...live }),
   'log.cleaner.dedupe.buffer.size': long(134217728, 'Memory in which compaction remembers the latest offset of each key.', { ...live }),
   'log.cleaner.io.buffer.size': int(524288, 'Memory for reading and writing during compaction.', { min: 0, ...live }),

@@ -16,8 +16,6 @@ import { BrokerChannels } from '../../src/cluster/broker-channels.ts'
 
 export type TopicMetadata = MetadataResponse['topics'][number]
 
-const timeoutMs = 3_000
-
 /** The base of all simulated clients. Each runs on its own simulated machine. */
 export class ClusterClient {
   readonly name: string
@@ -50,6 +48,7 @@ export class ClusterClient {
     api: Api<Q, R>,
     version: number,
     body: Encodable<Infer<Q>>,
+    timeoutMs = 3_000,
   ): Promise<Infer<R> | null> {
     const address = { host: this.cluster.brokers[broker - 1]!.host, port: brokerPort }
     try {

@@ -1,0 +1,55 @@
+import { background, Fifo } from '@vivarium/platform'
+
+/** Requests are refused while this many events wait. */
+const maxWaiting = 1_000
+
+interface Event {
+  readonly name: string
+  readonly run: () => Promise<void>
+  readonly done: () => void
+}
+
+/**
+ * Runs the controller's events one at a time, because each decision builds on the one before. Its length is bounded: ZooKeeper reports a
+ * change once until it is read, each broker answers one request at a time, and other requests must ask `isFull` first.
+ */
+export class EventQueue {
+  readonly #waiting = new Fifo<Event>()
+  readonly #handle: (name: string, run: () => Promise<void>) => Promise<void>
+  readonly #onError: (name: string, error: Error) => void
+  #isRunning = false
+
+  /** `handle` runs an event. `onError` is called if it rejects. */
+  constructor(
+    handle: (name: string, run: () => Promise<void>) => Promise<void>,
+    onError: (name: string, error: Error) => void,
+  ) {
+    this.#handle = handle
+    this.#onError = onError
+  }
+
+  get length(): number {
+    return this.#waiting.length
+  }
+
+  get isFull(): boolean {
+    return this.#waiting.length >= maxWaiting
+  }
+
+  /** Adds an event. Resolves when it has been handled, even if that failed. */
+  add(name: string, run: () => Promise<void>): Promise<void> {
+    return new Promise(done => {
+      this.#waiting.push({ name, run, done })
+      if (!this.#isRunning) background(this.#runAll(), error => this.#onError(name, error))
+    })
+  }
+
+  async #runAll(): Promise<void> {
+    this.#isRunning = true
+    for (let event = this.#waiting.shift(); event !== undefined; event = this.#waiting.shift()) {
+      const { name, run, done } = event
+      await this.#handle(name, () => run().finally(done)).catch(error => this.#onError(name, error))
+    }
+    this.#isRunning = false
+  }
+}
