@@ -1,4 +1,5 @@
 import { controlledShutdown, errorCode, errorName } from '@vivarium/kafka-protocol'
+import { sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 
 const requestVersion = 3
@@ -33,7 +34,7 @@ export async function handOver(broker: Broker): Promise<void> {
     const left = leadersToMove(broker)
     if (left < fewest) endMs = clock.monotonicMs() + patienceMs
     fewest = Math.min(fewest, left)
-    await new Promise<void>(resolve => clock.after(Math.min(longestPauseMs, backoffMs), resolve))
+    await sleep(clock, Math.min(longestPauseMs, backoffMs))
   }
 }
 

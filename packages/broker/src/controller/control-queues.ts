@@ -7,7 +7,7 @@ import {
   stopReplica,
   updateMetadata,
 } from '@vivarium/kafka-protocol'
-import { type Address, background, type Clock, type Log } from '@vivarium/platform'
+import { type Address, background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { condensed } from './condensed-requests.ts'
 import type { LiveBroker } from './controller-context.ts'
@@ -123,7 +123,7 @@ class ControlQueue {
           )
           hasWarned = true
         }
-        await new Promise<void>(resolve => this.#host.clock.after(retryMs, resolve))
+        await sleep(this.#host.clock, retryMs)
       }
     }
     this.#isSending = false

@@ -1,5 +1,5 @@
 import { errorCode, type ShareFetchRequest, shareFetch } from '@vivarium/kafka-protocol'
-import type { Clock } from '@vivarium/platform'
+import { type Clock, sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 import type { Delivered, SharePartition } from '../groups/share/delivery/share-partition.ts'
 import {
@@ -46,8 +46,7 @@ export default handler(shareFetch, [1, 2], async (request, context, broker) => {
   })
   if (typeof session === 'number') {
     // The member will try again at once.
-    if (session === errorCode.SHARE_SESSION_LIMIT_REACHED)
-      await new Promise<void>(resolve => clock.after(maxWaitMs, resolve))
+    if (session === errorCode.SHARE_SESSION_LIMIT_REACHED) await sleep(clock, maxWaitMs)
     return { errorCode: session }
   }
   if (epoch === firstEpoch) session.onEnd = context.onClosed(() => sharing.lost(session))

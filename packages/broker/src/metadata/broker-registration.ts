@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { randomUuid } from '@vivarium/kafka-protocol'
-import { type Clock, ConfigError, type Disk, type Log } from '@vivarium/platform'
+import { type Clock, ConfigError, type Disk, type Log, sleep } from '@vivarium/platform'
 import type { SessionSecret } from '@vivarium/zookeeper-client'
 import type { BrokerSettings } from '../settings.ts'
 import { featuresOf } from './cluster-features.ts'
@@ -211,7 +211,7 @@ export class BrokerRegistration {
     this.#log.info(`${path} exists already; waiting up to ${waitMs} ms for its session to expire`)
     while ((await zookeeper.exists(path)) !== null) {
       if (clock.monotonicMs() > deadlineMs) return false
-      await new Promise<void>(resolve => clock.after(expiryPollMs, resolve))
+      await sleep(clock, expiryPollMs)
     }
     return true
   }

@@ -1,4 +1,4 @@
-import { type Clock, Fifo, type Log, type Timer } from '@vivarium/platform'
+import { type Clock, Fifo, type Log, sleep, type Timer } from '@vivarium/platform'
 import type { Quotas } from '../security/quotas/quotas.ts'
 import { RateLimit } from '../security/quotas/rate-limit.ts'
 import { connectionsPerAddress } from '../settings/connections-per-address.ts'
@@ -52,7 +52,7 @@ export class ConnectionLimits {
     const { clock, security } = this.#broker
     if (this.#isHostFull(host)) return false
     const penaltyMs = security.quotas.connected(host)
-    if (penaltyMs > 0) return new Promise(resolve => clock.after(penaltyMs, () => resolve(false)))
+    if (penaltyMs > 0) return sleep(clock, penaltyMs).then(() => false)
     const entry = this.#entries.get(listener)!
     if (entry.waiting.length === 0 && this.#delayMs(listener, entry) === 0) return true
     if (entry.waiting.length >= maxWaiting) return false

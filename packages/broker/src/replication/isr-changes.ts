@@ -1,5 +1,5 @@
 import { alterPartition, errorCode, errorName } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
@@ -93,7 +93,7 @@ export class IsrChanges {
           log.warn(`In-sync replicas cannot be changed for now: ${(error as Error).message}`)
         hasComplained = true
         this.#waiting.push(...sent)
-        await new Promise<void>(resolve => clock.after(retryMs, resolve))
+        await sleep(clock, retryMs)
       }
     }
     this.#isSending = false

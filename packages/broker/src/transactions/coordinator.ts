@@ -1,5 +1,5 @@
 import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
-import { background, type Log, type Timer } from '@vivarium/platform'
+import { background, type Log, sleep, type Timer } from '@vivarium/platform'
 import { coordinatorErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
@@ -271,7 +271,7 @@ export class TransactionCoordinator {
         if (code === errorCode.NONE) return
         this.#log.warn(`Could not store that the transaction of ${entry.id} is complete (error ${code})`)
         this.unstoredEnds++
-        await new Promise<void>(resolve => this.#broker.clock.after(retryMs, resolve))
+        await sleep(this.#broker.clock, retryMs)
         this.unstoredEnds--
       }
     }

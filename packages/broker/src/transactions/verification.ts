@@ -1,5 +1,5 @@
 import { addPartitionsToTxn, errorCode } from '@vivarium/kafka-protocol'
-import type { Clock, Log } from '@vivarium/platform'
+import { type Clock, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { partitionKey, topicsOf } from '../coordination/topic-partitions.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -108,7 +108,7 @@ export class TransactionVerification {
       }
       // Transactions usually end within milliseconds. The pauses grow with the time waited, so that little of it is lost at the end.
       const pauseMs = Math.min(Math.max((nowMs - startMs) / 4, shortestPauseMs), longestPauseMs)
-      await new Promise<void>(resolve => clock.after(pauseMs, resolve))
+      await sleep(clock, pauseMs)
     }
   }
 

@@ -7,7 +7,7 @@ import {
   type RecordHeader,
   type RecordToWrite,
 } from '@vivarium/kafka-protocol'
-import type { Log } from '@vivarium/platform'
+import { backoff, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../../../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../../../metadata/entity-configs.ts'
 import { planTopic, storeTopic, type TopicHost } from '../../../metadata/topic-creation.ts'
@@ -56,8 +56,7 @@ export function deadLetterSettings(
   return topic === '' ? null : { topic, copies }
 }
 
-const shortestPauseMs = 100
-const longestPauseMs = 10_000
+const retryBackoff = { initialMs: 100, maxMs: 10_000 }
 const readBytes = 1024 * 1024
 /** Bytes of a record besides its key, value and headers, and more than those of a batch. */
 const overheadBytes = 100
@@ -79,7 +78,7 @@ export class DeadLetterWriter {
   async write(from: Source, letters: readonly DeadLetters[]): Promise<boolean> {
     const { clock, configs, settings: ofBroker } = this.#broker
     const { groupId } = from.id
-    for (let pauseMs = shortestPauseMs; from.isCurrent; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+    for (let retries = 0; from.isCurrent; retries++) {
       const settings = deadLetterSettings(ofBroker.values, configs.groupTexts(groupId))
       const problem = settings === null ? 'it has none any more' : await this.#problemOf(settings.topic)
       if (settings === null || problem !== null) {
@@ -89,7 +88,7 @@ export class DeadLetterWriter {
       const code = await this.#writeAll(from, letters, settings)
       if (code === errorCode.NONE) return true
       this.#log.info(`${from} cannot write to ${settings.topic} now: error ${code}`)
-      await new Promise<void>(resolve => clock.after(pauseMs, resolve))
+      await sleep(clock, backoff(retryBackoff, retries, this.#broker.random))
     }
     return false
   }

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { Partition } from '../../../replication/partition.ts'
 import { waitFor } from '../../../replication/purgatory.ts'
 import { groupValue, offsetResetOf } from '../../../settings/group-settings.ts'
@@ -84,7 +84,7 @@ export class Sharing {
     const search = async () => (await this.#broker.tiered?.reads.tryToFind(partition.log, sinceMs)) ?? null
     let remote = await search()
     while (remote === 'unavailable') {
-      await new Promise<void>(resolve => clock.after(searchAgainMs, resolve))
+      await sleep(clock, searchAgainMs)
       remote = partition.isSureLeader ? await search() : null
     }
     const found = remote ?? (await partition.log.offsetForTimestamp(sinceMs))

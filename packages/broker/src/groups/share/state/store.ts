@@ -1,5 +1,5 @@
 import { type Api, errorCode } from '@vivarium/kafka-protocol'
-import { background, type Log } from '@vivarium/platform'
+import { background, backoff, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../../../cluster/broker-channels.ts'
 import { autoCreateTopic, type TopicHost } from '../../../metadata/topic-creation.ts'
 import { type ShareStateCoordinator, shareStateTopic } from './coordinator.ts'
@@ -26,9 +26,8 @@ const passing: ReadonlySet<number> = new Set([
   errorCode.COORDINATOR_LOAD_IN_PROGRESS,
   errorCode.NETWORK_EXCEPTION,
 ])
-const shortestPauseMs = 20
-const longestPauseMs = 500
-const patienceMs = 15_000
+const retryBackoff = { initialMs: 20, maxMs: 500 }
+const retryTimeoutMs = 15_000
 
 /**
  * Reaches the states of share groups, wherever they are coordinated. Repeats what fails while coordinators move. All questions of one
@@ -60,12 +59,13 @@ export class ShareStateStore {
   ): Promise<Answered<A> & { errorCode: number }> {
     const { clock } = this.#broker
     const asked = { ...details, partition: id.partition }
-    const endMs = clock.monotonicMs() + patienceMs
-    for (let pauseMs = shortestPauseMs; ; pauseMs = Math.min(2 * pauseMs, longestPauseMs)) {
+    const endMs = clock.monotonicMs() + retryTimeoutMs
+    for (let retries = 0; ; retries++) {
+      const backoffMs = backoff(retryBackoff, retries, this.#broker.random)
       const answer = await this.#askOnce(operation, id, asked as Asked<A>)
-      const mayRepeat = !this.#isStopped && clock.monotonicMs() + pauseMs < endMs
+      const mayRepeat = !this.#isStopped && clock.monotonicMs() + backoffMs < endMs
       if (!passing.has(answer.errorCode) || !mayRepeat) return answer as Answered<A> & { errorCode: number }
-      await new Promise<void>(resolve => clock.after(pauseMs, resolve))
+      await sleep(clock, backoffMs)
     }
   }
 
