@@ -31,7 +31,18 @@ export interface Disk {
    * process or another one. The lock ends with `release`, or with the process, even after a crash.
    */
   lock(path: string): Promise<FileLock>
+  /**
+   * Returns access for a file system that may hang, such as a network mount. Its calls hold up no others, and reject with ETIMEDOUT after
+   * `timeoutMs`. Missing where calls do not compete for threads.
+   */
+  isolated?(timeoutMs: number): FileAccess
 }
+
+/** The basic operations of a Disk. */
+export type FileAccess = Pick<
+  Disk,
+  'open' | 'rename' | 'remove' | 'makeDirectory' | 'list' | 'stat' | 'syncDirectory'
+>
 
 export interface FileLock {
   release(): void

@@ -13,7 +13,7 @@ export {
   type ReadConfig,
   readConfig,
 } from './config.ts'
-export { type Disk, type DiskFile, type FileLock, FileLockedError } from './disk.ts'
+export { type Disk, type DiskFile, type FileAccess, type FileLock, FileLockedError } from './disk.ts'
 export { Fifo } from './fifo.ts'
 export { type JaasEntry, loginFileKey, parseJaas, parseJaasFile, readLoginFile } from './jaas.ts'
 export { type JvmFlags, readJvmFlags } from './jvm-flags.ts'

@@ -16,6 +16,7 @@ import { dirname } from 'node:path'
 import type { Disk, DiskFile } from '../disk.ts'
 import { mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
+import { isolatedFiles } from './isolated-files.ts'
 import { syncInThread } from './sync-thread.ts'
 
 // Importing node:fs as an ES module creates all its exports, which delays every start.
@@ -88,6 +89,7 @@ export const nodeDisk: Disk = {
     return { totalBytes: blocks * bsize, usableBytes: bavail * bsize }
   },
   lock: lockFile,
+  isolated: timeoutMs => isolatedFiles(timeoutMs, flags),
 }
 
 /** A file of this machine. */
