@@ -28,6 +28,7 @@ export { type GroupMetadataValue, groupMetadataValue } from './group-metadata-va
 export { type OffsetCommitKey, offsetCommitKey } from './offset-commit-key.ts'
 export { type OffsetCommitValue, offsetCommitValue } from './offset-commit-value.ts'
 export {
+  extendedRemoteLogSegmentUpdate,
   type RemoteLogSegmentMetadata,
   type RemoteLogSegmentUpdate,
   remoteLogSegmentMetadata,

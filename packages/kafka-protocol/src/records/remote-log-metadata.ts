@@ -1,4 +1,4 @@
-import { array, bytes, type Infer, int8, int32, int64, string, struct, typed, uuid } from '../schema.ts'
+import { array, bool, bytes, type Infer, int8, int32, int64, string, struct, typed, uuid } from '../schema.ts'
 
 // The records of `__remote_log_metadata`, which lists the segments in remote storage (KIP-405). Their names are those of Apache's
 // JSON files. Apache declares two more types, and never writes them to the topic.
@@ -38,3 +38,13 @@ export const remoteLogSegmentUpdate = typed(
   },
 )
 export type RemoteLogSegmentUpdate = Infer<typeof remoteLogSegmentUpdate.fields>
+
+/** The same record with an extension in a tagged field, which Apache's brokers skip. */
+export const extendedRemoteLogSegmentUpdate = typed(
+  { name: 'RemoteLogSegmentMetadataUpdateRecord', type: 1, versions: [0, 0], flexibleFrom: 0 },
+  {
+    ...remoteLogSegmentUpdate.fields,
+    /** Whether the partition's log has lost the records of the segment. */
+    isOrphaned: bool({ default: false, tag: 20_000, taggedSince: 0 }),
+  },
+)

@@ -1,0 +1,59 @@
+import { api, array, int16, int32, int64, string, uuid } from './schema.ts'
+
+// Requests that only Vivarium's brokers serve. Their keys are far above Apache's, and those of other vendors.
+
+/** Describes what remote storage holds of the topics that have had a name. Any broker answers, from the store alone. */
+export const describeRemoteLogs = api(
+  { key: 20_000, name: 'DescribeRemoteLogs', versions: [0, 0], flexibleFrom: 0 },
+  {
+    topic: string(),
+    /** The zero UUID lists all logs, without their lineages. */
+    topicId: uuid(),
+    partition: int32(),
+  },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    errorMessage: string({ nullableSince: 0, default: null }),
+    logs: array({
+      topicId: uuid(),
+      partition: int32(),
+      /** An error message for each damaged segment. */
+      unreadable: array(string()),
+      /** The newest first. End offsets are exclusive. */
+      lineages: array({
+        leaderEpoch: int32(),
+        startOffset: int64(),
+        endOffset: int64(),
+        segmentCount: int32(),
+        sizeBytes: int64(),
+        maxTimestampMs: int64(),
+        gaps: array({ startOffset: int64(), endOffset: int64() }),
+        openTransactions: array({ producerId: int64(), firstOffset: int64() }),
+      }),
+    }),
+  },
+)
+
+/** Asks the leader of an empty partition to fill it from remote storage. After REQUEST_TIMED_OUT, the same request waits again. */
+export const restoreRemoteLog = api(
+  { key: 20_001, name: 'RestoreRemoteLog', versions: [0, 0], flexibleFrom: 0 },
+  {
+    topic: string(),
+    partition: int32(),
+    sourceTopic: string(),
+    sourceTopicId: uuid(),
+    /** The lineage, as DescribeRemoteLogs has described it. */
+    leaderEpoch: int32(),
+    endOffset: int64(),
+    timeoutMs: int32(),
+  },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    errorMessage: string({ nullableSince: 0, default: null }),
+    copiedBytes: int64(),
+    /** End of the restored log, with the markers of aborted transactions. */
+    logEndOffset: int64({ default: -1 }),
+  },
+)
