@@ -48,6 +48,7 @@ const mayImport: Record<string, readonly string[]> = {
     'simulator',
     'zookeeper-protocol',
     'kafka-protocol',
+    'log-storage',
     'zookeeper-client',
     'kafka-client',
     'zookeeper-server',

@@ -1,9 +1,18 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { LeaderEpochs, type RemoteSegment, type SegmentInfo } from '@vivarium/log-storage'
+import { MalformedBytesError } from '@vivarium/bytes'
+import {
+  LeaderEpochs,
+  type RemoteSegment,
+  type SegmentIndexes,
+  type SegmentInfo,
+} from '@vivarium/log-storage'
+import { findLineages } from '../src/tiering/lineages.ts'
 import { readEvent, writeSegment, writeState } from '../src/tiering/metadata-events.ts'
 import { RemoteLog, type SegmentState } from '../src/tiering/remote-log.ts'
 import {
+  expiredOrphans,
+  orphanChanges,
   segmentsToCopy,
   segmentsToDelete,
   startAfterExpiry,
@@ -125,12 +134,97 @@ test('old records expire, and a log begins where remote storage does', () => {
 })
 
 test('a leader deletes expired segments, and what earlier leaders have left incomplete', () => {
-  const remote = remoteLog('0-9@1', '10-19@1', segment('10-19@2', { createdMs: nowMs }), '12-19@2')
+  const remote = remoteLog('0-9@1', '10-19@1', '12-19@2')
   remote.add(segment('20-29@1'), 'copying')
   remote.add(segment('30-39@1'), 'copying')
   remote.add(segment('40-49@1'), 'deleting')
   const isOurs = ({ id }: RemoteSegment) => id === '30-39@1'
-  const due = segmentsToDelete(remote, localLog({ 1: 0 }, [50], 10), isOurs, nowMs + 1)
-  // A segment of another history stays for a day: after an unclean election, its history may come back.
-  assert.deepEqual(due.map(({ id }) => id).sort(), ['0-9@1', '12-19@2', '20-29@1', '40-49@1'])
+  const due = segmentsToDelete(remote, localLog({ 1: 0 }, [50], 10), isOurs)
+  assert.deepEqual(ids(due), ['0-9@1', '20-29@1', '40-49@1'])
+})
+
+function ids(segments: readonly RemoteSegment[]): string[] {
+  return segments.map(({ id }) => id).sort()
+}
+
+test('segments become orphans when the log loses their records, and cease to be when it gets them back', () => {
+  const remote = remoteLog('0-9@1', '10-19@1', '10-19@2')
+  const changes = (log: TieredLog) => {
+    const { orphaned, recovered } = orphanChanges(remote, log, log.leaderEpochs)
+    for (const { id } of orphaned) remote.update(id, 'copied', true)
+    for (const { id } of recovered) remote.update(id, 'copied', false)
+    return ids(remote.orphans)
+  }
+  assert.deepEqual(changes(localLog({ 1: 0, 2: 10 }, [20])), ['10-19@1'])
+  assert.deepEqual(changes(localLog({ 3: 0 }, [0])), ['0-9@1', '10-19@1', '10-19@2'])
+  const later = localLog({ 3: 50 }, [50], 50)
+  assert.equal(changes(later).length, 3, 'the log has forgotten its first epochs')
+  assert.deepEqual(
+    segmentsToDelete(remote, later, () => false),
+    [],
+  )
+  assert.deepEqual(changes(localLog({ 1: 0, 4: 20 }, [20])), ['10-19@2'])
+})
+
+test('orphans expire by the retention of their topic, the oldest first', () => {
+  const old = { maxTimestampMs: nowMs - 9 * day, createdMs: 0 }
+  const remote = remoteLog(segment('0-9@1', old), '10-19@1', '0-9@2')
+  for (const id of ['0-9@1', '10-19@1']) remote.update(id, 'copied', true)
+  // The log has 150 bytes, and its orphans 200.
+  const log = localLog({ 2: 0 }, [10])
+  const expired = (limits: object) => ids(expiredOrphans(log, remote, { ...noLimits, ...limits }, nowMs))
+  assert.deepEqual(expired({}), [])
+  assert.deepEqual(expired({ retentionMs: 2 * day }), ['0-9@1'])
+  assert.deepEqual(
+    [251, 250, 150].map(retentionBytes => expired({ retentionBytes }).length),
+    [0, 1, 2],
+  )
+  assert.equal(startAfterExpiry(log, remote, { ...noLimits, retentionBytes: 150 }, nowMs), 0)
+})
+
+test('records that two leaders have copied count once for retention', () => {
+  const remote = remoteLog('0-9@1', '10-19@1', segment('10-19@1', { id: 'again' }))
+  assert.equal(
+    startAfterExpiry(localLog({ 1: 0 }, [20]), remote, { ...noLimits, retentionBytes: 200 }, nowMs),
+    0,
+  )
+})
+
+/** `histories` gives the epochs that the indexes of a segment hold, by its last epoch. */
+async function lineagesOf(
+  histories: Record<number, Record<number, number>>,
+  ...texts: string[]
+): Promise<string[]> {
+  const { lineages, unreadable } = await findLineages(
+    texts.map(text => segment(text)),
+    async ({ id, epochs }) => {
+      const history = histories[epochs[0]!.epoch]
+      if (history === undefined) throw new MalformedBytesError(`${id} is damaged`)
+      return {
+        epochs: localLog(history, [0]).leaderEpochs.entries,
+        openTransactions: [],
+      } as unknown as SegmentIndexes
+    },
+  )
+  const described = lineages.map(
+    ({ startOffset, runs }) =>
+      `from ${startOffset}: ${runs.map(run => run.segments.map(({ id }) => id).join(' ')).join(' | ')}`,
+  )
+  return [...described, ...unreadable]
+}
+
+test('a lineage has only segments of one history, whatever else has the same offsets', async () => {
+  // The replica of epoch 1 was away during epoch 2, and then won an unclean election.
+  const histories = { 1: { 1: 0 }, 2: { 2: 0 }, 3: { 1: 0, 3: 10 } }
+  assert.deepEqual(
+    await lineagesOf(histories, '0-9@1', '10-19@1', '0-9@2', '10-19@3', '12-15@3', '30-39@3'),
+    ['from 0: 0-9@1 10-19@3 | 30-39@3', 'from 0: 0-9@2', 'from 0: 0-9@1 10-19@1'],
+  )
+})
+
+test('a lineage leaves out deleted records and damaged segments', async () => {
+  assert.deepEqual(await lineagesOf({ 1: { 1: 13 } }, '0-9@1', '10-19@1', '20-29@2'), [
+    'from 13: 10-19@1',
+    '20-29@2 is damaged',
+  ])
 })

@@ -19,15 +19,31 @@ export {
   MissingObjectError,
   type ObjectContent,
   type ObjectStore,
+  paced,
   persistent,
   withPrefix,
 } from './remote/object-store.ts'
 export { RemoteReader, type RemoteReaderSettings } from './remote/remote-reader.ts'
 export { findRemoteTimestamp } from './remote/remote-search.ts'
-export { folderOf, type RemotePart, type RemoteSegment, segmentIdOf } from './remote/remote-segment.ts'
+export {
+  folderOf,
+  type RemotePart,
+  type RemotePartition,
+  type RemoteSegment,
+  type SegmentName,
+  segmentIdOf,
+} from './remote/remote-segment.ts'
+export { abortingContent, copiedContent } from './remote/restored-segments.ts'
 export { type S3Settings, S3Store } from './remote/s3-store.ts'
 export type { SegmentIndexes } from './remote/segment-indexes.ts'
-export { removeSegments, storeSegment } from './remote/segment-objects.ts'
+export {
+  hasSegment,
+  listSegments,
+  readSegment,
+  removeSegments,
+  type SegmentContent,
+  storeSegment,
+} from './remote/segment-objects.ts'
 export type { SegmentInfo, TimestampedOffset } from './segment-info.ts'
 export type { LocalRetention, TopicLogConfig } from './topic-log-config.ts'
 export { Turns } from './turns.ts'

@@ -1,8 +1,5 @@
 import type { Broker } from '../broker.ts'
 
-/** Remote storage may fail for so long before it counts as a problem. */
-const toleratedStallMs = 120_000
-
 /** The phase of a broker's run. */
 export type Phase = 'starting' | 'running' | 'stopping'
 
@@ -40,11 +37,7 @@ export function problemsOf({ zookeeper, replicas, tiered }: Broker): string[] {
     problems.push(
       `Partitions whose records are lost, because the disk came back empty while this broker led them: ${replicas.lostLogs}.`,
     )
-  const stalled = tiered?.stalled ?? null
-  if (stalled !== null && stalled.forMs > toleratedStallMs)
-    problems.push(
-      `Segments of ${stalled.name} have waited ${Math.round(stalled.forMs / 60_000)} minutes for remote storage, and fill the disk: ${stalled.message.replace(/\.$/, '')}.`,
-    )
+  problems.push(...(tiered?.problems() ?? []))
   if (refusing > 0)
     problems.push(`Partitions that refuse acks=all, because too few replicas are in sync: ${refusing}.`)
   if (behind > 0) problems.push(`Other partitions with a replica that is not in sync: ${behind}.`)

@@ -6,6 +6,8 @@ import type { TieredStorage } from '../tiering/tiered-storage.ts'
 
 type RemoteMetric = Metric<{ readonly broker: Broker }>
 
+const apache = 'kafka_server_brokertopicmetrics_'
+
 /** Metrics of tiered storage under Apache's names. There are none while it is off. */
 // biome-ignore format: one line for each metric
 export const remoteMetrics: readonly RemoteMetric[] = [
@@ -17,10 +19,10 @@ export const remoteMetrics: readonly RemoteMetric[] = [
   meter('remotefetcherrors', 'Reads from remote storage that failed.', t => t.reader.counts.errors),
   meter('remotedeleterequests', 'Segments whose deletion from remote storage began.', t => t.upkeep.counts.deletions),
   meter('remotedeleteerrors', 'Deletions from remote storage that failed.', t => t.upkeep.counts.failedDeletions),
-  eachTopic('remotecopylagbytes', 'Bytes in closed segments that still have to be copied to remote storage.', p => waiting(p).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)),
-  eachTopic('remotecopylagsegments', 'Closed segments that still have to be copied to remote storage.', p => waiting(p).length),
-  eachTopic('remotelogsizebytes', 'Bytes of a topic in remote storage.', (_, remote) => (remote?.copied ?? []).reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)),
-  eachTopic('remotelogmetadatacount', 'Segments of a topic in remote storage, incomplete ones included.', (_, remote) => remote?.size ?? 0),
+  eachTopic(`${apache}remotecopylagbytes`, 'Bytes in closed segments that still have to be copied to remote storage.', p => totalBytes(waiting(p))),
+  eachTopic(`${apache}remotecopylagsegments`, 'Closed segments that still have to be copied to remote storage.', p => waiting(p).length),
+  eachTopic(`${apache}remotelogsizebytes`, 'Bytes of a topic in remote storage.', (_, remote) => totalBytes(remote?.copied)),
+  eachTopic(`${apache}remotelogmetadatacount`, 'Segments of a topic in remote storage, incomplete ones included.', (_, remote) => remote?.size ?? 0),
   {
     name: 'vivarium_remote_storage_requests_total',
     kind: 'counter',
@@ -33,10 +35,26 @@ export const remoteMetrics: readonly RemoteMetric[] = [
     about: 'How long remote storage has failed for the partition that has waited longest. Not a metric of Apache’s.',
     read: ({ broker: { tiered } }) => (tiered === null ? [] : [[{}, (tiered.stalled?.forMs ?? 0) / 1000]]),
   },
+  {
+    name: 'vivarium_remote_storage_read_failing_seconds',
+    kind: 'gauge',
+    about: 'How long reads from remote storage have kept failing, in the partition where that is longest. Not a metric of Apache’s.',
+    read: ({ broker: { tiered } }) => (tiered === null ? [] : [[{}, failingSeconds(tiered)]]),
+  },
+  eachTopic('vivarium_remote_storage_orphaned_segments', 'Segments in remote storage whose records the log has lost. Not a metric of Apache’s.', (_, remote) => remote?.orphans.length ?? 0),
+  eachTopic('vivarium_remote_storage_orphaned_bytes', 'Bytes in remote storage whose records the log has lost. Not a metric of Apache’s.', (_, remote) => totalBytes(remote?.orphans)),
 ]
 
+function failingSeconds({ reads: { failing } }: TieredStorage): number {
+  return failing === null ? 0 : (failing.lastMs - failing.sinceMs) / 1000
+}
+
+function totalBytes(segments: readonly { sizeBytes: number }[] = []): number {
+  return segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
+}
+
 function meter(name: string, about: string, read: (tiered: TieredStorage) => number): RemoteMetric {
-  const full = `kafka_server_brokertopicmetrics_${name}`
+  const full = `${apache}${name}`
   return {
     name: `${full}_total`,
     alias: `${full}persec`,
@@ -53,7 +71,7 @@ function eachTopic(
   read: (partition: Partition, remote: RemoteLog | null) => number,
 ): RemoteMetric {
   return {
-    name: `kafka_server_brokertopicmetrics_${name}`,
+    name,
     kind: 'gauge',
     about,
     read: ({ broker: { tiered, replicas } }) => {

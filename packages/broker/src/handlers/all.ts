@@ -72,3 +72,5 @@ export * as readShareGroupStateSummary from './87-read-share-group-state-summary
 export * as describeShareGroupOffsets from './90-describe-share-group-offsets.ts'
 export * as alterShareGroupOffsets from './91-alter-share-group-offsets.ts'
 export * as deleteShareGroupOffsets from './92-delete-share-group-offsets.ts'
+export * as describeRemoteLogs from './20000-describe-remote-logs.ts'
+export * as restoreRemoteLog from './20001-restore-remote-log.ts'

@@ -6,6 +6,7 @@ import {
   errorCode,
 } from '@vivarium/kafka-protocol'
 import type { ClusterFeatures, FeatureName } from '../metadata/cluster-features.ts'
+import type { BrokerSettings } from '../settings.ts'
 
 /** Versions that are announced to clients only while a feature is on. */
 export interface Extension {
@@ -20,12 +21,15 @@ export interface Supported {
   /** Oldest and newest supported version. */
   readonly versions: readonly [number, number]
   readonly extension?: Extension | undefined
+  /** Whether ApiVersions lists it; by default it does. */
+  readonly isAnnounced?: (abilities: Abilities) => boolean
 }
 
 /** The parts of a broker that ApiVersions reports. */
 export interface Abilities {
   readonly handlers: readonly Supported[]
   readonly features: ClusterFeatures
+  readonly settings: BrokerSettings
 }
 
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9\-.]*$/
@@ -55,10 +59,13 @@ export function answerVersions(
   }
 }
 
-export function versionsToTell({ handlers, features }: Abilities): ApiVersionsResponse['apiKeys'] {
-  return handlers.map(({ api, versions, extension }) => {
-    const isExtended = extension === undefined || features.level(extension.feature) > 0
-    const [minVersion, maxVersion] = isExtended ? versions : extension.otherwise
-    return { apiKey: api.key, minVersion, maxVersion }
-  })
+export function versionsToTell(abilities: Abilities): ApiVersionsResponse['apiKeys'] {
+  const { handlers, features } = abilities
+  return handlers
+    .filter(({ isAnnounced }) => isAnnounced?.(abilities) ?? true)
+    .map(({ api, versions, extension }) => {
+      const isExtended = extension === undefined || features.level(extension.feature) > 0
+      const [minVersion, maxVersion] = isExtended ? versions : extension.otherwise
+      return { apiKey: api.key, minVersion, maxVersion }
+    })
 }

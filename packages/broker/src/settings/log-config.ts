@@ -1,6 +1,7 @@
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { LogManagerSettings, TopicLogConfig } from '@vivarium/log-storage'
 import type { BrokerValues } from './keys.ts'
+import { withRemoteStorage } from './remote-log-config.ts'
 
 /** Settings of a topic's log: the topic's own (`topic`, as text by key), otherwise the broker's. */
 export function topicLogConfig(
@@ -21,24 +22,14 @@ export function topicLogConfig(
   }
   const ownRetentionMs = number('retention.ms', retentionMs(values))
   const ownRetentionBytes = number('retention.bytes', values['log.retention.bytes'])
-  return {
+  const config: TopicLogConfig = {
     segmentBytes: number('segment.bytes', values['log.segment.bytes']),
     segmentMs: number('segment.ms', values['log.roll.ms'] ?? values['log.roll.hours'] * 3_600_000),
     indexIntervalBytes: number('index.interval.bytes', values['log.index.interval.bytes']),
     indexSizeBytes: number('segment.index.bytes', values['log.index.size.max.bytes']),
     retentionMs: ownRetentionMs,
     retentionBytes: ownRetentionBytes,
-    localRetention:
-      usesRemoteStorage(topic) && values['remote.log.storage.system.enable']
-        ? {
-            ms: localLimit(number('local.retention.ms', values['log.local.retention.ms']), ownRetentionMs),
-            bytes: localLimit(
-              number('local.retention.bytes', values['log.local.retention.bytes']),
-              ownRetentionBytes,
-            ),
-            areCopied: !isTrue(topic.get('remote.log.copy.disable')),
-          }
-        : null,
+    localRetention: null,
     maxMessageBytes: number('max.message.bytes', values['message.max.bytes']),
     cleanupPolicy: text('cleanup.policy', values['log.cleanup.policy'].join(','))
       .split(',')
@@ -64,6 +55,12 @@ export function topicLogConfig(
     maxCompactionLagMs: number('max.compaction.lag.ms', values['log.cleaner.max.compaction.lag.ms']),
     deleteRetentionMs: number('delete.retention.ms', values['log.cleaner.delete.retention.ms']),
   }
+  if (!usesRemoteStorage(topic) || !values['remote.log.storage.system.enable']) return config
+  return withRemoteStorage(config, {
+    ms: number('local.retention.ms', values['log.local.retention.ms']),
+    bytes: number('local.retention.bytes', values['log.local.retention.bytes']),
+    areCopied: !isTrue(topic.get('remote.log.copy.disable')),
+  })
 }
 
 /** Whether a topic with these settings of its own keeps old segments in remote storage. */
@@ -74,11 +71,6 @@ export function usesRemoteStorage(topic: ReadonlyMap<string, string>): boolean {
 /** Kafka accepts any case. */
 function isTrue(text: string | undefined): boolean {
   return text?.trim().toLowerCase() === 'true'
-}
-
-/** −2 stands for the limit of the whole topic. */
-function localLimit(local: number, total: number): number {
-  return local === -2 ? total : local
 }
 
 /** `producer` keeps what producers chose, and `uncompressed` is Kafka's word for no codec. */

@@ -2,8 +2,14 @@ import { DirectoryStore, type ObjectStore, S3Store, withPrefix } from '@vivarium
 import type { Disk } from '@vivarium/platform'
 import type { RemoteStore } from './remote-store.ts'
 
+/** Time after which a shared folder that does not answer counts as failed. */
+const folderTimeoutMs = 30_000
+
 /** Rejects with a ConfigError if the library for S3 is missing. */
 export async function openStore(disk: Disk, store: RemoteStore): Promise<ObjectStore> {
-  const opened = store.kind === 's3' ? await S3Store.open(store.bucket) : new DirectoryStore(disk, store.path)
+  const opened =
+    store.kind === 's3'
+      ? await S3Store.open(store.bucket)
+      : new DirectoryStore(disk.isolated?.(folderTimeoutMs) ?? disk, store.path, { mustExist: true })
   return withPrefix(opened, store.prefix)
 }

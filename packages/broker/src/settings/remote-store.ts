@@ -16,6 +16,7 @@ export function readRemoteStore(
   given: ReadonlyMap<string, Property>,
 ): RemoteStore | null {
   if (!values['remote.log.storage.system.enable']) return null
+  refuseEncryption(values, given)
   const need = (key: keyof BrokerValues, example: string): string => {
     const value = values[key]
     if (typeof value !== 'string' || value === '') throw missingKey(key, example, file, given)
@@ -45,5 +46,25 @@ export function readRemoteStore(
       storageClass: values['rsm.config.storage.s3.storage.class'],
       accessKey: id === null || secret === null ? null : { id, secret },
     },
+  }
+}
+
+/** Keys of Aiven's plugin that ask the service to encrypt objects. */
+const serverSideEncryption = /^rsm\.config\.storage\..*\b(sse|kms|encryption)\b/
+
+/** Without this check, segments would be uploaded in clear although the operator has asked for encryption. */
+function refuseEncryption(values: BrokerValues, given: ReadonlyMap<string, Property>): void {
+  for (const [key, { value, where }] of given) {
+    const isAsked =
+      key === 'rsm.config.encryption.enabled'
+        ? values[key]
+        : serverSideEncryption.test(key) && !/^(false|none|)$/i.test(value.trim())
+    if (isAsked)
+      throw new ConfigError({
+        key,
+        where,
+        problem: 'asks for encryption, which this broker does not support for remote segments',
+        fix: 'remove it, and turn on the default encryption of the bucket instead. Segments that Aiven’s plugin has encrypted cannot be read',
+      })
   }
 }

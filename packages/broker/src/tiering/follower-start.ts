@@ -55,6 +55,6 @@ async function isInLeadersLog(
   )
   const end = response.topics[0]?.partitions[0]
   if (end === undefined || end.errorCode !== errorCode.NONE)
-    throw new Error(`the leader does not tell its epochs (${errorName(end?.errorCode ?? -1)})`)
+    throw new Error(`the leader refused OffsetForLeaderEpoch (${errorName(end?.errorCode ?? -1)})`)
   return end.leaderEpoch === leaderEpoch && end.endOffset > endOffset
 }

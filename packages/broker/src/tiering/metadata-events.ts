@@ -1,8 +1,8 @@
 import {
   decodeTyped,
   encodeTyped,
+  extendedRemoteLogSegmentUpdate,
   remoteLogSegmentMetadata,
-  remoteLogSegmentUpdate,
 } from '@vivarium/kafka-protocol'
 import type { RemoteSegment } from '@vivarium/log-storage'
 import { type SegmentState, segmentStates } from './remote-log.ts'
@@ -10,9 +10,9 @@ import { type SegmentState, segmentStates } from './remote-log.ts'
 /** A record of `__remote_log_metadata`: a new segment, or the next state of a known one. */
 export type MetadataEvent =
   | { kind: 'segment'; segment: RemoteSegment; state: SegmentState }
-  | { kind: 'state'; id: string; topicId: string; partition: number; state: SegmentState }
+  | { kind: 'state'; id: string; topicId: string; partition: number; state: SegmentState; isOrphaned?: true }
 
-const schemas = [remoteLogSegmentMetadata, remoteLogSegmentUpdate] as const
+const schemas = [remoteLogSegmentMetadata, extendedRemoteLogSegmentUpdate] as const
 
 function idOf({ id, topic, topicId, partition }: RemoteSegment) {
   return { topicIdPartition: { name: topic, id: topicId, partition }, id }
@@ -39,13 +39,14 @@ export function writeSegment(segment: RemoteSegment): Buffer {
 export function writeState(
   segment: RemoteSegment,
   state: SegmentState,
-  { brokerId, nowMs }: { brokerId: number; nowMs: number },
+  { brokerId, nowMs, isOrphaned = false }: { brokerId: number; nowMs: number; isOrphaned?: boolean },
 ): Buffer {
-  return encodeTyped(remoteLogSegmentUpdate, 0, {
+  return encodeTyped(extendedRemoteLogSegmentUpdate, 0, {
     remoteLogSegmentId: idOf(segment),
     brokerId,
     eventTimestampMs: nowMs,
     remoteLogSegmentState: segmentStates.indexOf(state),
+    isOrphaned,
   })
 }
 
@@ -58,7 +59,8 @@ export function readEvent(bytes: Buffer): MetadataEvent | null {
   const { name: topic, id: topicId, partition } = topicIdPartition
   const state = segmentStates[value.remoteLogSegmentState]
   if (state === undefined) return null
-  if (!('startOffset' in value)) return { kind: 'state', id, topicId, partition, state }
+  if (!('startOffset' in value))
+    return { kind: 'state', id, topicId, partition, state, ...(value.isOrphaned && { isOrphaned: true }) }
   const segment = {
     id,
     topic,

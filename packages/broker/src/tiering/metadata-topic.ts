@@ -10,8 +10,8 @@ import {
   produce,
   remoteLogPartition,
 } from '@vivarium/kafka-protocol'
-import type { RemoteSegment } from '@vivarium/log-storage'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import type { RemotePartition, RemoteSegment } from '@vivarium/log-storage'
+import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { readEvent, writeSegment, writeState } from './metadata-events.ts'
@@ -26,7 +26,9 @@ const latestOffset = -1
 const earliestOffset = -2
 /** How long a leader may hold back an answer without records. */
 const waitMs = 1_000
-const retryMs = 500
+const retryBackoffMs = 500
+/** Keeps a batch of changes well below `message.max.bytes`. */
+const maxChangesPerBatch = 500
 const maxBytes = 4 * 1024 * 1024
 const purpose = 'remote log metadata'
 
@@ -95,7 +97,7 @@ export class MetadataTopic {
   }
 
   /** The list for a partition as far as it has been read. Empty if there is none yet. */
-  logOf(of: Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>): RemoteLog | null {
+  logOf(of: RemotePartition): RemoteLog | null {
     const reading = this.#readings.get(this.partitionFor(of.topicId, of.partition))
     return reading === undefined ? null : logIn(reading, of)
   }
@@ -126,22 +128,48 @@ export class MetadataTopic {
 
   // ---- writing -------------------------------------------------------------------------------------------------------------
 
-  /** Announces a segment. Resolves when all brokers will learn of it, whatever happens to this one. */
-  announce(segment: RemoteSegment): Promise<void> {
-    return this.#write(segment, writeSegment(segment))
+  /** Announces segments of one partition. Resolves when all brokers will learn of them, whatever happens to this one. */
+  announce(segments: readonly RemoteSegment[]): Promise<void> {
+    return this.#writeAll(segments, segment => [writeSegment(segment)])
   }
 
-  /** Stores the next state of a segment, and returns the state that counts: another leader may have given the segment up. */
-  async advance(segment: RemoteSegment, state: SegmentState): Promise<SegmentState> {
+  /** Stores the next state of segments of one partition. Returns false if another leader has moved one of them further. */
+  async advance(
+    segments: readonly RemoteSegment[],
+    state: SegmentState,
+    isOrphaned = false,
+  ): Promise<boolean> {
+    await this.#writeAll(segments, segment => [this.#stateChange(segment, state, isOrphaned)])
+    return segments.every(segment => (this.logOf(segment)?.stateOf(segment.id) ?? 'deleted') === state)
+  }
+
+  /** Lists complete segments of one partition as orphans. Both events of a segment are in one batch, or it might count as unfinished. */
+  adopt(segments: readonly RemoteSegment[]): Promise<void> {
+    return this.#writeAll(segments, segment => [
+      writeSegment(segment),
+      this.#stateChange(segment, 'copied', true),
+    ])
+  }
+
+  #stateChange(segment: RemoteSegment, state: SegmentState, isOrphaned: boolean): Buffer {
     const { id, clock } = this.#host
-    await this.#write(segment, writeState(segment, state, { brokerId: id, nowMs: clock.wallMs() }))
-    return this.logOf(segment)?.stateOf(segment.id) ?? 'deleted'
+    return writeState(segment, state, { brokerId: id, nowMs: clock.wallMs(), isOrphaned })
   }
 
-  async #write(segment: RemoteSegment, value: Buffer): Promise<void> {
-    const index = this.partitionFor(segment.topicId, segment.partition)
+  async #writeAll(
+    segments: readonly RemoteSegment[],
+    events: (segment: RemoteSegment) => Buffer[],
+  ): Promise<void> {
+    for (let at = 0; at < segments.length; at += maxChangesPerBatch)
+      await this.#write(segments[at]!, segments.slice(at, at + maxChangesPerBatch).flatMap(events))
+  }
+
+  async #write({ topicId, partition }: RemotePartition, values: readonly Buffer[]): Promise<void> {
+    const index = this.partitionFor(topicId, partition)
     const { channels, clock } = this.#host
-    const records = buildBatch({ records: [{ key: null, value, timestampMs: clock.wallMs() }] })
+    const records = buildBatch({
+      records: values.map(value => ({ key: null, value, timestampMs: clock.wallMs() })),
+    })
     const response = await channels.request(
       this.#knownLeaderOf(index),
       produce,
@@ -156,7 +184,7 @@ export class MetadataTopic {
     const result = response.responses[0]?.partitionResponses[0]
     if (result === undefined || result.errorCode !== errorCode.NONE)
       throw new Error(`${metadataTopic}-${index} refused a change: ${errorName(result?.errorCode ?? -1)}`)
-    await this.#reached(index, result.baseOffset + 1)
+    await this.#reached(index, result.baseOffset + values.length)
   }
 
   // ---- reading -------------------------------------------------------------------------------------------------------------
@@ -187,9 +215,7 @@ export class MetadataTopic {
     const found = response.topics[0]?.partitions[0]
     // A new leader answers OFFSET_NOT_AVAILABLE until it knows which records are on all replicas.
     if (found === undefined || found.errorCode !== errorCode.NONE)
-      throw new Error(
-        `${metadataTopic}-${index} does not tell its offsets: ${errorName(found?.errorCode ?? -1)}`,
-      )
+      throw new Error(`${metadataTopic}-${index} refused ListOffsets: ${errorName(found?.errorCode ?? -1)}`)
     return found.offset
   }
 
@@ -214,7 +240,7 @@ export class MetadataTopic {
         if (!hasComplained)
           this.#log.warn(`Cannot read ${metadataTopic} from broker ${leader}: ${(error as Error).message}`)
         hasComplained = true
-        await new Promise<void>(resolve => this.#host.clock.after(retryMs, resolve))
+        await sleep(this.#host.clock, retryBackoffMs)
       }
     }
     this.#leaders.delete(leader)
@@ -254,11 +280,19 @@ export class MetadataTopic {
       const reading = readings.find(({ index }) => index === partition.partitionIndex)
       if (reading === undefined) continue
       if (partition.errorCode === errorCode.NONE) this.#take(reading, partition)
-      // The topic was created again.
-      else if (partition.errorCode === errorCode.OFFSET_OUT_OF_RANGE) reading.offset = null
+      else if (partition.errorCode === errorCode.OFFSET_OUT_OF_RANGE) this.#reset(reading)
       else problem = `partition ${reading.index} answers ${errorName(partition.errorCode)}`
     }
     if (problem !== null) throw new Error(problem)
+  }
+
+  /** The topic has lost records, or was created again. Leaders then find their segments in remote storage. */
+  #reset(reading: Reading): void {
+    this.#log.warn(
+      `${metadataTopic}-${reading.index} no longer has offset ${reading.offset}; reading it from its start`,
+    )
+    reading.offset = null
+    reading.logs.clear()
   }
 
   #take(reading: Reading, { records }: FetchResponse['responses'][number]['partitions'][number]): void {
@@ -279,7 +313,7 @@ export class MetadataTopic {
   }
 }
 
-function logIn({ logs }: Reading, of: Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>): RemoteLog {
+function logIn({ logs }: Reading, of: RemotePartition): RemoteLog {
   const key = `${of.topicId} ${of.partition}`
   const known = logs.get(key)
   if (known !== undefined) return known
@@ -292,5 +326,5 @@ function apply(reading: Reading, value: Buffer): void {
   const event = readEvent(value)
   if (event?.kind === 'segment') logIn(reading, event.segment).add(event.segment, event.state)
   else if (event?.kind === 'state')
-    reading.logs.get(`${event.topicId} ${event.partition}`)?.update(event.id, event.state)
+    reading.logs.get(`${event.topicId} ${event.partition}`)?.update(event.id, event.state, event.isOrphaned)
 }

@@ -1,4 +1,4 @@
-import type { LeaderEpochs, RemoteSegment } from '@vivarium/log-storage'
+import type { LeaderEpochs, RemotePartition, RemoteSegment } from '@vivarium/log-storage'
 
 /**
  * How far a segment is, in Apache's order. It only moves forward, so events may arrive twice:
@@ -12,11 +12,13 @@ export const segmentStates = ['copying', 'copied', 'deleting', 'deleted'] as con
 export type SegmentState = (typeof segmentStates)[number]
 
 /** Number of abandoned copies that are remembered. */
-const mostAbandoned = 100
+const maxAbandoned = 100
 
 export interface ListedSegment {
   readonly segment: RemoteSegment
   state: SegmentState
+  /** Whether a leader has noted that its log lost these records, through a lost disk or an unclean election. */
+  isOrphaned: boolean
 }
 
 /** Lists the segments of a partition in remote storage, according to `__remote_log_metadata`. Pure. */
@@ -29,25 +31,32 @@ export class RemoteLog {
   #copied: readonly RemoteSegment[] | null = []
   #abandoned: readonly RemoteSegment[] = []
 
-  constructor({ topic, topicId, partition }: Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>) {
+  constructor({ topic, topicId, partition }: RemotePartition) {
     this.topic = topic
     this.topicId = topicId
     this.partition = partition
   }
 
   add(segment: RemoteSegment, state: SegmentState): void {
-    if (!this.#segments.has(segment.id)) this.#segments.set(segment.id, { segment, state: 'copying' })
+    if (!this.#segments.has(segment.id))
+      this.#segments.set(segment.id, { segment, state: 'copying', isOrphaned: false })
     this.update(segment.id, state)
   }
 
-  update(id: string, state: SegmentState): void {
+  update(id: string, state: SegmentState, isOrphaned = false): void {
     const listed = this.#segments.get(id)
-    if (listed === undefined || segmentStates.indexOf(state) <= segmentStates.indexOf(listed.state)) return
+    if (listed === undefined) return
+    if (state === 'copied') listed.isOrphaned = isOrphaned
+    if (segmentStates.indexOf(state) <= segmentStates.indexOf(listed.state)) return
     if (listed.state === 'copying' && state !== 'copied')
-      this.#abandoned = [...this.#abandoned.slice(1 - mostAbandoned), listed.segment]
+      this.#abandoned = [...this.#abandoned.slice(1 - maxAbandoned), listed.segment]
     listed.state = state
     if (state === 'deleted') this.#segments.delete(id)
     this.#copied = null
+  }
+
+  segment(id: string): RemoteSegment | undefined {
+    return this.#segments.get(id)?.segment
   }
 
   stateOf(id: string): SegmentState {
@@ -72,6 +81,11 @@ export class RemoteLog {
     return this.#copied
   }
 
+  /** The copied segments that a leader has marked as orphans. */
+  get orphans(): readonly RemoteSegment[] {
+    return this.copied.filter(({ id }) => this.#segments.get(id)!.isOrphaned)
+  }
+
   /** Segments that were given up before their copy was complete. Their writer may not have known, and stored more objects. */
   get abandoned(): readonly RemoteSegment[] {
     return this.#abandoned
@@ -81,36 +95,61 @@ export class RemoteLog {
     this.#abandoned = this.#abandoned.filter(each => each !== segment)
   }
 
-  /** Returns the copied segment that holds `offset` of the log with these epochs; null if there is none. */
-  find(offset: number, epochs: LeaderEpochs): RemoteSegment | null {
+  /** Returns a copied segment that holds `offset` of the log with these epochs; null if there is none. */
+  find(
+    offset: number,
+    epochs: LeaderEpochs,
+    accepts: (segment: RemoteSegment) => boolean = () => true,
+  ): RemoteSegment | null {
     const { copied } = this
     // Those of different leaders may overlap.
     for (let at = countUpTo(copied, offset) - 1; at >= 0; at--) {
       const segment = copied[at]!
-      if (offset <= segment.endOffset && isPartOf(segment, epochs)) return segment
+      if (offset <= segment.endOffset && isPartOf(segment, epochs) && accepts(segment)) return segment
     }
     return null
   }
 
+  /** Like `find`, but for an offset in a gap between two segments, which a restore can leave, it returns the later one. */
+  findOrNext(offset: number, epochs: LeaderEpochs): RemoteSegment | null {
+    const found = this.find(offset, epochs)
+    if (found !== null) return found
+    const own = this.copied.filter(
+      segment => isPartOf(segment, epochs) && !this.#segments.get(segment.id)!.isOrphaned,
+    )
+    const earlier = countUpTo(own, offset)
+    return earlier === 0 ? null : (own[earlier] ?? null)
+  }
+
   /** Returns the end of the part from `offset` on that is in remote storage without a gap; `offset` if it is not there. */
-  endFrom(offset: number, epochs: LeaderEpochs): number {
+  endFrom(
+    offset: number,
+    epochs: LeaderEpochs,
+    accepts: (segment: RemoteSegment) => boolean = () => true,
+  ): number {
     let end = offset
     for (const segment of this.copied) {
       if (segment.startOffset > end) break
-      if (segment.endOffset >= end && isPartOf(segment, epochs)) end = segment.endOffset + 1
+      if (segment.endOffset >= end && isPartOf(segment, epochs) && accepts(segment))
+        end = segment.endOffset + 1
     }
     return end
   }
+}
+
+/** The leader epoch of a segment's last record. */
+export function lastEpochOf({ epochs, endOffset }: RemoteSegment): number {
+  return epochs.findLast(({ startOffset }) => startOffset <= endOffset)?.epoch ?? -1
 }
 
 /**
  * Whether a log with these epochs has the records of the segment. Two logs that have a record of the same leader epoch at the same
  * offset are equal up to there, so the last record decides.
  */
-export function isPartOf({ epochs: own, endOffset }: RemoteSegment, epochs: LeaderEpochs): boolean {
-  const epoch = epochs.epochOf(endOffset)
+export function isPartOf(segment: RemoteSegment, epochs: LeaderEpochs): boolean {
+  const epoch = epochs.epochOf(segment.endOffset)
   // The log does not know the epochs of records that Kafka wrote before version 0.11.
-  return epoch === -1 || epoch === own.findLast(({ startOffset }) => startOffset <= endOffset)?.epoch
+  return epoch === -1 || epoch === lastEpochOf(segment)
 }
 
 /** Counts the segments that begin at or before `offset`. */

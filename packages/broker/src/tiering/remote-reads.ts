@@ -1,13 +1,20 @@
+import { BatchCursor } from '@vivarium/kafka-protocol'
 import {
   type AbortedTransaction,
   findRemoteTimestamp,
+  MissingObjectError,
   type PartitionLog,
   type RemoteReader,
+  type RemoteSegment,
   type TimestampedOffset,
 } from '@vivarium/log-storage'
-import type { Log } from '@vivarium/platform'
-import type { MetadataTopic } from './metadata-topic.ts'
+import type { Clock, Log } from '@vivarium/platform'
+import { type Failure, Failures } from './failures.ts'
+import { type MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import { isPartOf, type RemoteLog } from './remote-log.ts'
+
+/** A failure that has not recurred in this time has lost its consumer. */
+const forgetFailureMs = 120_000
 
 export interface ReadOptions {
   readonly maxBytes: number
@@ -27,40 +34,108 @@ export interface RemoteRecords {
 export class RemoteReads {
   readonly #topic: MetadataTopic
   readonly #reader: RemoteReader
-
+  readonly #clock: Clock
   readonly #log: Log
+  readonly #failures: Failures
+  /** The read that failed last in each log. Other consumers may succeed in other segments meanwhile. */
+  readonly #failedReads = new WeakMap<PartitionLog, string>()
 
-  constructor(topic: MetadataTopic, reader: RemoteReader, log: Log) {
+  constructor(topic: MetadataTopic, reader: RemoteReader, { clock, log }: { clock: Clock; log: Log }) {
     this.#topic = topic
     this.#reader = reader
+    this.#clock = clock
     this.#log = log.named('kafka.log.remote.RemoteLogReader')
+    this.#failures = new Failures(clock, this.#log)
+  }
+
+  /** The partition whose reads have failed longest; null while they succeed. @internal */
+  get failing(): Failure | null {
+    const nowMs = this.#clock.monotonicMs()
+    this.#failures.keepOnly(({ lastMs }) => nowMs - lastMs < forgetFailureMs)
+    return this.#failures.all.toSorted((a, b) => b.lastMs - b.sinceMs - (a.lastMs - a.sinceMs))[0] ?? null
+  }
+
+  /** Forgets the failures of a partition that has left this broker. @internal */
+  forget(name: string): void {
+    this.#failures.keepOnly(failure => failure.name !== name)
+  }
+
+  /** Returns 'unavailable' if `read` fails. */
+  async #attempt<T>(log: PartitionLog, what: string, read: () => Promise<T>): Promise<T | 'unavailable'> {
+    const startMs = this.#clock.monotonicMs()
+    try {
+      const result = await read()
+      if (this.#failedReads.get(log) === what) this.#failures.recovered(log.name)
+      return result
+    } catch (error) {
+      const nowMs = this.#clock.monotonicMs()
+      this.#failures.keepOnly(({ lastMs }) => nowMs - lastMs < forgetFailureMs)
+      this.#failedReads.set(log, what)
+      if (log.isOpen)
+        this.#failures.note(log.name, `${what} cannot be read from remote storage`, error as Error, startMs)
+      return 'unavailable'
+    }
   }
 
   /** Like `read`, but returns null if remote storage fails. The consumer gets no records then, and asks again. */
   async tryToRead(log: PartitionLog, offset: number, options: ReadOptions): Promise<RemoteRecords | null> {
-    try {
-      return await this.read(log, offset, options)
-    } catch (error) {
-      const { message } = error as Error
-      this.#log.warn(`[${log.name}] Offset ${offset} cannot be read from remote storage: ${message}`)
-      return null
-    }
+    const records = await this.#attempt(log, `Offset ${offset}`, () => this.read(log, offset, options))
+    return records === 'unavailable' ? null : records
   }
 
   /**
-   * Reads whole batches, beginning with the one that holds `offset`. Returns null if remote storage does not have it, for example because
-   * it has just expired.
+   * Reads whole batches, beginning with the first that ends at or after `offset`. After compaction, that may be in a later segment, or on
+   * the disk. Returns null if there is none yet, or if the offset has just expired.
    */
   async read(
     log: PartitionLog,
     offset: number,
     { maxBytes, wantsAborted }: ReadOptions,
   ): Promise<RemoteRecords | null> {
-    const segment = (await this.#knownLog(log, offset))?.find(offset, log.leaderEpochs) ?? null
-    if (segment === null) return null
-    const read = await this.#reader.read(segment, offset, maxBytes, segment.endOffset + 1)
-    if (read === null) return null
+    let read: { bytes: Buffer; endOffset: number } | null = null
+    for (let at = offset; read === null; ) {
+      if (at > offset && at >= log.localLogStartOffset) {
+        read = await readLocally(log, at, maxBytes, wantsAborted ? log.lastStableOffset : log.highWatermark)
+        if (read !== null) break
+        if (at >= log.localLogStartOffset) return null
+      }
+      const remote = await this.#knownLog(log, at)
+      const first = remote?.findOrNext(at, log.leaderEpochs) ?? null
+      if (at < log.logStartOffset) return null
+      if (remote === null || first === null)
+        throw new Error(`${metadataTopic} lists no segment that has offset ${at}`)
+      if (first.startOffset > at) {
+        this.#log.warn(
+          `[${log.name}] Skipping offsets ${at} to ${first.startOffset - 1}: no remote segment has them`,
+        )
+        at = first.startOffset
+      }
+      const found = await this.#readAnyCopy(first, at, maxBytes, tried =>
+        remote.find(at, log.leaderEpochs, segment => !tried.has(segment)),
+      )
+      read = found.read
+      at = found.segment.endOffset + 1
+    }
     return { ...read, aborted: wantsAborted ? await this.#aborted(log, offset, read.endOffset) : [] }
+  }
+
+  /** A leader copies records again if their objects are missing, so several segments may have them. */
+  async #readAnyCopy(
+    first: RemoteSegment,
+    offset: number,
+    maxBytes: number,
+    another: (tried: ReadonlySet<RemoteSegment>) => RemoteSegment | null,
+  ) {
+    const tried = new Set<RemoteSegment>()
+    for (let segment = first; ; ) {
+      try {
+        return { segment, read: await this.#reader.read(segment, offset, maxBytes, segment.endOffset + 1) }
+      } catch (error) {
+        const next = error instanceof MissingObjectError ? another(tried.add(segment)) : null
+        if (next === null) throw error
+        segment = next
+      }
+    }
   }
 
   /** This broker may have got its role a moment ago, and not have read the whole list yet. */
@@ -78,8 +153,9 @@ export class RemoteReads {
     const found: AbortedTransaction[] = []
     let at = fromOffset
     while (at < log.localLogStartOffset) {
-      const segment = remote?.find(at, log.leaderEpochs) ?? null
-      if (segment === null) break
+      const segment = remote?.findOrNext(at, log.leaderEpochs) ?? null
+      // Without this segment, aborted records would count as committed.
+      if (segment === null) throw new Error(`${metadataTopic} lists no segment that has offset ${at}`)
       const { aborted, firstOpenOffset } = await this.#reader.indexes(segment)
       found.push(...aborted.filter(one => one.lastOffset >= fromOffset && one.firstOffset < upTo))
       if (firstOpenOffset === null || firstOpenOffset >= upTo) return found
@@ -92,17 +168,8 @@ export class RemoteReads {
    * Returns the first record that is only in remote storage and not older than `time`, or the newest one there. 'unavailable': remote
    * storage does not answer.
    */
-  async tryToFind(
-    log: PartitionLog,
-    time: number | 'newest',
-  ): Promise<TimestampedOffset | null | 'unavailable'> {
-    try {
-      return await this.#find(log, time)
-    } catch (error) {
-      const { message } = error as Error
-      this.#log.warn(`[${log.name}] Remote storage cannot be searched for a time: ${message}`)
-      return 'unavailable'
-    }
+  tryToFind(log: PartitionLog, time: number | 'newest'): Promise<TimestampedOffset | null | 'unavailable'> {
+    return this.#attempt(log, 'The offset for a timestamp', () => this.#find(log, time))
   }
 
   async #find(log: PartitionLog, time: number | 'newest'): Promise<TimestampedOffset | null> {
@@ -110,7 +177,10 @@ export class RemoteReads {
     if (logStartOffset === localLogStartOffset) return null
     const remote = await this.#knownLog(log, logStartOffset)
     const segments = (remote?.copied ?? []).filter(
-      segment => segment.startOffset < localLogStartOffset && isPartOf(segment, leaderEpochs),
+      segment =>
+        segment.endOffset >= logStartOffset &&
+        segment.startOffset < localLogStartOffset &&
+        isPartOf(segment, leaderEpochs),
     )
     const newestMs = () => Math.max(-1, ...segments.map(({ maxTimestampMs }) => maxTimestampMs))
     const timestampMs = time === 'newest' ? newestMs() : time
@@ -120,4 +190,13 @@ export class RemoteReads {
     }
     return null
   }
+}
+
+/** Returns null if there is no batch, or if the segment has left the disk meanwhile. */
+async function readLocally(log: PartitionLog, offset: number, maxBytes: number, upTo: number) {
+  const [bytes] = await log.read(offset, maxBytes, upTo)
+  if (bytes === undefined || offset < log.localLogStartOffset) return null
+  let endOffset = offset
+  for (const batch = new BatchCursor(bytes); batch.next(); ) endOffset = batch.lastOffset + 1
+  return { bytes, endOffset }
 }

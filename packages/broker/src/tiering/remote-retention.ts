@@ -1,9 +1,6 @@
 import type { LeaderEpochs, RemoteSegment, SegmentInfo } from '@vivarium/log-storage'
 import { isPartOf, type ListedSegment, type RemoteLog } from './remote-log.ts'
 
-/** Time after which segments are deleted that belong to a history which an unclean election has ended. */
-const otherHistoryLifeMs = 24 * 3_600_000
-
 /** The parts of a leader's log that decide about its remote segments. */
 export interface TieredLog {
   readonly logStartOffset: number
@@ -24,49 +21,123 @@ export function segmentsToCopy(
   { segments, lastStableOffset }: TieredLog,
   remoteEndOffset: number,
 ): readonly SegmentInfo[] {
-  const due = segments.slice(0, -1).filter(({ nextOffset }) => nextOffset > remoteEndOffset)
-  const notYet = due.findIndex(({ isSettled, nextOffset }) => !isSettled || nextOffset > lastStableOffset)
-  return notYet === -1 ? due : due.slice(0, notYet)
+  // After compaction, the records of a segment may end before the next segment begins.
+  const closed = segments.slice(0, -1).map((info, at) => ({ info, end: segments[at + 1]!.baseOffset }))
+  const due = closed.filter(({ end }) => end > remoteEndOffset)
+  const notYet = due.findIndex(({ info, end }) => !info.isSettled || end > lastStableOffset)
+  return (notYet === -1 ? due : due.slice(0, notYet)).map(({ info }) => info)
+}
+
+/**
+ * Returns the segments whose mark must change: those whose records the leader's log has lost, and those that it has got back. A log
+ * forgets the epochs before its start, so without a mark, an orphan there would look like a segment whose records were deleted.
+ * `epochs` are those that the log had when its leader was elected.
+ */
+export function orphanChanges(
+  remote: RemoteLog,
+  { logStartOffset, segments }: TieredLog,
+  epochs: LeaderEpochs,
+): { orphaned: RemoteSegment[]; recovered: RemoteSegment[] } {
+  const changes = { orphaned: [] as RemoteSegment[], recovered: [] as RemoteSegment[] }
+  for (const { segment, state, isOrphaned } of remote.listed) {
+    const isKnown = segment.endOffset >= logStartOffset || epochs.epochOf(segment.endOffset) !== -1
+    if (state !== 'copied' || !isKnown) continue
+    const isOwn = isPartOf(segment, epochs) && segment.endOffset < segments.at(-1)!.nextOffset
+    if (isOwn && isOrphaned) changes.recovered.push(segment)
+    else if (!isOwn && !isOrphaned) changes.orphaned.push(segment)
+  }
+  return changes
+}
+
+/** Returns the copied segments of the log, by ascending start offset. The marks of orphans must be up to date. */
+export function ownSegments(remote: RemoteLog, { leaderEpochs }: TieredLog): readonly RemoteSegment[] {
+  const orphans = new Set(remote.orphans)
+  return remote.copied.filter(segment => !orphans.has(segment) && isPartOf(segment, leaderEpochs))
+}
+
+/** Returns the first offset that a log can still deliver: it is later than its start if remote storage lacks the oldest records. */
+export function firstAvailableOffset(log: TieredLog, remote: RemoteLog): number {
+  const { logStartOffset, localLogStartOffset } = log
+  const first = ownSegments(remote, log).find(({ endOffset }) => endOffset >= logStartOffset)
+  return Math.max(logStartOffset, Math.min(localLogStartOffset, first?.startOffset ?? localLogStartOffset))
 }
 
 /** Returns the first offset that a log can still deliver, after the oldest remote segments have expired. */
 export function startAfterExpiry(
   log: TieredLog,
   remote: RemoteLog,
-  { retentionMs, retentionBytes }: TotalRetention,
+  retention: TotalRetention,
   nowMs: number,
 ): number {
-  const own = remote.copied.filter(segment => isPartOf(segment, log.leaderEpochs))
-  const { localLogStartOffset: localStart } = log
-  let start = Math.max(log.logStartOffset, Math.min(localStart, own[0]?.startOffset ?? localStart))
-  const isOld = ({ maxTimestampMs, createdMs }: RemoteSegment) =>
-    retentionMs >= 0 && nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : createdMs) > retentionMs
-  let excess = log.segments.reduce((sum, { sizeBytes }) => sum + sizeBytes, -retentionBytes)
-  // Segments that are on the disk as well count once.
-  const onlyRemote = own.filter(({ endOffset }) => endOffset >= start && endOffset < localStart)
-  for (const { sizeBytes } of onlyRemote) excess += sizeBytes
-  for (const segment of own) {
+  let start = firstAvailableOffset(log, remote)
+  let excess = totalBytes(log, remote) - retention.retentionBytes
+  for (const segment of ownSegments(remote, log)) {
     if (segment.endOffset < start) continue
-    const isExcess = retentionBytes >= 0 && excess >= segment.sizeBytes
-    if (!isOld(segment) && !isExcess) break
-    excess -= segment.sizeBytes
+    const sizeBytes = bytesFrom(segment, start)
+    const isExcess = retention.retentionBytes >= 0 && excess >= sizeBytes
+    if (!isOld(segment, retention, nowMs) && !isExcess) break
+    excess -= sizeBytes
     start = segment.endOffset + 1
   }
   return start
 }
 
-/** Returns the segments to delete for a log that now begins at `startOffset`. `isOurs`: this broker is copying it. */
-export function segmentsToDelete(
+/** Returns the size of a log. Records that are in several segments, on the disk or remote, count once. */
+function totalBytes(log: TieredLog, remote: RemoteLog): number {
+  let sum = log.segments.reduce((local, { sizeBytes }) => local + sizeBytes, 0)
+  let counted = log.logStartOffset
+  for (const segment of ownSegments(remote, log)) {
+    if (segment.endOffset < counted || segment.endOffset >= log.localLogStartOffset) continue
+    sum += bytesFrom(segment, counted)
+    counted = segment.endOffset + 1
+  }
+  return sum
+}
+
+/** Estimates the size of a segment's records from `offset` on. */
+function bytesFrom({ startOffset, endOffset, sizeBytes }: RemoteSegment, offset: number): number {
+  return Math.round(sizeBytes * Math.min(1, (endOffset + 1 - offset) / (endOffset + 1 - startOffset)))
+}
+
+function isOld(
+  { maxTimestampMs, createdMs }: RemoteSegment,
+  { retentionMs }: TotalRetention,
+  nowMs: number,
+): boolean {
+  return retentionMs >= 0 && nowMs - (maxTimestampMs >= 0 ? maxTimestampMs : createdMs) > retentionMs
+}
+
+/** Returns the orphans that exceed the retention of their topic. They get the part of `retention.bytes` that the log leaves. */
+export function expiredOrphans(
+  log: TieredLog,
   remote: RemoteLog,
-  { logStartOffset, leaderEpochs }: TieredLog,
-  isOurs: (segment: RemoteSegment) => boolean,
+  retention: TotalRetention,
   nowMs: number,
 ): readonly RemoteSegment[] {
-  const isDue = ({ segment, state }: ListedSegment) => {
+  const oldestFirst = remote.orphans.toSorted((a, b) => a.createdMs - b.createdMs)
+  if (oldestFirst.length === 0) return []
+  let excess = oldestFirst.reduce(
+    (sum, { sizeBytes }) => sum + sizeBytes,
+    totalBytes(log, remote) - retention.retentionBytes,
+  )
+  return oldestFirst.filter(segment => {
+    const isExcess = retention.retentionBytes >= 0 && excess >= segment.sizeBytes
+    excess -= segment.sizeBytes
+    return isExcess || isOld(segment, retention, nowMs)
+  })
+}
+
+/** Returns the segments before the start of the log, and unfinished ones. `isOurs`: this broker is copying it. */
+export function segmentsToDelete(
+  remote: RemoteLog,
+  { logStartOffset }: TieredLog,
+  isOurs: (segment: RemoteSegment) => boolean,
+): readonly RemoteSegment[] {
+  const isDue = ({ segment, state, isOrphaned }: ListedSegment) => {
     if (isOurs(segment)) return false
     // Only a leader copies, so an earlier one has left it incomplete, or has not finished its deletion.
-    if (state !== 'copied' || segment.endOffset < logStartOffset) return true
-    return !isPartOf(segment, leaderEpochs) && nowMs - segment.createdMs > otherHistoryLifeMs
+    if (state !== 'copied') return true
+    return !isOrphaned && segment.endOffset < logStartOffset
   }
   return Array.from(remote.listed)
     .filter(isDue)

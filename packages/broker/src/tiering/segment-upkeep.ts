@@ -1,11 +1,12 @@
 import { randomUuid } from '@vivarium/kafka-protocol'
 import {
   type LocalSegment,
-  type ObjectContent,
   type ObjectStore,
   openSegment,
+  paced,
   type RemoteSegment,
   removeSegments,
+  type SegmentContent,
   type SegmentInfo,
   storeSegment,
   Throttle,
@@ -13,9 +14,16 @@ import {
 import type { Clock, Disk, Log, Random } from '@vivarium/platform'
 import type { Partition } from '../replication/partition.ts'
 import type { BrokerSettings } from '../settings.ts'
+import type { Inventory } from './inventory.ts'
 import type { MetadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
-import { segmentsToCopy, segmentsToDelete, startAfterExpiry } from './remote-retention.ts'
+import {
+  expiredOrphans,
+  firstAvailableOffset,
+  segmentsToCopy,
+  segmentsToDelete,
+  startAfterExpiry,
+} from './remote-retention.ts'
 
 /** An earlier leader may store objects for so many intervals after it began a copy, even if another one has given the copy up. */
 const lateIntervals = 20
@@ -51,12 +59,14 @@ export class SegmentUpkeep {
   readonly #host: UpkeepHost
   readonly #store: ObjectStore
   readonly #topic: MetadataTopic
+  readonly #inventory: Inventory
   readonly #log: Log
   readonly #throttle: Throttle
   /** The segments that are being copied, by id. */
   readonly #copying = new Map<string, LocalSegment>()
 
-  constructor(host: UpkeepHost, store: ObjectStore, topic: MetadataTopic) {
+  constructor(host: UpkeepHost, store: ObjectStore, topic: MetadataTopic, inventory: Inventory) {
+    this.#inventory = inventory
     this.#host = host
     this.#store = store
     this.#topic = topic
@@ -65,37 +75,80 @@ export class SegmentUpkeep {
     this.#throttle = new Throttle(host.clock, () => values['remote.log.manager.copy.max.bytes.per.second'])
   }
 
-  /** Gives up all copies, so that the logs can be closed. */
+  /** Aborts all copies, so that the logs can be closed. */
   stop(): void {
     for (const local of this.#copying.values()) local.release()
   }
 
-  /** `remote` must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
+  /** `remote` and its marks must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
   async tend(
     partition: Partition,
     remote: RemoteLog,
     { isCurrent, onCopied }: { isCurrent: () => boolean; onCopied: () => void },
   ): Promise<void> {
-    const { log } = partition
-    const { clock } = this.#host
-    const nowMs = clock.wallMs()
-    const start = startAfterExpiry(log, remote, log.config, nowMs)
-    if (start > log.logStartOffset) {
-      this.#log.info(`[${log.name}] begins at offset ${start} now; earlier records have expired`)
-      await log.deleteRecordsBefore(start)
+    // A store that refuses deletions may still take copies.
+    const [expiry] = await Promise.allSettled([this.#expire(partition, remote, isCurrent)])
+    const onProgress = () => expiry.status === 'fulfilled' && onCopied()
+    if (isCurrent()) await this.#copyClosed(partition, remote, { isCurrent, onCopied: onProgress })
+    if (expiry.status === 'rejected') throw expiry.reason
+  }
+
+  async #expire({ log }: Partition, remote: RemoteLog, isCurrent: () => boolean): Promise<void> {
+    const nowMs = this.#host.clock.wallMs()
+    const available = firstAvailableOffset(log, remote)
+    if (available > log.logStartOffset) {
+      const missing = `offsets ${log.logStartOffset} to ${available - 1}`
+      if (!this.#inventory.hasListed(remote))
+        throw new Error(`no known segment has ${missing}, and ${this.#store.address} cannot be listed`)
+      this.#log.warn(
+        `[${log.name}] Giving up ${missing}: they are neither on the disk nor in ${this.#store.address}`,
+      )
     }
+    const start = startAfterExpiry(log, remote, log.config, nowMs)
+    if (start > available)
+      this.#log.info(`[${log.name}] begins at offset ${start} now; earlier records have expired`)
+    if (start > log.logStartOffset) await log.deleteRecordsBefore(start)
     await this.removeLateObjects(remote)
     const isOurs = ({ id }: RemoteSegment) => this.#copying.has(id)
-    for (const segment of segmentsToDelete(remote, log, isOurs, nowMs)) {
+    for (const segment of [
+      ...segmentsToDelete(remote, log, isOurs),
+      ...expiredOrphans(log, remote, log.config, nowMs),
+    ]) {
       if (!isCurrent()) return
       await this.remove(segment)
     }
-    if (log.config.localRetention?.areCopied !== true) return
-    for (const info of segmentsToCopy(log, log.remoteEndOffset)) {
+  }
+
+  /** Copies the closed segments that remote storage lacks. */
+  async #copyClosed(
+    partition: Partition,
+    remote: RemoteLog,
+    { isCurrent, onCopied }: { isCurrent: () => boolean; onCopied: () => void },
+  ): Promise<void> {
+    const { log } = partition
+    const next = () =>
+      log.config.localRetention?.areCopied === true ? segmentsToCopy(log, log.remoteEndOffset) : []
+    const missing = await this.#inventory.confirm(log, remote)
+    const due = next()
+    if (due.length === 0) return
+    await this.#inventory.checkStore(log, remote)
+    if (missing !== null)
+      this.#log.warn(`[${log.name}] Copying offset ${log.remoteEndOffset} again: ${missing}`)
+    for (const info of due) {
+      // Later segments may be there already, and copying may have been disabled meanwhile.
+      if (!next().includes(info)) continue
       if (!isCurrent() || !(await this.#copy(partition, info, isCurrent))) return
-      log.remoteEndOffset = remote.endFrom(log.localLogStartOffset, log.leaderEpochs)
+      await this.#inventory.confirm(log, remote)
       onCopied()
     }
+  }
+
+  /** Stores the objects of a segment, within the quota for copies. @internal */
+  async upload(segment: RemoteSegment, { batches, indexes }: SegmentContent): Promise<void> {
+    const throttled = paced(batches, sizeBytes => this.#throttle.take(sizeBytes))
+    const chunkBytes = this.#host.settings.values['rsm.config.chunk.size']
+    await storeSegment(this.#store, segment, { batches: throttled, indexes }, chunkBytes)
+    this.#inventory.noteUploaded(segment)
   }
 
   /** Removes the objects of abandoned copies once more, when nobody can be storing them any more. */
@@ -113,7 +166,8 @@ export class SegmentUpkeep {
   /** Returns false if the segment is gone, or another leader has taken over. */
   async #copy(partition: Partition, info: SegmentInfo, isCurrent: () => boolean): Promise<boolean> {
     const { log } = partition
-    const { id: brokerId, clock, disk, random, settings } = this.#host
+    const { id: brokerId, clock, disk, random } = this.#host
+    const next = log.segments[log.segments.indexOf(info) + 1]!
     const local = log.topicId === null ? null : await openSegment(disk, log, info)
     if (local === null || log.topicId === null) return false
     const segment: RemoteSegment = {
@@ -122,7 +176,7 @@ export class SegmentUpkeep {
       topicId: log.topicId,
       partition: log.partition,
       startOffset: info.baseOffset,
-      endOffset: info.nextOffset - 1,
+      endOffset: next.baseOffset - 1,
       sizeBytes: local.batches.sizeBytes,
       maxTimestampMs: info.largestTimestampMs,
       epochs: local.epochs,
@@ -135,22 +189,16 @@ export class SegmentUpkeep {
     const endWatch = partition.onChange(() => isCurrent() || local.release())
     this.counts.copies++
     try {
-      await this.#topic.announce(segment)
-      const batches = this.#throttled(local.batches)
-      await storeSegment(
-        this.#store,
-        segment,
-        { ...local, batches },
-        settings.values['rsm.config.chunk.size'],
-      )
-      if ((await this.#topic.advance(segment, 'copied')) !== 'copied') {
+      await this.#topic.announce([segment])
+      await this.upload(segment, local)
+      if (!(await this.#topic.advance([segment], 'copied'))) {
         // Another leader has given the copy up, and may have deleted the objects before this broker stored the last one.
         await removeSegments(this.#store, [segment])
         return false
       }
       this.counts.copiedBytes += segment.sizeBytes
       this.#log.info(
-        `[${log.name}] Copied offsets ${info.baseOffset} to ${info.nextOffset - 1} to ${this.#store.address}`,
+        `[${log.name}] Copied offsets ${info.baseOffset} to ${segment.endOffset} to ${this.#store.address}`,
       )
       return true
     } catch (error) {
@@ -164,26 +212,13 @@ export class SegmentUpkeep {
     }
   }
 
-  #throttled({ sizeBytes, pieces }: ObjectContent): ObjectContent {
-    const throttle = this.#throttle
-    return {
-      sizeBytes,
-      pieces: async function* () {
-        for await (const piece of pieces()) {
-          await throttle.take(piece.length)
-          yield piece
-        }
-      },
-    }
-  }
-
   /** Deletes a segment. If that is interrupted, the next leader continues. */
   async remove(segment: RemoteSegment): Promise<void> {
     this.counts.deletions++
     try {
-      await this.#topic.advance(segment, 'deleting')
+      await this.#topic.advance([segment], 'deleting')
       await removeSegments(this.#store, [segment])
-      await this.#topic.advance(segment, 'deleted')
+      await this.#topic.advance([segment], 'deleted')
     } catch (error) {
       this.counts.failedDeletions++
       throw error

@@ -1,34 +1,41 @@
 import {
   counting,
+  LeaderEpochs,
   type ObjectStore,
   type PartitionLog,
   persistent,
   RemoteReader,
   Turns,
 } from '@vivarium/log-storage'
-import { background, type Log, type Timer } from '@vivarium/platform'
+import { background, type Timer } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { autoCreateTopic } from '../metadata/topic-creation.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { Partition } from '../replication/partition.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
+import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
 import { isGivenUp } from './deleted-topics.ts'
+import { type Failure, Failures } from './failures.ts'
 import { findRemotePart } from './follower-start.ts'
+import { Inventory } from './inventory.ts'
 import { MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { RemoteReads } from './remote-reads.ts'
+import { firstAvailableOffset } from './remote-retention.ts'
+import { Restorer } from './restorer.ts'
 import { SegmentUpkeep, type UpkeepHost } from './segment-upkeep.ts'
 
 /** Memory for the indexes of remote segments. */
 const indexCacheBytes = 64 * 1024 * 1024
 /** Time after the start of a broker before it copies. It learns its roles first. */
 const firstTaskMs = 1_000
-
-/** Number of messages about one problem that are logged. */
-const mostLogged = 10
+/** Name of the task that starts the others. */
+const allPartitions = 'all partitions'
+/** Failures may last for so long before they count as a problem. */
+const toleratedStallMs = 120_000
+const toleratedReadFailureMs = 60_000
 
 /** The parts of its broker that this uses. */
 export interface TieringHost extends UpkeepHost {
@@ -48,17 +55,20 @@ export class TieredStorage {
   readonly reads: RemoteReads
   readonly reader: RemoteReader
   readonly upkeep: SegmentUpkeep
+  /** @internal */
+  readonly restorer: Restorer
   /** Number of requests to the store since the start. */
   requests = 0
   readonly #host: TieringHost
-  readonly #log: Log
   readonly #topic: MetadataTopic
-  readonly #turns: Turns
-  /** Partitions that are being looked after, by name. */
-  readonly #busy = new Set<string>()
+  readonly #inventory: Inventory
+  readonly #copiers: Turns
+  /** The last task of each partition, by name, until it ends. Tasks of one partition never overlap. */
+  readonly #tasks = new Map<string, Promise<unknown>>()
   readonly #timers: Timer[] = []
-  /** The current problem of each partition. `logged`: all messages that it has had. */
-  readonly #problems = new Map<string, { message: string; sinceMs: number; logged: Set<string> }>()
+  readonly #failures: Failures
+  /** The leader epochs that each log had when this broker became its leader. */
+  readonly #electionEpochs = new WeakMap<Partition, LeaderEpochs>()
   #isStopped = false
 
   constructor(host: TieringHost, uncounted: ObjectStore) {
@@ -67,7 +77,7 @@ export class TieredStorage {
     })
     const store = persistent(counted, host.clock)
     this.#host = host
-    this.#log = host.log.named('kafka.log.remote.RemoteLogManager')
+    this.#failures = new Failures(host.clock, host.log.named('kafka.log.remote.RemoteLogManager'))
     const { values } = host.settings
     this.#topic = new MetadataTopic(host, values['request.timeout.ms'])
     this.reader = new RemoteReader(store, host.clock, {
@@ -79,10 +89,16 @@ export class TieredStorage {
         return values['remote.log.manager.fetch.max.bytes.per.second']
       },
     })
-    this.reads = new RemoteReads(this.#topic, this.reader, host.log)
-    this.upkeep = new SegmentUpkeep(host, store, this.#topic)
+    this.reads = new RemoteReads(this.#topic, this.reader, host)
+    this.#inventory = new Inventory(store, this.#topic, host)
+    this.upkeep = new SegmentUpkeep(host, store, this.#topic, this.#inventory)
+    this.restorer = new Restorer(host, {
+      ...{ store, topic: this.#topic, reader: this.reader, inventory: this.#inventory, upkeep: this.upkeep },
+      exclusively: (partition, task) => this.#restoreIn(partition, task),
+    })
+    host.replicas.onLeaderChange(change => this.#roleChanged(change))
     const copiers = values['remote.log.manager.copier.thread.pool.size']
-    this.#turns = new Turns(copiers > 0 ? copiers : values['remote.log.manager.thread.pool.size'])
+    this.#copiers = new Turns(copiers > 0 ? copiers : values['remote.log.manager.thread.pool.size'])
     host.replicas.findRemotePart = (partition, from) =>
       findRemotePart(partition, from, {
         brokerId: host.id,
@@ -94,15 +110,13 @@ export class TieredStorage {
   }
 
   start(): void {
-    const { clock, metadata, replicas, settings } = this.#host
-    const look = () =>
-      background(this.#lookAfterAll(), error => this.#complain('tiered storage', error, clock.monotonicMs()))
+    const { clock, metadata, settings } = this.#host
+    const run = () => this.#schedule(allPartitions, () => this.#scheduleAll())
     this.#timers.push(
-      clock.after(firstTaskMs, look),
-      clock.every(settings.values['remote.log.manager.task.interval.ms'], look),
+      clock.after(firstTaskMs, run),
+      clock.every(settings.values['remote.log.manager.task.interval.ms'], run),
     )
-    // Another role, or another leader of the list, must not make consumers wait.
-    replicas.onLeaderChange(() => this.#followLists())
+    // Another leader of the list must not make consumers wait.
     metadata.onUpdate(() => this.#followLists())
   }
 
@@ -111,6 +125,7 @@ export class TieredStorage {
     for (const timer of this.#timers) timer.cancel()
     this.#topic.stop()
     this.upkeep.stop()
+    this.restorer.stop()
   }
 
   /** The list of a partition's remote segments, as far as this broker has read it. */
@@ -120,12 +135,53 @@ export class TieredStorage {
       : this.#topic.logOf({ topic, topicId, partition })
   }
 
-  /** The partition that has waited longest for remote storage, and why; null while copies succeed. */
-  get stalled(): { name: string; message: string; forMs: number } | null {
-    const [first] = [...this.#problems].sort(([, a], [, b]) => a.sinceMs - b.sinceMs)
-    if (first === undefined) return null
-    const [name, { message, sinceMs }] = first
-    return { name, message, forMs: this.#host.clock.monotonicMs() - sinceMs }
+  /** The partition that has waited longest for remote storage, and why; null while copies and deletions succeed. */
+  get stalled(): (Failure & { forMs: number }) | null {
+    const names = new Set([allPartitions, ...this.#tasksDue().keys()])
+    // The topic may have been deleted, reassigned, or taken out of remote storage.
+    this.#failures.keepOnly(({ name }) => names.has(name))
+    const [first] = this.#failures.all.toSorted((a, b) => a.sinceMs - b.sinceMs)
+    return first === undefined ? null : { ...first, forMs: this.#host.clock.monotonicMs() - first.sinceMs }
+  }
+
+  /** Describes what an operator should look at. @internal */
+  problems(): string[] {
+    const problems: string[] = []
+    const minutes = (ms: number) => `${Math.round(ms / 60_000)} minutes`
+    const { stalled } = this
+    const { failing } = this.reads
+    if (stalled !== null && stalled.forMs > toleratedStallMs) {
+      const { name, forMs, message } = stalled
+      problems.push(
+        name.startsWith(metadataTopic)
+          ? `Segments of deleted topics have waited ${minutes(forMs)} for remote storage to remove them: ${message}.`
+          : `Segments of ${name} have waited ${minutes(forMs)} for remote storage, and fill the disk: ${message}.`,
+      )
+    }
+    if (failing !== null && failing.lastMs - failing.sinceMs > toleratedReadFailureMs)
+      problems.push(
+        `Consumers of ${failing.name} have been unable to read from remote storage for ${Math.round((failing.lastMs - failing.sinceMs) / 1000)} seconds: ${failing.message}.`,
+      )
+    const orphaned = this.#tieredPartitions().filter(
+      ({ isLeader, log }) => isLeader && (this.remoteLogOf(log)?.orphans.length ?? 0) > 0,
+    )
+    if (orphaned.length > 0)
+      problems.push(
+        `Partitions whose logs have lost records that remote storage still has: ${orphaned.length}. To see them, run: vivarium restore --topic ${orphaned[0]!.topic} --dry-run`,
+      )
+    return problems
+  }
+
+  #roleChanged({ topic, partition: index, role }: LeaderChange): void {
+    const partition = this.#host.replicas.partition(topic, index)
+    if (role === 'deleted') this.reads.forget(`${topic}-${index}`)
+    else if (role === 'leader' && partition !== null) this.#noteEpochs(partition)
+    // Another role must not make consumers wait.
+    if (partition?.log.config.localRetention != null || topic === metadataTopic) this.#followLists()
+  }
+
+  #noteEpochs(partition: Partition): void {
+    this.#electionEpochs.set(partition, new LeaderEpochs(partition.log.leaderEpochs.entries))
   }
 
   #tieredPartitions(): Partition[] {
@@ -147,60 +203,88 @@ export class TieredStorage {
       .map(({ partition }) => partition)
   }
 
-  async #lookAfterAll(): Promise<void> {
+  #tasksDue(): Map<string, () => Promise<void>> {
+    return new Map([
+      ...this.#tieredPartitions().map(one => [one.log.name, () => this.#maintain(one)] as const),
+      ...this.#ledLists().map(
+        index => [`${metadataTopic}-${index}`, () => this.#deleteUnused(index)] as const,
+      ),
+    ])
+  }
+
+  async #scheduleAll(): Promise<void> {
     const { metadata, earlyRequests } = this.#host
     if (this.#isStopped || !earlyRequests.isClusterKnown) return
-    const partitions = this.#tieredPartitions()
-    if (partitions.length > 0 && metadata.topic(metadataTopic) === null) {
+    if (this.#tieredPartitions().length > 0 && metadata.topic(metadataTopic) === null) {
       await autoCreateTopic(this.#host, metadataTopic)
       return
     }
     this.#followLists()
-    for (const partition of partitions) this.#inTurn(partition.log.name, () => this.#lookAfter(partition))
-    for (const index of this.#ledLists())
-      this.#inTurn(`${metadataTopic}-${index}`, () => this.#deleteUnused(index))
+    for (const [name, task] of this.#tasksDue()) this.#schedule(name, () => this.#copiers.run(task))
   }
 
-  /** Runs the task unless the last one of this name still runs. Failed tasks are repeated with the next interval. */
-  #inTurn(name: string, task: () => Promise<void>): void {
-    if (this.#busy.has(name)) return
-    this.#busy.add(name)
+  /** Runs the task unless the last one of this name still runs. Failed tasks are retried in the next interval. */
+  #schedule(name: string, task: () => Promise<void>): void {
+    if (!this.#tasks.has(name)) this.#run(name, task)
+  }
+
+  #run(name: string, task: () => Promise<void>): void {
     const startMs = this.#host.clock.monotonicMs()
-    const done = this.#turns.run(task).then(() => this.#recovered(name))
-    background(
-      done.finally(() => this.#busy.delete(name)),
-      error => this.#complain(name, error, startMs),
-    )
+    const done = this.#enqueue(name, task).then(() => this.#failures.recovered(name))
+    background(done, error => {
+      if (this.#isStopped) return
+      const effect = name.startsWith(metadataTopic)
+        ? 'Segments of deleted topics stay'
+        : 'Segments wait on the disk'
+      this.#failures.note(name, `${effect}, because remote storage failed`, error, startMs)
+    })
   }
 
-  #recovered(name: string): void {
-    if (this.#problems.delete(name)) this.#log.info(`[${name}] Remote storage works again`)
+  #enqueue<T>(name: string, task: () => Promise<T>): Promise<T> {
+    const result = (this.#tasks.get(name) ?? Promise.resolve()).then(task)
+    const ended = Promise.allSettled([result]).then(() => {
+      if (this.#tasks.get(name) === ended) this.#tasks.delete(name)
+    })
+    this.#tasks.set(name, ended)
+    return result
   }
 
-  /** `sinceMs`: when the failed attempt began. */
-  #complain(name: string, error: Error, sinceMs: number): void {
-    const { message } = error
-    if (this.#isStopped) return
-    const known = this.#problems.get(name)
-    const logged = known?.logged ?? new Set()
-    this.#problems.set(name, { message, sinceMs: known?.sinceMs ?? sinceMs, logged })
-    // A service in trouble gives several answers in turn.
-    if (logged.has(message) || logged.size === mostLogged) return
-    logged.add(message)
-    this.#log.warn(`[${name}] Segments wait on the disk, because remote storage failed: ${message}`)
+  /** Runs a restore with an up-to-date list. The log then has other epochs, and its segments are no longer orphans. */
+  #restoreIn(partition: Partition, restore: (remote: RemoteLog) => Promise<void>): Promise<void> {
+    return this.#enqueue(partition.log.name, async () => {
+      this.#followLists()
+      const remote = await this.#caughtUp(partition.log)
+      if (remote === null) throw new Error(`${metadataTopic} is not available`)
+      await restore(remote)
+      this.#noteEpochs(partition)
+      this.#run(partition.log.name, () => this.#maintain(partition))
+    })
   }
 
-  async #lookAfter(partition: Partition): Promise<void> {
-    const { log, leaderEpoch } = partition
-    if (log.topicId === null || this.#isStopped) return
+  async #caughtUp(log: PartitionLog): Promise<RemoteLog | null> {
+    if (log.topicId === null || this.#isStopped) return null
     await this.#topic.catchUp(this.#topic.partitionFor(log.topicId, log.partition))
-    const remote = this.remoteLogOf(log)
+    return this.remoteLogOf(log)
+  }
+
+  async #maintain(partition: Partition): Promise<void> {
+    const { log, leaderEpoch } = partition
+    const remote = await this.#caughtUp(log)
     if (remote === null) return
-    log.remoteEndOffset = remote.endFrom(log.localLogStartOffset, log.leaderEpochs)
     const isCurrent = () =>
       !this.#isStopped && partition.isSureLeader && partition.leaderEpoch === leaderEpoch
+    if (!isCurrent()) {
+      const missing = await this.#inventory.confirm(log, remote)
+      if (missing !== null) throw new Error(missing)
+      return
+    }
+    // A partition that has never had another leader cannot have lost its log.
+    if (leaderEpoch > 0 || firstAvailableOffset(log, remote) > log.logStartOffset)
+      await this.#inventory.tryToDiscover(remote)
+    if (!isCurrent()) return
+    await this.#inventory.markOrphans(log, remote, this.#electionEpochs.get(partition) ?? log.leaderEpochs)
     // Copying what has piled up meanwhile may take long.
-    const onCopied = () => this.#recovered(log.name)
+    const onCopied = () => this.#failures.recovered(log.name)
     if (isCurrent()) await this.upkeep.tend(partition, remote, { isCurrent, onCopied })
   }
 

@@ -1,4 +1,5 @@
 import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+import { tieringMistakes } from './planted-tiering-bugs.ts'
 
 const replication = 'broker/src/replication'
 const controller = 'broker/src/controller'
@@ -112,21 +113,7 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     right: 'this.#sizeBytes === 0\n        ? []',
     wrong: 'this.#sizeBytes >= 0\n        ? []',
   },
-  'takes segments off the disk before they are in remote storage': {
-    file: 'log-storage/src/partition-log.ts',
-    right: 'const end = localRetention.areCopied ? this.remoteEndOffset : this.logEndOffset',
-    wrong: 'const end = this.logEndOffset',
-  },
-  'goes on at the disk when records are only in remote storage': {
-    file: 'broker/src/handlers/fetched-partition.ts',
-    right: 'return fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset',
-    wrong: 'return fetchOffset < log.localLogStartOffset && fetchOffset < 0',
-  },
-  'leaves what an earlier leader has copied by half': {
-    file: 'broker/src/tiering/remote-retention.ts',
-    right: "if (state !== 'copied' || segment.endOffset < logStartOffset) return true",
-    wrong: "if (state !== 'copied') return false\n    if (segment.endOffset < logStartOffset) return true",
-  },
+  ...tieringMistakes,
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(

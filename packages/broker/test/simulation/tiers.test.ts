@@ -1,116 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import {
-  buildBatch,
-  decodeRecords,
-  errorCode,
-  errorName,
-  fetch,
-  incrementalAlterConfigs,
-  listOffsets,
-  produce,
-} from '@vivarium/kafka-protocol'
-import { World } from '@vivarium/simulator'
-import {
-  clusterOf,
-  during,
-  type SimulatedCluster,
-  start,
-  tieredSettings,
-} from '../../../test-support/src/simulation/cluster.ts'
-import { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
-import { Administrator } from './administrator.ts'
+import { buildBatch, errorCode } from '@vivarium/kafka-protocol'
+import { committedOffsets, leaderIn, recordCount, tieredTopic } from './tiered-topic.ts'
 
-const topicConfig = { 'remote.storage.enable': 'true', 'local.retention.bytes': '0', 'retention.ms': '-1' }
 const [earliest, latest, largestTimestamp, earliestLocal, latestTiered] = [-2, -1, -3, -4, -5]
-const recordCount = 60
-
-/** A cluster with the topic `t`, whose first records are only in remote storage. */
-async function tieredTopic(replicas = 3) {
-  const world = new World(7)
-  const cluster = clusterOf(3, world, { settings: tieredSettings })
-  const store = new SimulatedStore(world)
-  for (const broker of cluster.brokers) broker.remoteStore = store
-  await start(cluster)
-  const client = new Administrator('10.0.4.1', cluster, new Set())
-  const run = <T>(task: Promise<T>) => during(world, 'the request is answered', task)
-  await run(client.create('t', 1, replicas, topicConfig))
-  await world.until('the topic has a leader', 60_000, () => leaderIn(cluster) !== null)
-  await world.pass(1_000)
-  const log = () => leaderIn(cluster)!.partition.log
-  const write = async (count: number) => {
-    for (let i = 0; i < count; i++) {
-      const offset = log().logEndOffset
-      const value = Buffer.from(`${offset}`.padEnd(300))
-      const records = buildBatch({ records: [{ key: null, value, timestampMs: 1_000 + offset }] })
-      const answer = await run(send(client, leaderIn(cluster)!.id, records))
-      assert.equal(answer, errorCode.NONE)
-    }
-  }
-  await write(recordCount)
-  const isCopied = () => log().localLogStartOffset > recordCount - 15
-  await world.until('old records are only in remote storage', 60_000, isCopied)
-  const offsetAt = async (timestamp: number) => {
-    const partitions = [{ partitionIndex: 0, currentLeaderEpoch: -1, timestamp }]
-    const request = { replicaId: -1, topics: [{ name: 't', partitions }] }
-    const answer = await run(client.ask(leaderIn(cluster)!.id, listOffsets, 9, request))
-    const { errorCode: code, offset } = answer!.topics[0]!.partitions[0]!
-    return code === errorCode.NONE ? offset : errorName(code)
-  }
-  const configure = async (config: Readonly<Record<string, string>>) => {
-    const configs = Object.entries(config).map(([name, value]) => ({ name, value, configOperation: 0 }))
-    const request = { resources: [{ resourceType: 2, resourceName: 't', configs }], validateOnly: false }
-    // A broker without a replica knows only what it reads from ZooKeeper.
-    const broker = (leaderIn(cluster)!.id % 3) + 1
-    const answer = await run(client.ask(broker, incrementalAlterConfigs, 1, request))
-    return answer!.responses[0]!
-  }
-  return { world, cluster, store, client, run, log, write, offsetAt, configure }
-}
-
-function leaderIn({ brokers }: SimulatedCluster) {
-  for (const { id, broker } of brokers) {
-    const partition = broker?.replicas.partition('t', 0) ?? null
-    if (partition?.isSureLeader) return { id, partition }
-  }
-  return null
-}
-
-async function send(client: Administrator, leader: number, records: Buffer): Promise<number | undefined> {
-  const topicData = [{ name: 't', partitionData: [{ index: 0, records }] }]
-  const answer = await client.ask(leader, produce, 9, { acks: -1, timeoutMs: 2_000, topicData })
-  return answer?.responses[0]?.partitionResponses[0]?.errorCode
-}
-
-/** Reads committed records as a consumer does. Returns their offsets, without those of aborted transactions. */
-async function committedOffsets(client: Administrator, leader: number, end: number): Promise<number[]> {
-  const offsets: number[] = []
-  for (let position = 0; position < end; ) {
-    const partition = {
-      partition: 0,
-      currentLeaderEpoch: -1,
-      fetchOffset: position,
-      partitionMaxBytes: 3_000,
-    }
-    const answer = await client.ask(leader, fetch, 11, {
-      replicaId: -1,
-      maxWaitMs: 0,
-      minBytes: 1,
-      maxBytes: 100_000,
-      isolationLevel: 1,
-      topics: [{ topic: 't', partitions: [partition] }],
-    })
-    const { records, abortedTransactions, errorCode: code } = answer!.responses[0]!.partitions[0]!
-    assert.equal(code, errorCode.NONE)
-    const isAborted = (value: string) => value.startsWith('lost') && (abortedTransactions ?? []).length > 0
-    for (const { offset, value } of decodeRecords(records ?? Buffer.alloc(0))) {
-      if (offset < position) continue
-      if (!isAborted(String(value))) offsets.push(offset)
-      position = offset + 1
-    }
-  }
-  return offsets
-}
 
 test('consumers find offsets on both sides of the seam', async () => {
   const { log, offsetAt } = await tieredTopic()
@@ -194,7 +87,7 @@ test('an object that reaches remote storage after the deletion of its topic is r
   const known = new Set(store.objects.keys())
   const controller = await run(client.controller())
   // A copy begins, and its first object arrives when everything else is gone.
-  store.faults = { ...store.faults, latencyMs: [5_000, 5_000] }
+  store.faultOf = operation => (operation === 'put' ? 'delayed' : null)
   await write(15)
   await world.pass(1_000)
   store.heal()

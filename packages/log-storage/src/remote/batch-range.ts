@@ -1,20 +1,45 @@
-import { BatchCursor, batchOverheadBytes } from '@vivarium/kafka-protocol'
+import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
+import type { RemoteSegment } from './remote-segment.ts'
+
+/** A position in a segment at which a batch begins, with the bytes from there on that are already downloaded. */
+export interface ReadPosition {
+  readonly position: number
+  readonly known: Buffer
+}
 
 /** Whole batches of a remote segment, in memory. */
 export class BatchRange {
-  /** Position in the segment after the last batch. */
-  readonly endPosition: number
+  /** The position after the last batch. */
+  readonly next: ReadPosition
+  /** Memory that the range occupies. */
+  readonly sizeBytes: number
   readonly #bytes: Buffer
   /** Offset after each batch, and the batch's end in `#bytes`. */
   readonly #nextOffsets: number[] = []
   readonly #ends: number[] = []
 
-  /** Finds the whole batches in `bytes`, beginning with the one that holds `offset`. */
-  constructor(bytes: Buffer, position: number, offset: number) {
+  /**
+   * Finds the whole batches in `bytes`, beginning with the one that holds `offset`. It ends before a corrupt batch, and throws a
+   * CorruptBatchError if that is the first one.
+   */
+  constructor(bytes: Buffer, position: number, offset: number, segment: RemoteSegment) {
     const batch = new BatchCursor(bytes)
     let start = 0
     let end = 0
-    while (batch.next()) {
+    let known: Buffer | null = null
+    for (let minOffset = segment.startOffset; ; minOffset = batch.lastOffset + 1) {
+      try {
+        if (!batch.next()) break
+        batch.validate()
+        // The checksum does not cover the base offset. The first batch of a log may begin before its segment.
+        if (batch.lastOffset < minOffset || batch.lastOffset > segment.endOffset)
+          throw new CorruptBatchError(`the offset ${batch.lastOffset} is out of order`)
+      } catch (error) {
+        if (this.isEmpty) throw error
+        // The next range downloads the batch again.
+        known = Buffer.alloc(0)
+        break
+      }
       end = batch.position
       if (batch.lastOffset < offset) {
         start = end
@@ -24,20 +49,12 @@ export class BatchRange {
       this.#ends.push(end - start)
     }
     this.#bytes = bytes.subarray(start, end)
-    this.endPosition = position + end
-  }
-
-  /** Size of the first batch in `bytes`, which may be incomplete; 0 if not even its length is there. */
-  static firstBatchBytes(bytes: Buffer): number {
-    return bytes.length < batchOverheadBytes ? 0 : batchOverheadBytes + bytes.readInt32BE(8)
+    this.sizeBytes = bytes.length
+    this.next = { position: position + end, known: known ?? bytes.subarray(end) }
   }
 
   get isEmpty(): boolean {
     return this.#ends.length === 0
-  }
-
-  get sizeBytes(): number {
-    return this.#bytes.length
   }
 
   /** Offset after the last batch. */

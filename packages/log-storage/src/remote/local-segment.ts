@@ -7,7 +7,10 @@ import { ProducerState } from '../producer-state.ts'
 import type { LogSlice } from '../readable-log.ts'
 import { offsetName } from '../segment-files.ts'
 import type { SegmentInfo } from '../segment-info.ts'
+import { contentOf } from './object-store.ts'
+import { epochIndex } from './segment-indexes.ts'
 import type { SegmentContent } from './segment-objects.ts'
+import { verifiedBatches } from './verified-batches.ts'
 
 const pieceBytes = 1024 * 1024
 
@@ -19,43 +22,46 @@ export interface LocalSegment extends SegmentContent {
   release(): void
 }
 
-/** Opens a closed segment for a copy. Returns null if it has been removed meanwhile. */
+/** Opens a closed segment for a copy, which reaches up to the next segment even if its last records were compacted away. Returns null if it has been removed meanwhile. */
 export async function openSegment(
   disk: Disk,
   log: PartitionLog,
-  { baseOffset, nextOffset }: SegmentInfo,
+  info: SegmentInfo,
 ): Promise<LocalSegment | null> {
-  const slice = await log.slice(baseOffset, Number.MAX_SAFE_INTEGER, nextOffset)
-  if (slice === null) return null
-  const held = new HeldSlice(slice)
+  const { baseOffset, nextOffset, sizeBytes } = info
+  const end = log.segments.find(later => later.baseOffset > baseOffset)?.baseOffset ?? nextOffset
+  // Compaction may have left no batch at all.
+  const slice = sizeBytes === 0 ? null : await log.slice(baseOffset, Number.MAX_SAFE_INTEGER, nextOffset)
+  const held = slice === null ? null : new HeldSlice(slice)
   try {
-    const read = (name: string) => readIfPresent(disk, join(log.folder, name))
-    const offset = await read(`${offsetName(baseOffset)}.index`)
-    const timestamp = await read(`${offsetName(baseOffset)}.timeindex`)
-    if (offset === null || timestamp === null || slice.endOffset !== nextOffset) {
-      held.release()
+    const read = (offset: number, ending: string) =>
+      readIfPresent(disk, join(log.folder, `${offsetName(offset)}.${ending}`))
+    const offset = await read(baseOffset, 'index')
+    const timestamp = await read(baseOffset, 'timeindex')
+    const transaction = await read(baseOffset, 'txnindex')
+    const producerSnapshot = (await read(end, 'snapshot')) ?? (await producersAt(log, end))
+    if (!log.segments.includes(info)) {
+      held?.release()
       return null
     }
+    const name = join(log.folder, `${offsetName(baseOffset)}.log`)
+    if (offset === null || timestamp === null || (slice?.length ?? 0) !== sizeBytes)
+      throw new Error(`${name} is incomplete, or lacks an index`)
     const known = new LeaderEpochs(log.leaderEpochs.entries)
-    known.truncateFromEnd(nextOffset)
-    const lines = known.entries.map(({ epoch, startOffset }) => `${epoch} ${startOffset}\n`)
+    known.truncateFromEnd(end)
+    const leaderEpoch = epochIndex(known.entries)
     known.truncateFromStart(baseOffset)
     return {
       // Records from before Kafka 0.11 have no epoch. Apache's brokers need at least one for each segment.
       epochs: known.entries.length > 0 ? known.entries : [{ epoch: 0, startOffset: baseOffset }],
-      batches: { sizeBytes: slice.length, pieces: () => held.pieces() },
-      indexes: {
-        offset,
-        timestamp,
-        producerSnapshot:
-          (await read(`${offsetName(nextOffset)}.snapshot`)) ?? (await producersAt(log, nextOffset)),
-        leaderEpoch: Buffer.from(`0\n${lines.length}\n${lines.join('')}`),
-        transaction: await read(`${offsetName(baseOffset)}.txnindex`),
-      },
-      release: () => held.release(),
+      // A corrupt copy must not replace the intact ones of the followers.
+      batches:
+        held === null ? contentOf() : { sizeBytes, pieces: () => verifiedBatches(held.pieces(), name) },
+      indexes: { offset, timestamp, producerSnapshot, leaderEpoch, transaction },
+      release: () => held?.release(),
     }
   } catch (error) {
-    held.release()
+    held?.release()
     throw error
   }
 }
@@ -79,7 +85,7 @@ class HeldSlice {
   async *pieces(): AsyncGenerator<Buffer> {
     const { file, position, length } = this.#slice
     for (let at = 0; at < length; ) {
-      if (this.#isReleased) throw new Error('the copy of a segment was given up')
+      if (this.#isReleased) throw new Error('the copy of a segment was aborted')
       const piece = Buffer.allocUnsafe(Math.min(pieceBytes, length - at))
       this.#isReading = true
       const count = await file.read(piece, position + at).finally(() => this.#readEnded())

@@ -1,17 +1,19 @@
 import { MalformedBytesError } from '@vivarium/bytes'
-import type { RemoteSegment } from './remote-segment.ts'
+import type { RemoteSegment, SegmentName } from './remote-segment.ts'
+
+const maxInt32 = 2 ** 31 - 1
 
 /** The parts of the object with the indexes, in their order. */
 export const indexNames = ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'] as const
 export type IndexName = (typeof indexNames)[number]
 
-/** The place of an index in its object. */
-export interface IndexPlace {
+/** The location of an index in its object. */
+export interface IndexLocation {
   readonly position: number
   readonly size: number
 }
 
-export type IndexPlaces = Readonly<Record<IndexName, IndexPlace | null>>
+export type IndexLocations = Readonly<Record<IndexName, IndexLocation | null>>
 
 /**
  * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1). The plugin can divide a
@@ -19,7 +21,7 @@ export type IndexPlaces = Readonly<Record<IndexName, IndexPlace | null>>
  */
 export function writeManifest(
   segment: RemoteSegment,
-  segmentIndexes: IndexPlaces,
+  segmentIndexes: IndexLocations,
   chunkBytes: number,
 ): string {
   const { topic, topicId, partition, id, sizeBytes } = segment
@@ -48,13 +50,22 @@ export function writeManifest(
   })
 }
 
-/** Returns the places of the indexes. Throws if the segment is stored in a way that this broker cannot read. */
-export function readManifest(text: string, where: string): IndexPlaces {
-  let manifest: { version?: unknown; compression?: unknown; encryption?: unknown; segmentIndexes?: unknown }
+/** A manifest as JSON. Its values are not checked yet. */
+interface StoredManifest {
+  version?: unknown
+  compression?: unknown
+  encryption?: unknown
+  chunkIndex?: { originalFileSize?: unknown }
+  segmentIndexes?: Partial<Record<IndexName, unknown>>
+  remoteLogSegmentMetadata?: Readonly<Record<string, unknown>>
+}
+
+function parse(text: string, where: string): StoredManifest {
+  let manifest: StoredManifest
   try {
     manifest = JSON.parse(text)
   } catch (error) {
-    throw new MalformedBytesError(`${where} is not JSON: ${(error as Error).message}`)
+    throw new MalformedBytesError(`${where} is not valid JSON: ${(error as Error).message}`)
   }
   if (manifest?.version !== '1')
     throw new MalformedBytesError(`${where} has the unknown version ${manifest?.version}`)
@@ -65,21 +76,53 @@ export function readManifest(text: string, where: string): IndexPlaces {
     throw new MalformedBytesError(
       `${where} describes a segment with ${transformed}, which only Aiven's plugin can read. Set rsm.config.${transformed}.enabled=false on Apache's brokers; segments that exist must expire first`,
     )
-  const places = manifest.segmentIndexes as Partial<Record<IndexName, unknown>> | undefined
-  return Object.fromEntries(
-    indexNames.map(name => [name, placeOf(places?.[name], name, where)]),
-  ) as unknown as IndexPlaces
+  return manifest
 }
 
-function placeOf(value: unknown, name: IndexName, where: string): IndexPlace | null {
+/** Returns the location of each index. Throws a MalformedBytesError if this broker cannot read the segment. */
+export function readManifest(text: string, where: string): IndexLocations {
+  const locations = parse(text, where).segmentIndexes
+  return Object.fromEntries(
+    indexNames.map(name => [name, locationOf(locations?.[name], name, where)]),
+  ) as unknown as IndexLocations
+}
+
+/** Returns the segment that a manifest describes. Throws a MalformedBytesError if it is damaged, or belongs to another segment. */
+export function describedSegment(text: string, name: SegmentName, where: string): RemoteSegment {
+  const { chunkIndex, remoteLogSegmentMetadata: metadata } = parse(text, where)
+  const integer = (value: unknown, what: string, min: number, max = Number.MAX_SAFE_INTEGER): number => {
+    if (Number.isInteger(value) && (value as number) >= min && (value as number) <= max)
+      return value as number
+    throw new MalformedBytesError(`${where} has no valid ${what}`)
+  }
+  const startOffset = integer(metadata?.startOffset, 'startOffset', name.startOffset, name.startOffset)
+  const endOffset = integer(metadata?.endOffset, 'endOffset', startOffset)
+  const epochs = Object.entries(metadata?.segmentLeaderEpochs ?? {}).map(([epoch, offset]) => ({
+    epoch: integer(Number(epoch), 'leader epoch', 0, maxInt32),
+    startOffset: integer(offset, 'start of a leader epoch', 0),
+  }))
+  if (!epochs.some(one => one.startOffset <= endOffset))
+    throw new MalformedBytesError(`${where} has no leader epochs`)
+  return {
+    ...name,
+    endOffset,
+    sizeBytes: integer(chunkIndex?.originalFileSize, 'originalFileSize', 0, maxInt32),
+    maxTimestampMs: integer(metadata?.maxTimestampMs, 'maxTimestampMs', Number.MIN_SAFE_INTEGER),
+    epochs: epochs.sort((a, b) => a.epoch - b.epoch),
+    brokerId: integer(metadata?.brokerId, 'brokerId', -1, maxInt32),
+    createdMs: integer(metadata?.eventTimestampMs, 'eventTimestampMs', -1),
+  }
+}
+
+function locationOf(value: unknown, name: IndexName, where: string): IndexLocation | null {
   // Most segments have no aborted transactions.
   if (name === 'transaction' && (value === null || value === undefined)) return null
-  const { position, size } = (value ?? {}) as Partial<IndexPlace>
+  const { position, size } = (value ?? {}) as Partial<IndexLocation>
   if (!isCount(position) || !isCount(size))
     throw new MalformedBytesError(`${where} does not say where the ${name} index is`)
   return { position, size }
 }
 
 function isCount(value: unknown): value is number {
-  return Number.isInteger(value) && (value as number) >= 0 && (value as number) < 2 ** 31
+  return Number.isInteger(value) && (value as number) >= 0 && (value as number) <= maxInt32
 }

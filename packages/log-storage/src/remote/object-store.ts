@@ -1,21 +1,24 @@
-import type { Clock } from '@vivarium/platform'
+import { createHash } from 'node:crypto'
+import { backoff, type Clock, sleep } from '@vivarium/platform'
 
 /** The content of an object. It can be read several times, because an attempt to store it may fail. */
 export interface ObjectContent {
   readonly sizeBytes: number
   pieces(): AsyncIterable<Buffer>
+  /** Computes the checksum in a cheaper way than `pieces` would, for example without a throttle. */
+  md5?(): Promise<Buffer>
 }
 
 /**
- * Keeps objects that never change, outside of the brokers' disks. Errors are the library's or the disk's own. All brokers of a
- * cluster use the same store at the same time.
+ * Keeps immutable objects outside of the brokers' disks. All brokers of a cluster use the same store at the same time. An operation that
+ * makes no progress rejects after a timeout. `test-support/src/store-contract.ts` is the specification.
  */
 export interface ObjectStore {
   /** Address for messages, such as `s3://records`. */
   readonly address: string
-  /** Resolves when the object is safe. After a failure, there is no object of that name, or the whole one. */
+  /** Resolves when the object is durable and verified. After a failure, there is no object of that name, or the whole one. */
   put(name: string, content: ObjectContent): Promise<void>
-  /** Reads up to `length` bytes at `position`. Rejects with a MissingObjectError if there is no such object. */
+  /** Reads up to `length` bytes at `position`. Rejects with a MissingObjectError if there are none. */
   get(name: string, position: number, length: number): Promise<Buffer>
   /** Removes those objects that exist. */
   remove(names: readonly string[]): Promise<void>
@@ -37,6 +40,42 @@ export function contentOf(...buffers: readonly Buffer[]): ObjectContent {
     sizeBytes: buffers.reduce((sum, { length }) => sum + length, 0),
     pieces: async function* () {
       yield* buffers
+    },
+  }
+}
+
+/** Yields the pieces of `content`, and throws if they do not add up to its size. */
+export async function* checkedPieces(content: ObjectContent): AsyncGenerator<Buffer> {
+  let sizeBytes = 0
+  for await (const piece of content.pieces()) {
+    sizeBytes += piece.length
+    if (sizeBytes > content.sizeBytes) break
+    yield piece
+  }
+  if (sizeBytes !== content.sizeBytes)
+    throw new Error(`the content of an object does not have the announced ${content.sizeBytes} bytes`)
+}
+
+export async function md5Of(content: ObjectContent): Promise<Buffer> {
+  if (content.md5 !== undefined) return content.md5()
+  const hash = createHash('md5')
+  for await (const piece of checkedPieces(content)) hash.update(piece)
+  return hash.digest()
+}
+
+/** Awaits `beforePiece` for each piece that is transferred. */
+export function paced(
+  content: ObjectContent,
+  beforePiece: (sizeBytes: number) => Promise<void>,
+): ObjectContent {
+  return {
+    sizeBytes: content.sizeBytes,
+    md5: () => md5Of(content),
+    pieces: async function* () {
+      for await (const piece of content.pieces()) {
+        await beforePiece(piece.length)
+        yield piece
+      }
     },
   }
 }
@@ -77,36 +116,41 @@ export function counting(store: ObjectStore, onRequests: (count: number) => void
   }
 }
 
-/** Pauses before an object is stored again. */
-const pausesMs = [200, 1_000, 5_000]
-/** Time after which a failure is reported rather than another attempt made. */
-const mostRepeatingMs = 10_000
+const putRetries = 4
+const putBackoff = { initialMs: 300, maxMs: 5_000 }
+/** Time after which a failure is reported rather than retried. */
+const maxRetryingMs = 10_000
 
-/**
- * Repeats a failed `put`. Most errors of services pass within seconds, and without the object, the copy of its whole segment would begin
- * again.
- */
+/** Retries a failed `put`. Most errors of services pass within seconds, and without the object, its whole segment is uploaded again. */
 export function persistent(store: ObjectStore, clock: Clock): ObjectStore {
   const put = async (name: string, content: ObjectContent) => {
     let isReadable = true
-    const pieces = async function* () {
-      try {
-        yield* content.pieces()
-      } catch (error) {
-        isReadable = false
-        throw error
-      }
+    const sourceFailed = (error: unknown): never => {
+      isReadable = false
+      throw error
     }
-    const endMs = clock.monotonicMs() + mostRepeatingMs
-    for (const pauseMs of pausesMs) {
-      try {
-        return await store.put(name, { ...content, pieces })
-      } catch (error) {
-        if (!isReadable || clock.monotonicMs() + pauseMs > endMs) throw error
-      }
-      await new Promise<void>(resolve => clock.after(pauseMs, resolve))
+    let md5: Promise<Buffer> | undefined
+    const watched: ObjectContent = {
+      sizeBytes: content.sizeBytes,
+      md5: () => (md5 ??= md5Of(content).catch(sourceFailed)),
+      pieces: async function* () {
+        try {
+          yield* content.pieces()
+        } catch (error) {
+          sourceFailed(error)
+        }
+      },
     }
-    await store.put(name, content)
+    const deadlineMs = clock.monotonicMs() + maxRetryingMs
+    for (let retries = 0; ; retries++) {
+      const backoffMs = backoff(putBackoff, retries)
+      try {
+        return await store.put(name, watched)
+      } catch (error) {
+        if (!isReadable || retries === putRetries || clock.monotonicMs() + backoffMs > deadlineMs) throw error
+      }
+      await sleep(clock, backoffMs)
+    }
   }
   return {
     address: store.address,

@@ -1,15 +1,18 @@
 import { MalformedBytesError } from '@vivarium/bytes'
+import { batchOverheadBytes, CorruptBatchError } from '@vivarium/kafka-protocol'
 import { background, type Clock } from '@vivarium/platform'
 import { Throttle } from '../compaction/throttle.ts'
 import { Turns } from '../turns.ts'
-import { BatchRange } from './batch-range.ts'
+import { BatchRange, type ReadPosition } from './batch-range.ts'
 import { MissingObjectError, type ObjectStore } from './object-store.ts'
+import { type CachedRange, RangeCache } from './range-cache.ts'
 import { objectName, type RemoteSegment } from './remote-segment.ts'
 import type { SegmentIndexes } from './segment-indexes.ts'
 import { readIndexes } from './segment-objects.ts'
+import { firstBatchBytes } from './verified-batches.ts'
 
 export interface RemoteReaderSettings {
-  /** Size of a request for batches. */
+  /** Largest request for batches, unless a single batch is larger. */
   readonly rangeBytes: number
   /** Memory for batches that were read, or read ahead. */
   readonly cacheBytes: number
@@ -28,39 +31,33 @@ export interface ReadCounts {
   errors: number
 }
 
-interface CachedRange {
-  readonly segment: RemoteSegment
-  readonly fromOffset: number
-  readonly loading: Promise<BatchRange>
-  /** Null while it is being read. */
-  range: BatchRange | null
-}
-
 /**
- * Reads segments from remote storage. One request brings some megabytes, which answer many fetches, and the next range is read ahead.
- * Consumers that read the same part share it.
+ * Reads segments from remote storage. One request brings up to some megabytes, which answer many fetches, and the next range is read
+ * ahead. Consumers that read the same part share it. Every batch is verified before a reader gets it.
  */
 export class RemoteReader {
   readonly counts: ReadCounts = { requests: 0, bytes: 0, errors: 0 }
   readonly #store: ObjectStore
+  readonly #clock: Clock
   readonly #settings: RemoteReaderSettings
-  readonly #turns: Turns
+  readonly #requests: Turns
   readonly #throttle: Throttle
-  /** The least recently used first. */
-  readonly #ranges = new Set<CachedRange>()
+  readonly #cache: RangeCache
   /** By segment id, the least recently used first. */
   readonly #indexes = new Map<string, { loading: Promise<SegmentIndexes>; sizeBytes: number }>()
 
   constructor(store: ObjectStore, clock: Clock, settings: RemoteReaderSettings) {
     this.#store = store
+    this.#clock = clock
     this.#settings = settings
-    this.#turns = new Turns(settings.requestsAtOnce)
+    this.#requests = new Turns(settings.requestsAtOnce)
     this.#throttle = new Throttle(clock, () => settings.bytesPerSecond)
+    this.#cache = new RangeCache(settings.cacheBytes, settings.rangeBytes)
   }
 
   /**
-   * Returns whole batches, beginning with the one that holds `offset`, and the offset after them. At least one batch, even above
-   * `maxBytes`, but none that reaches past `upTo`; then it returns null. The bytes stay valid.
+   * Returns whole batches, beginning with the first that ends at or after `offset`, and the offset after them. At least one batch, even
+   * above `maxBytes`, but none that reaches past `upTo`. Returns null if the segment has no such batch. The bytes stay valid.
    */
   async read(
     segment: RemoteSegment,
@@ -68,89 +65,103 @@ export class RemoteReader {
     maxBytes: number,
     upTo: number,
   ): Promise<{ bytes: Buffer; endOffset: number } | null> {
-    const found = this.#find(segment, offset) ?? this.#load(segment, offset, null)
-    const range = await found.loading
+    const cached = this.#cache.find(segment.id, offset) ?? this.#load(segment, offset)
+    if (cached.fromOffset === offset) this.#cache.consumedUpTo(segment, offset)
+    const wasInMemory = cached.range !== null
+    this.#cache.touch(cached, this.#clock.monotonicMs())
+    const range = await cached.loading
+    const read = range.slice(offset, maxBytes, upTo)
     this.#readAhead(segment, range)
-    return range.slice(offset, maxBytes, upTo)
+    // The fetch that waited for the download may be over. Its consumer then asks again.
+    cached.isConsumed = range.isEmpty || (wasInMemory && read?.endOffset === range.endOffset)
+    return read
   }
 
-  #find(segment: RemoteSegment, offset: number): CachedRange | null {
-    for (const cached of this.#ranges) {
-      const endOffset = cached.range?.endOffset ?? cached.fromOffset + 1
-      if (cached.segment.id !== segment.id || offset < cached.fromOffset || offset >= endOffset) continue
-      this.#ranges.delete(cached)
-      this.#ranges.add(cached)
-      return cached
+  #readAhead(segment: RemoteSegment, range: BatchRange): void {
+    if (range.next.position >= segment.sizeBytes || this.#requests.areTaken) return
+    if (this.#cache.find(segment.id, range.endOffset) !== null) return
+    if (this.#cache.budget(this.#clock.monotonicMs()).mayReadAhead) this.#load(segment, range.endOffset)
+  }
+
+  #load(segment: RemoteSegment, offset: number): CachedRange {
+    const previous = this.#cache.find(segment.id, offset - 1)
+    const loading = this.#requests.run(async () => {
+      const from = await this.#positionOf(segment, offset, previous?.range ?? null)
+      // Only now are the other partitions of the same fetch known.
+      cached.sizeBytes = this.#cache.budget(this.#clock.monotonicMs()).requestBytes
+      return this.#download(segment, offset, from, cached.sizeBytes)
+    })
+    const cached: CachedRange = {
+      ...{ segment, fromOffset: offset, loading, range: null },
+      ...{ sizeBytes: 0, usedMs: 0, isConsumed: false },
     }
-    return null
-  }
-
-  #readAhead(segment: RemoteSegment, { endOffset, endPosition }: BatchRange): void {
-    if (endPosition >= segment.sizeBytes || this.#turns.areTaken) return
-    if (this.#find(segment, endOffset) === null) this.#load(segment, endOffset, endPosition)
-  }
-
-  #load(segment: RemoteSegment, offset: number, position: number | null): CachedRange {
-    const loading = this.#turns.run(async () =>
-      this.#request(segment, offset, position ?? (await this.indexes(segment)).positionOf(offset)),
-    )
-    const cached: CachedRange = { segment, fromOffset: offset, loading, range: null }
-    this.#ranges.add(cached)
+    this.#cache.touch(cached, this.#clock.monotonicMs())
     const settled = loading.then(range => {
       cached.range = range
-      this.#makeRoom()
+      cached.sizeBytes = range.sizeBytes
+      this.#cache.trim(this.#clock.monotonicMs())
     })
-    // Readers get the error from `loading`. The next one tries again.
+    // Readers get the error from `loading`. The next one retries.
     background(settled, () => {
       this.counts.errors++
-      this.#ranges.delete(cached)
+      this.#cache.delete(cached)
+      // The bytes that it has handed on may be the corrupt ones.
+      if (previous !== null) this.#cache.delete(previous)
     })
     return cached
   }
 
-  async #request(segment: RemoteSegment, offset: number, from: number): Promise<BatchRange> {
-    const { rangeBytes } = this.#settings
-    let position = from
-    let length = rangeBytes
-    for (;;) {
-      const bytes = await this.#get(segment, position, length)
-      const range = new BatchRange(bytes, position, offset)
-      if (!range.isEmpty) return range
-      const firstBatchBytes = BatchRange.firstBatchBytes(bytes)
-      if (range.endPosition > position) {
-        // All of them are before the offset.
-        position = range.endPosition
-        length = rangeBytes
-      } else if (firstBatchBytes > bytes.length && position + firstBatchBytes <= segment.sizeBytes) {
-        length = firstBatchBytes
-      } else {
-        const name = objectName(segment, 'log')
-        throw new MalformedBytesError(`${this.#store.address}: ${name} has no whole batch at ${position}`)
+  async #positionOf(
+    segment: RemoteSegment,
+    offset: number,
+    previous: BatchRange | null,
+  ): Promise<ReadPosition> {
+    if (previous?.isEmpty === false) return previous.next
+    return { position: (await this.indexes(segment)).positionOf(offset), known: Buffer.alloc(0) }
+  }
+
+  /** Returns an empty range if the segment has no batch at or after `offset`, as after compaction. */
+  async #download(
+    segment: RemoteSegment,
+    offset: number,
+    from: ReadPosition,
+    requestBytes: number,
+  ): Promise<BatchRange> {
+    const corrupt = (position: number, cause?: unknown) =>
+      new MalformedBytesError(
+        `${this.#store.address}: ${objectName(segment, 'log')} has a corrupt batch at or after position ${position}`,
+        { cause },
+      )
+    for (let { position, known } = from; ; ) {
+      const leftBytes = segment.sizeBytes - position
+      const batchBytes = firstBatchBytes(known)
+      if (batchBytes > leftBytes || (leftBytes > 0 && known.length >= leftBytes) || leftBytes < 0)
+        throw corrupt(position)
+      // The end of a large batch comes with the length of the next one.
+      const length =
+        Math.min(leftBytes, Math.max(requestBytes + known.length, batchBytes + batchOverheadBytes)) -
+        known.length
+      const more = length === 0 ? known : await this.#get(segment, position + known.length, length)
+      const bytes = known.length === 0 ? more : Buffer.concat([known, more])
+      let range: BatchRange
+      try {
+        range = new BatchRange(bytes, position, offset, segment)
+      } catch (error) {
+        throw error instanceof CorruptBatchError ? corrupt(position, error) : error
       }
+      if (!range.isEmpty || range.next.position === segment.sizeBytes) return range
+      ;({ position, known } = range.next)
     }
   }
 
-  async #get(segment: RemoteSegment, position: number, mostBytes: number): Promise<Buffer> {
+  async #get(segment: RemoteSegment, position: number, length: number): Promise<Buffer> {
     const name = objectName(segment, 'log')
-    const length = Math.min(mostBytes, segment.sizeBytes - position)
-    if (length <= 0) throw new MissingObjectError(this.#store.address, name)
     await this.#throttle.take(length)
     this.counts.requests++
     const bytes = await this.#store.get(name, position, length)
     this.counts.bytes += bytes.length
     if (bytes.length < length) throw new MissingObjectError(this.#store.address, name)
     return bytes
-  }
-
-  #makeRoom(): void {
-    let sizeBytes = 0
-    for (const { range } of this.#ranges) sizeBytes += range?.sizeBytes ?? 0
-    for (const cached of this.#ranges) {
-      if (sizeBytes <= this.#settings.cacheBytes) return
-      if (cached.range === null) continue
-      sizeBytes -= cached.range.sizeBytes
-      this.#ranges.delete(cached)
-    }
   }
 
   /** Returns the indexes of a segment. Only the first call needs the store. */

@@ -20,6 +20,12 @@ export interface RemoteSegment {
   readonly createdMs: number
 }
 
+/** A partition with a folder in remote storage. Its topic may no longer exist. */
+export type RemotePartition = Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>
+
+/** The part of a segment's description that the names of its objects hold. */
+export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>
+
 /** The beginning of a log, whose segments are in remote storage. */
 export interface RemotePart {
   startOffset: number
@@ -43,20 +49,30 @@ export const objectEndings = ['log', 'indexes', 'rsm-manifest'] as const
 type ObjectEnding = (typeof objectEndings)[number]
 
 /** `orders-lZ6vvmajTWKDBUTV6SQAtQ/42/` */
-export function folderOf({
-  topic,
-  topicId,
-  partition,
-}: Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>): string {
+export function folderOf({ topic, topicId, partition }: RemotePartition): string {
   return `${topic}-${topicId}/${partition}/`
 }
 
 /** `orders-lZ6vvmajTWKDBUTV6SQAtQ/42/00000000000000000100-adh9f8BMS4anaUnD8KWfWg.log` */
-export function objectName(segment: RemoteSegment, ending: ObjectEnding): string {
+export function objectName(segment: SegmentName, ending: ObjectEnding): string {
   return `${folderOf(segment)}${offsetName(segment.startOffset)}-${segment.id}.${ending}`
 }
 
 /** Returns the id of the segment that an object belongs to; null if the object is not one of a segment. */
 export function segmentIdOf(object: string): string | null {
   return /\/\d{20}-([\w-]{22})\.[\w.-]+$/.exec(object)?.[1] ?? null
+}
+
+/** Returns the segment whose manifest has this name; null for all other objects. */
+export function segmentOfManifest(object: string): SegmentName | null {
+  const match = /^([^/]+)-([\w-]{22})\/(\d{1,9})\/(\d{20})-([\w-]{22})\.rsm-manifest$/.exec(object)
+  if (match === null) return null
+  const [, topic, topicId, partition, startOffset, id] = match as unknown as string[]
+  return {
+    topic: topic!,
+    topicId: topicId!,
+    partition: Number(partition),
+    startOffset: Number(startOffset),
+    id: id!,
+  }
 }

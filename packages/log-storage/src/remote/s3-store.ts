@@ -1,7 +1,13 @@
 import { createRequire } from 'node:module'
-import { Readable } from 'node:stream'
 import { ConfigError } from '@vivarium/platform'
-import { MissingObjectError, type ObjectContent, type ObjectStore } from './object-store.ts'
+import {
+  checkedPieces,
+  MissingObjectError,
+  md5Of,
+  type ObjectContent,
+  type ObjectStore,
+} from './object-store.ts'
+import { type S3Client, S3Request } from './s3-request.ts'
 
 export interface S3Settings {
   readonly bucket: string
@@ -14,11 +20,13 @@ export interface S3Settings {
   readonly storageClass: string | null
   /** null: where AWS tools look for it. */
   readonly accessKey: { readonly id: string; readonly secret: string } | null
+  /** Time without progress after which a request fails; default 30 seconds. */
+  readonly timeoutMs?: number
 }
 
 /** The parts of the AWS SDK that this file uses. Users install the SDK only if they have a bucket. */
 interface Sdk {
-  readonly S3Client: new (options: object) => { send(command: object): Promise<unknown> }
+  readonly S3Client: new (options: object) => S3Client
   readonly PutObjectCommand: new (input: object) => object
   readonly GetObjectCommand: new (input: object) => object
   readonly DeleteObjectCommand: new (input: object) => object
@@ -33,8 +41,7 @@ interface Page {
 
 const sdkName = '@aws-sdk/client-s3'
 const connectionTimeoutMs = 5_000
-/** Longest silence of the service. */
-const socketTimeoutMs = 30_000
+const defaultTimeoutMs = 30_000
 const silent = () => {}
 const missing = new Set(['NoSuchKey', 'NotFound', 'InvalidRange'])
 
@@ -42,7 +49,7 @@ const missing = new Set(['NoSuchKey', 'NotFound', 'InvalidRange'])
 export class S3Store implements ObjectStore {
   readonly address: string
   readonly #sdk: Sdk
-  readonly #client: InstanceType<Sdk['S3Client']>
+  readonly #client: S3Client
   readonly #settings: S3Settings
 
   private constructor(sdk: Sdk, settings: S3Settings) {
@@ -52,12 +59,12 @@ export class S3Store implements ObjectStore {
     this.#settings = settings
     this.#client = new sdk.S3Client({
       forcePathStyle: usesPathStyle,
-      // Compatible services may not know the SDK's newer checksums. Kafka's batches have their own.
+      // Compatible services may not know the SDK's newer checksums. All of them verify Content-MD5.
       requestChecksumCalculation: 'WHEN_REQUIRED',
       responseChecksumValidation: 'WHEN_REQUIRED',
       // The SDK would also write errors to the console.
       logger: { debug: silent, info: silent, warn: silent, error: silent },
-      requestHandler: { connectionTimeout: connectionTimeoutMs, socketTimeout: socketTimeoutMs },
+      requestHandler: { connectionTimeout: connectionTimeoutMs },
       ...(region !== null && { region }),
       ...(endpoint !== null && { endpoint }),
       ...(accessKey !== null && {
@@ -81,56 +88,67 @@ export class S3Store implements ObjectStore {
   }
 
   /** Rejects with an error that names the bucket, and says what the service answered. */
-  async #send<Answer, Result>(command: object, read: (answer: Answer) => Result): Promise<Awaited<Result>> {
+  async #request<Result>(run: (request: S3Request) => Promise<Result>): Promise<Result> {
+    const request = new S3Request(this.#client, this.#settings.timeoutMs ?? defaultTimeoutMs)
     try {
-      return await read((await this.#client.send(command)) as Answer)
+      return await Promise.race([run(request), request.aborted])
     } catch (error) {
+      // Frees the connection of a request whose body is incomplete.
+      request.abort(error as Error)
       const { name, message, $metadata } = error as Error & { $metadata?: { httpStatusCode?: number } }
       const status = $metadata?.httpStatusCode
       const answer = status === undefined ? message : `the service answers ${status} ${name}: ${message}`
       throw new Error(`${this.address}: ${answer}`, { cause: error })
+    } finally {
+      request.end()
     }
   }
 
-  async put(name: string, { sizeBytes, pieces }: ObjectContent): Promise<void> {
+  async put(name: string, content: ObjectContent): Promise<void> {
     const { bucket, storageClass } = this.#settings
     const input = {
       Bucket: bucket,
       Key: name,
-      // The service refuses an object that ends early.
-      ContentLength: sizeBytes,
-      Body: Readable.from(pieces(), { objectMode: false }),
+      // The service refuses an object that ends early, or is corrupted in transit.
+      ContentLength: content.sizeBytes,
+      ContentMD5: (await md5Of(content)).toString('base64'),
       ...(storageClass !== null && { StorageClass: storageClass }),
     }
-    await this.#send(new this.#sdk.PutObjectCommand(input), () => {})
+    await this.#request(request => {
+      const Body = request.body(checkedPieces(content))
+      return request.send(new this.#sdk.PutObjectCommand({ ...input, Body }))
+    })
   }
 
   async get(name: string, position: number, length: number): Promise<Buffer> {
     const Range = `bytes=${position}-${position + length - 1}`
-    const input = { Bucket: this.#settings.bucket, Key: name, Range }
-    const read = async ({ Body }: { Body: AsyncIterable<Buffer> }) => {
-      const bytes = Buffer.allocUnsafe(length)
-      let filled = 0
+    const command = new this.#sdk.GetObjectCommand({ Bucket: this.#settings.bucket, Key: name, Range })
+    const read = async (request: S3Request) => {
+      const { Body } = await request.send<{ Body: AsyncIterable<Buffer> }>(command)
+      const pieces: Buffer[] = []
+      let sizeBytes = 0
       for await (const piece of Body) {
-        if (filled + piece.length > length)
-          throw new Error(`${name} is longer than the ${length} bytes asked for`)
-        piece.copy(bytes, filled)
-        filled += piece.length
+        request.noteProgress()
+        sizeBytes += piece.length
+        if (sizeBytes > length) throw new Error(`${name} is longer than the ${length} bytes asked for`)
+        pieces.push(piece)
       }
-      return bytes.subarray(0, filled)
+      return Buffer.concat(pieces)
     }
-    try {
-      return await this.#send(new this.#sdk.GetObjectCommand(input), read)
-    } catch (error) {
-      const { cause } = error as { cause: Error }
+    const bytes = await this.#request(read).catch((error: Error & { cause: Error }) => {
+      const { cause } = error
       throw missing.has(cause.name) ? new MissingObjectError(this.address, name, { cause }) : error
-    }
+    })
+    if (bytes.length === 0) throw new MissingObjectError(this.address, name)
+    return bytes
   }
 
   async remove(names: readonly string[]): Promise<void> {
     // Not all compatible services can delete several objects with one request.
-    const remove = (name: string) =>
-      this.#send(new this.#sdk.DeleteObjectCommand({ Bucket: this.#settings.bucket, Key: name }), () => {})
+    const remove = (Key: string) =>
+      this.#request(request =>
+        request.send(new this.#sdk.DeleteObjectCommand({ Bucket: this.#settings.bucket, Key })),
+      )
     await Promise.all(names.map(remove))
   }
 
@@ -139,7 +157,9 @@ export class S3Store implements ObjectStore {
     let ContinuationToken: string | undefined
     do {
       const input = { Bucket: this.#settings.bucket, Prefix: prefix, ContinuationToken }
-      const page = await this.#send(new this.#sdk.ListObjectsV2Command(input), (answer: Page) => answer)
+      const page = await this.#request(request =>
+        request.send<Page>(new this.#sdk.ListObjectsV2Command(input)),
+      )
       for (const { Key } of page.Contents ?? []) found.push(Key)
       ContinuationToken = page.NextContinuationToken
     } while (ContinuationToken !== undefined)

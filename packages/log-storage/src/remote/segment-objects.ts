@@ -1,19 +1,29 @@
+import { MalformedBytesError } from '@vivarium/bytes'
+import { crc32c } from '@vivarium/bytes/crc32c'
 import {
+  describedSegment,
+  type IndexLocation,
+  type IndexLocations,
   type IndexName,
-  type IndexPlace,
-  type IndexPlaces,
   indexNames,
   readManifest,
   writeManifest,
 } from './manifest.ts'
 import { contentOf, MissingObjectError, type ObjectContent, type ObjectStore } from './object-store.ts'
-import { objectEndings, objectName, type RemoteSegment } from './remote-segment.ts'
+import {
+  objectEndings,
+  objectName,
+  type RemoteSegment,
+  type SegmentName,
+  segmentOfManifest,
+} from './remote-segment.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 
 /** Size up to which a manifest is read. They have less than 2 KB, but for very many leader epochs. */
-const mostManifestBytes = 1024 * 1024
+const maxManifestBytes = 1024 * 1024
 /** All indexes of a segment together cannot be larger: `segment.index.bytes` limits each. */
-const mostIndexBytes = 512 * 1024 * 1024
+const maxIndexBytes = 512 * 1024 * 1024
+const checksumBytes = 4
 
 /** The content of a closed segment. `indexes` are null where there is none. */
 export interface SegmentContent {
@@ -24,6 +34,9 @@ export interface SegmentContent {
 /**
  * Stores a segment as three objects. The manifest comes last, so a segment with a manifest is complete. After a failure, some of
  * the objects may exist.
+ *
+ * Two checksums follow the last index: of the manifest, and of the indexes. Aiven's plugin reads only the ranges that the manifest
+ * names, and writes no checksums.
  */
 export async function storeSegment(
   store: ObjectStore,
@@ -31,38 +44,90 @@ export async function storeSegment(
   { batches, indexes }: SegmentContent,
   chunkBytes: number,
 ): Promise<void> {
-  const places: Partial<Record<IndexName, IndexPlace | null>> = {}
+  const locations: Partial<Record<IndexName, IndexLocation | null>> = {}
   let position = 0
   for (const name of indexNames) {
     const index = indexes[name]
-    places[name] = index === null ? null : { position, size: index.length }
+    locations[name] = index === null ? null : { position, size: index.length }
     position += index?.length ?? 0
   }
-  const manifest = writeManifest(segment, places as IndexPlaces, chunkBytes)
+  const manifest = Buffer.from(writeManifest(segment, locations as IndexLocations, chunkBytes))
+  const parts = indexNames.flatMap(name => indexes[name] ?? [])
   await store.put(objectName(segment, 'log'), batches)
   await store.put(
     objectName(segment, 'indexes'),
-    contentOf(...indexNames.flatMap(name => indexes[name] ?? [])),
+    contentOf(...parts, checksumOf(manifest), checksumOf(...parts)),
   )
-  await store.put(objectName(segment, 'rsm-manifest'), contentOf(Buffer.from(manifest)))
+  await store.put(objectName(segment, 'rsm-manifest'), contentOf(manifest))
 }
 
-export async function readIndexes(store: ObjectStore, segment: RemoteSegment): Promise<SegmentIndexes> {
+function checksumOf(...parts: readonly Buffer[]): Buffer {
+  const checksum = Buffer.alloc(checksumBytes)
+  checksum.writeUInt32BE(parts.reduce((crc, part) => crc32c(part, crc), 0))
+  return checksum
+}
+
+/** Compares with a stored checksum, unless that is empty. */
+function verify(bytes: Buffer, stored: Buffer, where: string): void {
+  if (stored.length > 0 && !stored.equals(checksumOf(bytes)))
+    throw new MalformedBytesError(`${where} is corrupt: its checksum does not match`)
+}
+
+async function downloadManifest(store: ObjectStore, segment: SegmentName) {
   const name = objectName(segment, 'rsm-manifest')
-  const manifest = await store.get(name, 0, mostManifestBytes)
-  const places = readManifest(manifest.toString('utf8'), `${store.address}: ${name}`)
-  const sizeBytes = Math.max(
-    ...indexNames.map(each => (places[each]?.position ?? 0) + (places[each]?.size ?? 0)),
+  const where = `${store.address}: ${name}`
+  const manifest = await store.get(name, 0, maxManifestBytes)
+  const locations = readManifest(manifest.toString('utf8'), where)
+  const indexBytes = Math.max(
+    ...indexNames.map(each => (locations[each]?.position ?? 0) + (locations[each]?.size ?? 0)),
   )
+  if (indexBytes > maxIndexBytes)
+    throw new MalformedBytesError(`${where} claims ${indexBytes} bytes of indexes`)
+  return { manifest, where, locations, indexBytes }
+}
+
+/** Rejects with a MalformedBytesError if the manifest or the indexes are damaged. */
+export async function readIndexes(store: ObjectStore, segment: SegmentName): Promise<SegmentIndexes> {
+  const { manifest, where, locations, indexBytes } = await downloadManifest(store, segment)
   const object = objectName(segment, 'indexes')
-  if (sizeBytes > mostIndexBytes) throw new MissingObjectError(store.address, object)
-  const bytes = sizeBytes === 0 ? Buffer.alloc(0) : await store.get(object, 0, sizeBytes)
-  if (bytes.length < sizeBytes) throw new MissingObjectError(store.address, object)
+  const bytes = await store.get(object, 0, indexBytes + 2 * checksumBytes)
+  if (bytes.length < indexBytes) throw new MissingObjectError(store.address, object)
+  const checksums = bytes.subarray(indexBytes)
+  verify(manifest, checksums.subarray(0, checksumBytes), where)
+  verify(bytes.subarray(0, indexBytes), checksums.subarray(checksumBytes), `${store.address}: ${object}`)
   const parts = indexNames.map(each => {
-    const { position, size } = places[each] ?? { position: 0, size: 0 }
+    const { position, size } = locations[each] ?? { position: 0, size: 0 }
     return [each, bytes.subarray(position, position + size)]
   })
   return new SegmentIndexes(segment.startOffset, Object.fromEntries(parts))
+}
+
+/** Describes a segment from its manifest. Rejects with a MalformedBytesError if that is damaged. */
+export async function readSegment(store: ObjectStore, name: SegmentName): Promise<RemoteSegment> {
+  const { manifest, where, indexBytes } = await downloadManifest(store, name)
+  // The request begins in the last index, because there may be nothing after it.
+  const end = await store.get(objectName(name, 'indexes'), Math.max(0, indexBytes - 1), 1 + checksumBytes)
+  verify(manifest, end.subarray(1), where)
+  return describedSegment(manifest.toString('utf8'), name, where)
+}
+
+/** Lists the segments whose three objects are there and have names that begin with `prefix`. */
+export async function listSegments(store: ObjectStore, prefix: string): Promise<SegmentName[]> {
+  const objects = new Set(await store.list(prefix))
+  return [...objects]
+    .flatMap(object => segmentOfManifest(object) ?? [])
+    .filter(segment => objectEndings.every(ending => objects.has(objectName(segment, ending))))
+}
+
+/** Whether the store has a complete upload of the segment. */
+export async function hasSegment(store: ObjectStore, segment: SegmentName): Promise<boolean> {
+  try {
+    await store.get(objectName(segment, 'rsm-manifest'), 0, 1)
+    return true
+  } catch (error) {
+    if (error instanceof MissingObjectError) return false
+    throw error
+  }
 }
 
 /** Removes what there is of these segments. */

@@ -1,7 +1,5 @@
-import type { KafkaBroker } from '@vivarium/broker'
+import { MissingObjectError, type ObjectStore } from '@vivarium/log-storage'
 import type { MachineAccess, World } from '@vivarium/simulator'
-
-type ObjectStore = NonNullable<ConstructorParameters<typeof KafkaBroker>[1]['remoteStore']>
 
 export interface StoreFaults {
   /** Whether no request is answered. */
@@ -10,14 +8,27 @@ export interface StoreFaults {
   errorRate: number
   /** Shortest and longest duration of a request. */
   latencyMs: readonly [number, number]
+  /** Probability that a bit of an upload or a download flips in transit. */
+  corruptionRate?: number
 }
 
-const soundStore: StoreFaults = { isAway: false, errorRate: 0, latencyMs: [2, 30] }
+/** The fate of one request. `lost`: it is carried out, but its answer never arrives. */
+export type RequestFault = 'refused' | 'lost' | 'delayed' | 'hanging' | 'corrupted'
 
-/** Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. */
+const soundStore: StoreFaults = { isAway: false, errorRate: 0, latencyMs: [2, 30] }
+const address = 'simulated://records'
+/** As in the real stores. */
+const timeoutMs = 30_000
+const delayMs = 5_000
+
+/** Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. It passes `store-contract.ts`. */
 export class SimulatedStore {
   faults: StoreFaults = { ...soundStore }
+  /** Chooses a fault for single requests, besides the random ones. */
+  faultOf: (operation: 'put' | 'get' | 'remove' | 'list', name: string) => RequestFault | null = () => null
   readonly objects = new Map<string, Buffer>()
+  /** Bytes that `get` has returned. */
+  downloadedBytes = 0
   readonly #world: World
 
   constructor(world: World) {
@@ -26,53 +37,68 @@ export class SimulatedStore {
 
   heal(): void {
     this.faults = { ...soundStore }
+    this.faultOf = () => null
+  }
+
+  #randomFault(): RequestFault | null {
+    const { chance } = this.#world
+    const { isAway, errorRate, corruptionRate = 0 } = this.faults
+    if (isAway) return 'refused'
+    if (chance.happens(errorRate)) return chance.happens(0.5) ? 'lost' : 'refused'
+    return corruptionRate > 0 && chance.happens(corruptionRate) ? 'corrupted' : null
   }
 
   /** The store as a process sees it. Requests that have left the process are carried out, even if it dies meanwhile. */
-  from({ clock }: MachineAccess): ObjectStore {
+  from({ clock }: Pick<MachineAccess, 'clock'>): ObjectStore {
     const { timeline, chance } = this.#world
-    const request = <T>(effect: () => T): Promise<T> =>
+    const request = <T>(
+      operation: Parameters<SimulatedStore['faultOf']>[0],
+      name: string,
+      effect: (isCorrupted: boolean) => T,
+    ): Promise<T> =>
       new Promise((resolve, reject) => {
-        const { isAway, errorRate, latencyMs } = this.faults
-        const delayMs = chance.between(...latencyMs)
-        const fails = isAway || chance.happens(errorRate)
-        const isDone = !fails || (!isAway && chance.happens(0.5))
-        let result: { value: T } | { error: Error } = { error: new Error('remote storage does not answer') }
-        const carryOut = () => {
-          if (isDone) result = attempt(effect)
-        }
-        timeline.after(delayMs, carryOut)
-        clock.after(delayMs * 2, () => {
-          if (fails) reject(new Error('remote storage does not answer'))
-          else if ('value' in result) resolve(result.value)
-          else reject(result.error)
+        const oneWayMs = chance.between(...this.faults.latencyMs)
+        const fault = this.faultOf(operation, name) ?? this.#randomFault()
+        const thereMs = fault === 'delayed' ? delayMs : oneWayMs
+        let answer = () => reject(new Error('remote storage does not answer'))
+        timeline.after(thereMs, () => {
+          if (fault === 'refused' || fault === 'hanging') return
+          try {
+            const value = effect(fault === 'corrupted')
+            if (fault !== 'lost') answer = () => resolve(value)
+          } catch (error) {
+            if (fault !== 'lost') answer = () => reject(error)
+          }
         })
+        if (fault !== 'hanging' && thereMs + oneWayMs < timeoutMs)
+          clock.after(thereMs + oneWayMs, () => answer())
+        else clock.after(timeoutMs, () => reject(new Error('the request to remote storage timed out')))
       })
     return {
-      address: 'simulated://records',
+      address,
       put: async (name, content) => {
         const pieces: Buffer[] = []
         for await (const piece of content.pieces()) pieces.push(Buffer.from(piece))
-        await request(() => this.objects.set(name, Buffer.concat(pieces)))
+        const object = Buffer.concat(pieces)
+        await request('put', name, isCorrupted => {
+          if (isCorrupted || object.length !== content.sizeBytes)
+            throw new Error(`${name} does not match its size or checksum`)
+          this.objects.set(name, object)
+        })
       },
       get: (name, position, length) =>
-        request(() => {
-          const object = this.objects.get(name)
-          if (object === undefined) throw new Error(`there is no object ${name}`)
-          return Buffer.from(object.subarray(position, position + length))
+        request('get', name, isCorrupted => {
+          const bytes = Buffer.from(this.objects.get(name)?.subarray(position, position + length) ?? [])
+          if (bytes.length === 0) throw new MissingObjectError(address, name)
+          if (isCorrupted) bytes[bytes.length - 1]! ^= 1
+          this.downloadedBytes += bytes.length
+          return bytes
         }),
       remove: async names => {
-        for (const name of names) await request(() => this.objects.delete(name))
+        for (const name of names) await request('remove', name, () => this.objects.delete(name))
       },
-      list: prefix => request(() => [...this.objects.keys()].filter(name => name.startsWith(prefix))),
+      list: prefix =>
+        request('list', prefix, () => [...this.objects.keys()].filter(name => name.startsWith(prefix))),
     }
-  }
-}
-
-function attempt<T>(effect: () => T): { value: T } | { error: Error } {
-  try {
-    return { value: effect() }
-  } catch (error) {
-    return { error: error as Error }
   }
 }

@@ -1,0 +1,30 @@
+import type { LocalRetention, TopicLogConfig } from '@vivarium/log-storage'
+
+/**
+ * Returns the configuration of a log with remote storage. A topic's configuration is validated when it changes, but the broker's defaults
+ * can contradict it later. No combination may delete records that the total retention keeps.
+ */
+export function withRemoteStorage(
+  config: TopicLogConfig,
+  { ms, bytes, areCopied }: LocalRetention,
+): TopicLogConfig {
+  const expires = config.cleanupPolicy.includes('delete')
+  const retentionMs = expires ? config.retentionMs : -1
+  const retentionBytes = expires ? config.retentionBytes : -1
+  // Without copies, a segment that leaves the disk is gone.
+  const localLimit = (local: number, total: number) => (areCopied ? withinTotal(local, total) : total)
+  return {
+    ...config,
+    retentionMs,
+    retentionBytes,
+    // Compaction would drop tombstones whose keys live on in remote segments.
+    cleanupPolicy: ['delete'],
+    localRetention: { ms: localLimit(ms, retentionMs), bytes: localLimit(bytes, retentionBytes), areCopied },
+  }
+}
+
+/** −2 stands for the total limit, and −1 for none. */
+function withinTotal(local: number, total: number): number {
+  if (local < 0) return total
+  return total < 0 ? local : Math.min(local, total)
+}

@@ -1,0 +1,144 @@
+import {
+  folderOf,
+  hasSegment,
+  type LeaderEpochs,
+  listSegments,
+  type ObjectStore,
+  type PartitionLog,
+  type RemoteSegment,
+} from '@vivarium/log-storage'
+import type { Clock, Log } from '@vivarium/platform'
+import { type MetadataTopic, metadataTopic } from './metadata-topic.ts'
+import type { RemoteLog } from './remote-log.ts'
+import { orphanChanges, ownSegments } from './remote-retention.ts'
+import { readSegments } from './stored-segments.ts'
+
+const storeCheckIntervalMs = 60_000
+const mountHint =
+  'Fix: check that all brokers use the same bucket and prefix, or have mounted the same folder'
+
+/**
+ * Reconciles three things that can lose data independently: a partition's log, the list in `__remote_log_metadata`, and the store as this
+ * broker sees it.
+ */
+export class Inventory {
+  readonly #store: ObjectStore
+  readonly #topic: MetadataTopic
+  readonly #clock: Clock
+  readonly #log: Log
+  /** When `checkStore` last succeeded for each log. */
+  readonly #checkedMs = new WeakMap<PartitionLog, number>()
+  /** The listed segments that this broker has seen in the store. */
+  readonly #confirmed = new WeakSet<RemoteSegment>()
+  /** Lists that were compared with the store, or for which that failed. */
+  readonly #discoveries = new WeakMap<RemoteLog, 'done' | 'failed'>()
+
+  constructor(store: ObjectStore, topic: MetadataTopic, { clock, log }: { clock: Clock; log: Log }) {
+    this.#clock = clock
+    this.#store = store
+    this.#topic = topic
+    this.#log = log.named('kafka.log.remote.RemoteLogManager')
+  }
+
+  /** Notes an upload of an announced segment, which then needs no confirmation. */
+  noteUploaded(uploaded: RemoteSegment): void {
+    const listed = this.#topic.logOf(uploaded)?.segment(uploaded.id)
+    if (listed !== undefined) this.#confirmed.add(listed)
+  }
+
+  /**
+   * Lets the log drop those local segments that this broker can see in the store. The list alone proves nothing: the leader may have
+   * written to an empty mount point, or to another bucket. Returns the problem if a listed segment is missing.
+   */
+  async confirm(log: PartitionLog, remote: RemoteLog): Promise<string | null> {
+    const absent = new Set<RemoteSegment>()
+    // A replica that is behind cannot know yet whether it will get the same records.
+    const isReached = ({ endOffset }: RemoteSegment) => endOffset < log.logEndOffset
+    for (;;) {
+      const isConfirmed = (segment: RemoteSegment) => isReached(segment) && this.#confirmed.has(segment)
+      const end = remote.endFrom(log.localLogStartOffset, log.leaderEpochs, isConfirmed)
+      log.remoteEndOffset = end
+      const next = remote.find(end, log.leaderEpochs, segment => isReached(segment) && !absent.has(segment))
+      if (next === null) {
+        const isMissing = [...absent].some(
+          ({ id, endOffset }) => endOffset >= end && remote.stateOf(id) === 'copied',
+        )
+        return isMissing
+          ? `${this.#store.address} lacks the uploaded segment with offset ${end}. ${mountHint}`
+          : null
+      }
+      if (await hasSegment(this.#store, next)) this.#confirmed.add(next)
+      else absent.add(next)
+    }
+  }
+
+  /** Rejects if the store lacks the older records of the log. Then it is not the store that the other brokers use. */
+  async checkStore(log: PartitionLog, remote: RemoteLog): Promise<void> {
+    const nowMs = this.#clock.monotonicMs()
+    if (nowMs - (this.#checkedMs.get(log) ?? Number.NEGATIVE_INFINITY) < storeCheckIntervalMs) return
+    const older = ownSegments(remote, log).filter(
+      ({ startOffset, endOffset }) =>
+        startOffset < log.localLogStartOffset && endOffset >= log.logStartOffset,
+    )
+    const isThere = async (segment: RemoteSegment | undefined) =>
+      segment === undefined || hasSegment(this.#store, segment)
+    if (!(await isThere(older.at(-1))) && !(await isThere(older[0])))
+      throw new Error(
+        `${this.#store.address} lacks the segments before offset ${log.localLogStartOffset}. ${mountHint}`,
+      )
+    this.#checkedMs.set(log, nowMs)
+  }
+
+  /** Whether the list is known to have every segment in the store. */
+  hasListed(remote: RemoteLog): boolean {
+    return this.#discoveries.get(remote) === 'done'
+  }
+
+  /** Runs `discover` until it has succeeded once. Copies need no permission to list, so they go on without it. */
+  async tryToDiscover(remote: RemoteLog): Promise<void> {
+    if (this.hasListed(remote)) return
+    try {
+      await this.discover(remote)
+    } catch (error) {
+      if (!this.#discoveries.has(remote))
+        this.#log.warn(
+          `[${nameOf(remote)}] Cannot check remote storage for unlisted segments: ${(error as Error).message}`,
+        )
+      this.#discoveries.set(remote, 'failed')
+    }
+  }
+
+  /** Adds the segments to the list that only the store knows, because `__remote_log_metadata` was lost. For leaders. */
+  async discover(remote: RemoteLog): Promise<void> {
+    const stored = await listSegments(this.#store, folderOf(remote))
+    // A segment is announced before its first object is stored, and leaves the list after its last one is removed.
+    if (stored.length > 0)
+      await this.#topic.catchUp(this.#topic.partitionFor(remote.topicId, remote.partition))
+    const abandoned = new Set(remote.abandoned.map(({ id }) => id))
+    const unlisted = stored.filter(({ id }) => remote.stateOf(id) === 'deleted' && !abandoned.has(id))
+    const { segments, unreadable } = await readSegments(this.#store, unlisted)
+    for (const problem of unreadable)
+      this.#log.error(`[${nameOf(remote)}] Ignoring a remote segment: ${problem}`)
+    await this.#topic.adopt(segments)
+    if (segments.length > 0)
+      this.#log.warn(
+        `[${nameOf(remote)}] Found ${segments.length} segments in ${this.#store.address} that ${metadataTopic} did not list`,
+      )
+    this.#discoveries.set(remote, 'done')
+  }
+
+  /** Records which segments the leader's log has lost, or got back. `epochs`: as for `orphanChanges`. */
+  async markOrphans(log: PartitionLog, remote: RemoteLog, epochs: LeaderEpochs): Promise<void> {
+    const { orphaned, recovered } = orphanChanges(remote, log, epochs)
+    await this.#topic.advance(orphaned, 'copied', true)
+    await this.#topic.advance(recovered, 'copied', false)
+    if (orphaned.length > 0)
+      this.#log.error(
+        `[${log.name}] The log has lost the records of ${orphaned.length} segments that are still in ${this.#store.address}. To see them, run: vivarium restore --topic ${log.topic} --dry-run`,
+      )
+  }
+}
+
+function nameOf({ topic, partition }: RemoteLog): string {
+  return `${topic}-${partition}`
+}

@@ -1,0 +1,91 @@
+import { BatchCursor, buildBatch, encodeStored, endTxnMarker } from '@vivarium/kafka-protocol'
+import { writeAborted } from '../aborted-transactions.ts'
+import type { EpochStart } from '../leader-epochs.ts'
+import { type ActiveProducer, ProducerState } from '../producer-state.ts'
+import { contentOf, MissingObjectError, type ObjectStore } from './object-store.ts'
+import { objectName, type RemoteSegment } from './remote-segment.ts'
+import { abortedEntryBytes, epochIndex } from './segment-indexes.ts'
+import { readIndexes, type SegmentContent } from './segment-objects.ts'
+import { verifiedBatches } from './verified-batches.ts'
+
+const downloadBytes = 8 * 1024 * 1024
+/** Version 0, type 0. */
+const abortMarkerKey = Buffer.alloc(4)
+
+/**
+ * Returns the content for a copy of `source` in another partition, whose only leader epoch is `epoch`. Clients ignore metadata that is
+ * older than the epoch of a batch they have read, so the batches cannot keep their own.
+ *
+ * Replicas take the state of producers from the last segment. `isLast` leaves it empty: in another cluster, other producers have these ids.
+ */
+export async function copiedContent(
+  store: ObjectStore,
+  source: RemoteSegment,
+  { epoch, isLast }: { epoch: EpochStart; isLast: boolean },
+): Promise<SegmentContent> {
+  const { parts } = await readIndexes(store, source)
+  const name = objectName(source, 'log')
+  async function* downloaded() {
+    for (let position = 0; position < source.sizeBytes; position += downloadBytes) {
+      const length = Math.min(downloadBytes, source.sizeBytes - position)
+      const bytes = await store.get(name, position, length)
+      if (bytes.length < length) throw new MissingObjectError(store.address, name)
+      yield bytes
+    }
+  }
+  async function* pieces() {
+    for await (const piece of verifiedBatches(downloaded(), `${store.address}: ${name}`)) {
+      for (const batch = new BatchCursor(piece); batch.next(); )
+        if (!batch.isLegacy) batch.assign(batch.baseOffset, epoch.epoch)
+      yield piece
+    }
+  }
+  return {
+    batches: { sizeBytes: source.sizeBytes, pieces },
+    indexes: {
+      ...parts,
+      ...(isLast && { producerSnapshot: new ProducerState().encode() }),
+      leaderEpoch: epochIndex([epoch]),
+      transaction: parts.transaction.length === 0 ? null : parts.transaction,
+    },
+  }
+}
+
+/** Returns a segment that begins at `startOffset` with an abort marker for each open transaction. `epochs` ends with its own. */
+export function abortingContent(
+  open: readonly ActiveProducer[],
+  {
+    startOffset,
+    epochs,
+    timestampMs,
+  }: { startOffset: number; epochs: readonly EpochStart[]; timestampMs: number },
+): SegmentContent {
+  const transaction = Buffer.alloc(open.length * abortedEntryBytes)
+  const markers = open.map(
+    ({ id: producerId, epoch: producerEpoch, coordinatorEpoch, transactionStart }, at) => {
+      const lastOffset = startOffset + at
+      const lastStableOffset = open[at + 1]?.transactionStart ?? lastOffset + 1
+      const aborted = { producerId, firstOffset: transactionStart, lastOffset, lastStableOffset }
+      writeAborted(transaction, at * abortedEntryBytes, aborted)
+      const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch: Math.max(0, coordinatorEpoch) })
+      const marker = buildBatch({
+        records: [{ key: abortMarkerKey, value, timestampMs }],
+        ...{ producerId, producerEpoch, isTransactional: true, isControl: true },
+      })
+      const batch = new BatchCursor(marker)
+      batch.next()
+      batch.assign(lastOffset, epochs.at(-1)!.epoch)
+      return marker
+    },
+  )
+  return {
+    batches: contentOf(Buffer.concat(markers)),
+    indexes: {
+      offset: Buffer.alloc(0),
+      timestamp: Buffer.alloc(0),
+      producerSnapshot: new ProducerState().encode(),
+      leaderEpoch: epochIndex(epochs),
+      transaction,
+    },
+  }
+}

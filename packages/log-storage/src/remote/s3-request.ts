@@ -1,0 +1,62 @@
+import { Readable } from 'node:stream'
+
+/** The part of the AWS SDK's client that a request uses. */
+export interface S3Client {
+  send(command: object, options: { abortSignal: AbortSignal }): Promise<unknown>
+}
+
+/** One request, with what the SDK lacks: it neither listens for errors of a request's body, nor times out in the body of a response. */
+export class S3Request {
+  /** Rejects when the request is aborted. */
+  readonly aborted: Promise<never>
+  readonly #client: S3Client
+  readonly #controller = new AbortController()
+  readonly #watchdog: NodeJS.Timeout
+  #body: Readable | null = null
+  /** Whether the request waits for its own body, for example because of a throttle. */
+  #awaitsBody = false
+
+  constructor(client: S3Client, timeoutMs: number) {
+    const { signal } = this.#controller
+    this.#client = client
+    this.aborted = new Promise((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)))
+    this.#watchdog = setTimeout(() => {
+      if (this.#awaitsBody) this.noteProgress()
+      else this.abort(new Error(`the request timed out after ${timeoutMs} ms without progress`))
+    }, timeoutMs)
+  }
+
+  send<Answer>(command: object): Promise<Answer> {
+    return this.#client.send(command, { abortSignal: this.#controller.signal }) as Promise<Answer>
+  }
+
+  body(pieces: AsyncIterable<Buffer>): Readable {
+    this.#body = Readable.from(this.#watched(pieces), { objectMode: false })
+    return this.#body.on('error', error => this.abort(error))
+  }
+
+  async *#watched(pieces: AsyncIterable<Buffer>): AsyncGenerator<Buffer> {
+    this.#awaitsBody = true
+    for await (const piece of pieces) {
+      this.#awaitsBody = false
+      this.noteProgress()
+      yield piece
+      this.#awaitsBody = true
+    }
+    this.#awaitsBody = false
+    this.noteProgress()
+  }
+
+  noteProgress(): void {
+    if (!this.#controller.signal.aborted) this.#watchdog.refresh()
+  }
+
+  abort(reason: Error): void {
+    this.#controller.abort(reason)
+  }
+
+  end(): void {
+    clearTimeout(this.#watchdog)
+    this.#body?.destroy()
+  }
+}
