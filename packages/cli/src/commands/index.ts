@@ -44,6 +44,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Say what is wrong with a cluster, a configuration or a directory.',
       () => import('./doctor/doctor.ts'),
     ),
+    restore: entry('Restore a topic from remote storage.', () => import('./restore/restore.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restoring.',

@@ -1,0 +1,144 @@
+import { Admin } from '@vivarium/kafka-client'
+import type { CommandIo } from '../../io.ts'
+import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
+import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { splitList } from '../../kafka-tools/words.ts'
+import { UsageError } from '../../tool/options.ts'
+import { type Given, ToolError, tool } from '../../tool/tool.ts'
+import { type PartitionPlan, type Plan, planRestore, type Wishes } from './plan.ts'
+import { restore } from './remote-logs.ts'
+import { describePartition, headingOf, megabytes } from './report.ts'
+
+const spec = {
+  name: 'vivarium restore',
+  about: 'Restore a topic from remote storage, after its disks were lost.',
+  defaultCluster: 'local',
+  misuseExitCode: 2,
+  options: {
+    ...clusterOptions,
+    topic: { argument: '<topic>', about: 'The topic whose segments to restore. It need not exist any more.' },
+    to: {
+      argument: '<topic>',
+      about: 'Restore into this topic instead. It is created if it does not exist.',
+    },
+    'dry-run': { about: 'Show what would be restored, and change nothing.' },
+    execute: { about: 'Restore.' },
+    partitions: { argument: '<0,1,…>', about: 'Restore only these partitions.' },
+    'topic-id': { argument: '<id>', about: 'Which topic, if several have had the name.' },
+    'leader-epoch': {
+      argument: '<epoch>',
+      about: 'Which lineage; default: the newest that the topic has lost.',
+    },
+    'replication-factor': {
+      argument: '<count>',
+      about: 'Replicas of a new topic; default: as the source, or the broker’s default.',
+    },
+  },
+  examples: [
+    'vivarium restore --topic orders --dry-run',
+    'vivarium restore --topic orders --execute',
+    'vivarium restore --topic orders --to orders-restored --execute',
+  ],
+  notes:
+    'Only empty partitions are filled, so stop their producers first. Offsets are kept. No existing object is changed.',
+} as const
+
+/** Partitions that are restored at the same time. */
+const concurrency = 4
+const progressEveryMs = 5_000
+const newTopicConfigs = {
+  'remote.storage.enable': 'true',
+  'cleanup.policy': 'delete',
+  'retention.ms': '-1',
+  'retention.bytes': '-1',
+}
+
+/** Plans a restore, and has the leaders of the partitions carry it out. */
+export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
+  const wishes = wishesIn(options)
+  const replicationFactor = options.integer('replication-factor', { min: 1, max: 32_767 })
+  const isDryRun = options.has('dry-run')
+  if (isDryRun === options.has('execute')) throw new UsageError('Give either --dry-run or --execute')
+  return withCluster(options, io, async cluster => {
+    const plan = await planRestore(cluster, wishes)
+    const nameOf = ({ partition }: PartitionPlan) => `${wishes.target}-${partition}`
+    out.text(headingOf(wishes, plan))
+    if (out.isJson) for (const warning of plan.warnings) io.stderr.write(`Warning: ${warning}\n`)
+    for (const one of plan.partitions) out.text(describePartition(nameOf(one), one))
+    out.text(isDryRun ? '\nThis was a dry run. To restore, replace --dry-run with --execute.\n' : '\n')
+    const outcomes = isDryRun
+      ? new Map<PartitionPlan, Outcome>()
+      : await execute(cluster, wishes, plan, { replicationFactor, io })
+    for (const one of plan.partitions) {
+      const outcome = outcomes.get(one)
+      const text =
+        outcome === undefined
+          ? ''
+          : `${nameOf(one)}: ${outcome.status === 'restored' ? `restored; its log end offset is ${outcome.logEndOffset}` : `failed: ${outcome.problem}`}\n`
+      out.result({ topic: wishes.target, sourceTopicId: plan.topicId, ...one, ...outcome }, text)
+    }
+    return plan.partitions.some(one => one.status === 'refused' || outcomes.get(one)?.status === 'failed')
+      ? 1
+      : 0
+  })
+})
+
+function wishesIn(options: Given<typeof spec>): Wishes {
+  const topic = options.required('topic')
+  const partitions = splitList(options.filled('partitions')).map(word => {
+    if (!/^\d{1,9}$/.test(word)) throw new UsageError(`--partitions takes numbers such as 0,1, not ${word}`)
+    return Number(word)
+  })
+  const leaderEpoch = options.integer('leader-epoch', { min: 0 })
+  return {
+    topic,
+    target: options.filled('to') ?? topic,
+    topicId: options.filled('topic-id'),
+    partitions,
+    leaderEpoch,
+  }
+}
+
+type Outcome = { status: 'restored'; logEndOffset: number } | { status: 'failed'; problem: string }
+
+async function execute(
+  cluster: Cluster,
+  { topic, target }: Wishes,
+  { topicId, newTopic, partitions }: Plan,
+  { replicationFactor, io }: { replicationFactor: number | null; io: CommandIo },
+): Promise<Map<PartitionPlan, Outcome>> {
+  const pending = partitions.filter(({ status }) => status === 'restorable')
+  if (newTopic !== null && pending.length > 0) {
+    const created = { ...newTopic, ...(replicationFactor !== null && { replicationFactor }) }
+    await cluster.use(client =>
+      new Admin(client).createTopics([{ name: target, ...created, configs: newTopicConfigs }]),
+    )
+  }
+  const outcomes = new Map<PartitionPlan, Outcome>()
+  const restoreOne = async ({ partition, lineage }: PartitionPlan): Promise<Outcome> => {
+    let reportedMs = performance.now()
+    const onProgress = (copiedBytes: number) => {
+      if (performance.now() - reportedMs < progressEveryMs) return
+      reportedMs = performance.now()
+      io.stderr.write(`${target}-${partition}: in progress, ${megabytes(copiedBytes)} copied\n`)
+    }
+    try {
+      const logEndOffset = await restore(
+        cluster,
+        { topic: target, partition },
+        { topic, topicId, lineage: lineage! },
+        onProgress,
+      )
+      return { status: 'restored', logEndOffset }
+    } catch (error) {
+      if (!(error instanceof ToolError)) throw error
+      return { status: 'failed', problem: error.message }
+    }
+  }
+  const work = async () => {
+    for (let next = pending.shift(); next !== undefined; next = pending.shift())
+      outcomes.set(next, await restoreOne(next))
+  }
+  await Promise.all(Array.from({ length: concurrency }, work))
+  return outcomes
+}
