@@ -12,8 +12,10 @@ export type { DelegationToken } from './admin/tokens.ts'
 export type { CreateOptions, NewTopic, Replicas } from './admin/topics.ts'
 export type { ListedTransaction, ProducerInfo, TransactionInfo } from './admin/transactions.ts'
 export type { ScramUser } from './admin/users.ts'
-export { type BrokerInfo, Cluster, type ClusterOptions } from './cluster/cluster.ts'
+export { type BrokerInfo, Cluster } from './cluster/cluster.ts'
+export type { ClusterOptions } from './cluster/cluster-options.ts'
 export type { PartitionInfo, TopicInfo } from './cluster/known-topics.ts'
+export type { Logger } from './common/client-log.ts'
 export type {
   BatchOutcome,
   ClientWarning,

@@ -1,6 +1,8 @@
 // Building blocks for Vivarium's own packages. They may change in any release.
 export { groupProgress } from './admin/group-progress.ts'
+export { clusterOptionsOf } from './cluster/cluster-options.ts'
 export { commitOffsets } from './cluster/group-offsets.ts'
+export { logOf } from './cluster/internals.ts'
 export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
 export { TopicWatch } from './cluster/topic-watch.ts'
 export { RecordCursor } from './common/record-cursor.ts'
@@ -14,9 +16,9 @@ export {
 } from './consumer/membership/subscription.ts'
 export {
   type Fetched,
-  type KnownEnd,
   PartitionReader,
   type ReaderOptions,
 } from './consumer/partition-reader.ts'
+export type { KnownEnd } from './consumer/reading.ts'
 export type { TimeOf, TopicOptions, WritableTopic } from './formats/topic.ts'
 export { partitionOf } from './producer/partitioner.ts'

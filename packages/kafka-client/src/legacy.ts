@@ -108,10 +108,12 @@ export {
 } from './consumer/membership/subscription.ts'
 export {
   /** @deprecated Use `readTopics`. */ type Fetched,
-  /** @deprecated Use `readTopics`. */ type KnownEnd,
   /** @deprecated Use `readTopics`. */ PartitionReader,
   /** @deprecated Use `ReadOptions`. */ type ReaderOptions,
 } from './consumer/partition-reader.ts'
+export type {
+  /** @deprecated Use `readTopics`. */ KnownEnd,
+} from './consumer/reading.ts'
 export {
   /** @deprecated Use `partitioners.java`. */ partitionOf,
 } from './producer/partitioner.ts'

@@ -94,7 +94,13 @@ export {
   transactionLogValue,
 } from './records/index.ts'
 export { type Sasl, SaslError, saslLogin } from './sasl/client.ts'
-export { isPrivateUrl, type OAuthAccount, type OAuthPatience, oauthTokens } from './sasl/oauth-tokens.ts'
+export {
+  isPrivateUrl,
+  type OAuthAccount,
+  type OAuthPatience,
+  OAuthRefusal,
+  oauthTokens,
+} from './sasl/oauth-tokens.ts'
 export {
   type ScramCredential,
   type ScramMechanism,

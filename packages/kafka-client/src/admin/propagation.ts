@@ -1,9 +1,11 @@
+import { backoff } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { KafkaError } from '../common/errors.ts'
+import { settlesWithin } from '../common/timeouts.ts'
 
 const timeoutMs = 5_000
-const firstPauseMs = 5
-const longestPauseMs = 200
+const recheckBackoff = { initialMs: 5, maxMs: 200 }
 
 /**
  * Waits until `hasIt` holds for each broker. A controller confirms a change when it has stored it, and brokers learn of it later:
@@ -18,23 +20,20 @@ export async function untilPropagated(
   hasIt: (brokerId: number) => Promise<boolean>,
 ): Promise<void> {
   const unconfirmed = new Map([...cluster.brokers.keys()].map(id => [id, `${id}`]))
-  const timeIsUp = Promise.withResolvers<void>()
-  const timer = cluster.clock.after(timeoutMs, timeIsUp.resolve)
   let isWaiting = true
   const follow = async (id: number) => {
-    for (let pauseMs = firstPauseMs; isWaiting; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+    for (let retries = 0; isWaiting; retries++) {
       if (await hasIt(id)) return void unconfirmed.delete(id)
-      await cluster.pause(pauseMs)
+      await cluster.pause(backoff(recheckBackoff, retries))
     }
   }
   const following = [...unconfirmed.keys()].map(id =>
     follow(id).catch((error: Error) => unconfirmed.set(id, `${id} (${error.message})`)),
   )
-  await Promise.race([Promise.all(following), timeIsUp.promise])
+  await settlesWithin(cluster.clock, Promise.all(following), timeoutMs)
   isWaiting = false
-  timer.cancel()
   if (unconfirmed.size > 0)
-    cluster.warn(
+    logOf(cluster).warn(
       new KafkaError(
         `${change} is stored, but not confirmed by broker ${[...unconfirmed.values()].join(', ')}`,
       ),

@@ -7,9 +7,11 @@ import {
 } from '@vivarium/kafka-protocol'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { checkOptionNames, internalsOf } from '../cluster/internals.ts'
 import type { TopicInfo } from '../cluster/known-topics.ts'
 import { checkList, checkNames } from '../common/checks.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
+import type { OptionNames } from '../common/options.ts'
 import { checkSettings, describeConfigs } from './configs.ts'
 import { untilPropagated } from './propagation.ts'
 
@@ -25,6 +27,14 @@ export interface NewTopic {
   /** Brokers to store the topic, instead of `replicationFactor`. By default, the controller chooses them. */
   replicas?: Replicas
   configs?: Readonly<Record<string, string>>
+}
+
+const newTopicNames: OptionNames<NewTopic> = {
+  name: true,
+  partitions: true,
+  replicationFactor: true,
+  replicas: true,
+  configs: true,
 }
 
 export interface CreateOptions {
@@ -57,7 +67,10 @@ export async function createTopics(
 ): Promise<void> {
   checkList(topics, 'name', "[{ name: 'orders', partitions: 3 }]")
   if (topics.length === 0) return
-  for (const { configs = {} } of topics) checkSettings(configs)
+  for (const topic of topics) {
+    checkOptionNames(cluster, 'a new topic', topic, newTopicNames)
+    checkSettings(topic.configs ?? {})
+  }
   // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is created again.
   let missing = topics
   let isRetry = false
@@ -66,7 +79,8 @@ export async function createTopics(
     isRetry = true
     if (!awaitsLeaders) return
     const found = await cluster.refresh(topics.map(({ name }) => name))
-    missing = topics.filter(({ name }) => found.every(topic => topic.name !== name))
+    const foundNames = new Set(found.map(({ name }) => name))
+    missing = topics.filter(({ name }) => !foundNames.has(name))
     if (missing.length > 0 || found.some(({ partitions }) => partitions.some(({ leader }) => leader < 0)))
       throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, 'a new topic')
   })
@@ -177,5 +191,5 @@ export async function deleteTopics(cluster: Cluster, names: readonly string[]): 
   for (const { name, errorCode: code, errorMessage } of answer.responses)
     if (code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) check(code, `deleting topic ${name}`, errorMessage)
   await untilKnown(cluster, 'the deletion', names, partitions => partitions === 0)
-  cluster.forget(names)
+  internalsOf(cluster).topics.forget(names)
 }

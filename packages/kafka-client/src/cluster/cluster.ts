@@ -1,3 +1,4 @@
+import { setMaxListeners } from 'node:events'
 import {
   type Api,
   type Encodable,
@@ -7,33 +8,24 @@ import {
   type Infer,
   metadata,
 } from '@vivarium/kafka-protocol'
-import { type Clock, formatAddress, type Random } from '@vivarium/platform'
-import { checkNumbers } from '../common/checks.ts'
-import { diagnostics } from '../common/diagnostics.ts'
-import { ConnectionError, check, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import { backoff, type Clock, formatAddress, type Random, sleep } from '@vivarium/platform'
+import { ClientLog } from '../common/client-log.ts'
+import { ConnectionError, check, isRetriable, KafkaError, ServerError, TokenError } from '../common/errors.ts'
 import { parseBootstrapServers } from './bootstrap-servers.ts'
-import type { Address, BrokerConnection, ConnectionSettings, VersionRange } from './connection.ts'
+import { type ClusterOptions, checkClusterOptions, clusterOptionNames } from './cluster-options.ts'
+import type { Address, BrokerConnection, VersionRange } from './connection.ts'
 import { ConnectionPool, type Lane } from './connection-pool.ts'
+import { checkOptionNames, setInternals } from './internals.ts'
 import { disbeliefMs, KnownTopics, type TopicInfo } from './known-topics.ts'
 import { machine } from './machine.ts'
-
-export interface ClusterOptions extends Partial<ConnectionSettings> {
-  /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
-  bootstrapServers: string | readonly string[]
-  /** Time limit for one request. */
-  requestTimeoutMs?: number
-  /** Time for which a request with a temporary error is repeated. */
-  retryForMs?: number
-  /** Age at which metadata is read again, which shows new topics and partitions. Default: 5 minutes. */
-  metadataMaxAgeMs?: number
-  /** Tests can replace random numbers, as well as network and clock. */
-  random?: Random
-}
 
 export interface BrokerInfo extends Address {
   /** Null if the broker has none. */
   rack: string | null
 }
+
+/** The address of a bootstrap server, or of the broker with this id. */
+type KnownAddress = Address & { id?: number }
 
 interface RequestOptions {
   lane?: Lane | undefined
@@ -42,18 +34,13 @@ interface RequestOptions {
   versions?: VersionRange | undefined
 }
 
-const firstPauseMs = 20
-const longestPauseMs = 1_000
+const retryBackoff = { initialMs: 20, maxMs: 1_000 }
 /** All brokers know a new topic after this time. */
 const newTopicMs = 1_000
 const recheckMs = 100
-/** After this time without any broker, a warning gives the reason. The client keeps trying, because brokers may be starting. */
-const silentMs = 3_000
-/** The same warning is not repeated within this time. */
-const sameWarningMs = 5_000
 
 /**
- * A client's view of a cluster. Finds leaders, coordinators and the controller, reconnects when connections break, and repeats
+ * A client's view of a cluster. Finds leaders, coordinators and the controller, reconnects when connections break, and retries
  * requests that fail with a temporary error. All other classes of this package use it.
  */
 export class Cluster implements AsyncDisposable {
@@ -67,23 +54,20 @@ export class Cluster implements AsyncDisposable {
   readonly #bootstrap: readonly Address[]
   readonly #pool: ConnectionPool
   readonly #topics: KnownTopics
-  /** Addresses that failed last time. Others are tried first. */
-  readonly #suspects = new Set<string>()
+  readonly #log: ClientLog
+  /** Addresses that the program gave, or that have accepted a connection. Others are known only because a broker advertises them. */
+  readonly #provenAddresses: Set<string>
   readonly #coordinators = new Map<string, number>()
   readonly #closing = new AbortController()
   #brokers = new Map<number, BrokerInfo>()
-  /** Time at which this client first found no broker; null once one has answered, or after the warning. */
-  #searchingSinceMs: number | null = Number.POSITIVE_INFINITY
   #isUnreachable = false
   #controllerId = -1
   #clusterId: string | null = null
-  /** Times of the latest warnings, by their text. */
-  readonly #warnings = new Map<string, number>()
   #refreshing = new Map<string, Promise<TopicInfo[]>>()
 
   constructor(options: ClusterOptions) {
     this.#bootstrap = parseBootstrapServers(options)
-    checkNumbers(options, { requestTimeoutMs: 0, connectTimeoutMs: 0, retryForMs: 0, metadataMaxAgeMs: 0 })
+    const protections = checkClusterOptions(options)
     this.requestTimeoutMs = options.requestTimeoutMs ?? 30_000
     this.retryForMs = options.retryForMs ?? 60_000
     this.metadataMaxAgeMs = options.metadataMaxAgeMs ?? 300_000
@@ -95,11 +79,18 @@ export class Cluster implements AsyncDisposable {
     this.#pool = new ConnectionPool({
       clientId: this.clientId,
       connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
-      tls: options.tls,
-      sasl: options.sasl,
+      maxIdleMs: options.connectionsMaxIdleMs ?? 540_000,
+      tls: options.tls || undefined,
+      sasl: options.sasl || undefined,
       network,
       clock,
     })
+    this.#provenAddresses = new Set(this.#bootstrap.map(formatAddress))
+    this.#log = new ClientLog(this.clientId, clock, options.logger ?? undefined)
+    // Every consumer, and every request that waits for a retry, listens to this signal.
+    setMaxListeners(0, this.#closing.signal)
+    setInternals(this, { log: this.#log, pool: this.#pool, topics: this.#topics, protections })
+    checkOptionNames(this, 'Cluster', options, clusterOptionNames)
   }
 
   get isClosed(): boolean {
@@ -205,7 +196,7 @@ export class Cluster implements AsyncDisposable {
     return this.#topics.isCurrent(name, nowMs)
   }
 
-  /** Forgets topics that this client has deleted. */
+  /** @deprecated The client forgets deleted topics by itself. */
   forget(names: readonly string[]): void {
     this.#topics.forget(names)
   }
@@ -238,63 +229,64 @@ export class Cluster implements AsyncDisposable {
     return this.retry(async () => {
       const problems: string[] = []
       for (const address of this.#addresses()) {
-        const name = formatAddress(address)
         try {
-          const connection = await this.#pool.connect(address, 'control')
+          const connection = await this.#connect(address, 'control')
           const answer = await connection.request(api, body, this.requestTimeoutMs)
           verify(answer)
-          this.#suspects.delete(name)
-          this.#searchingSinceMs = null
+          this.#pool.setSuspect(address, false)
           this.#isUnreachable = false
           return answer
         } catch (error) {
           if (!isRetriable(error)) throw error
-          this.#suspects.add(name)
+          this.#pool.setSuspect(address, true)
           problems.push((error as Error).message)
         }
       }
-      const error = new ConnectionError(`No broker is reachable: ${problems.join('; ')}`)
       this.#isUnreachable = true
-      this.#explainSilence(error)
-      throw error
+      throw new ConnectionError(`No broker is reachable: ${problems.sort().join('; ')}`)
     })
   }
 
-  /** Warns once why no broker has answered yet. The cause may be a wrong port or missing TLS. */
-  #explainSilence(error: Error): void {
-    if (this.#searchingSinceMs === null) return
-    const nowMs = this.clock.monotonicMs()
-    this.#searchingSinceMs = Math.min(this.#searchingSinceMs, nowMs)
-    if (nowMs - this.#searchingSinceMs < silentMs) return
-    this.#searchingSinceMs = null
-    if (!diagnostics.warning.hasSubscribers) process.emitWarning(error.message, 'KafkaWarning')
+  /** Connects, and explains at once the most common mistake: a broker that advertises an address which clients cannot reach. */
+  async #connect(address: KnownAddress, lane: Lane): Promise<BrokerConnection> {
+    const name = formatAddress(address)
+    try {
+      const connection = await this.#pool.connect(address, lane)
+      this.#provenAddresses.add(name)
+      return connection
+    } catch (error) {
+      if (
+        !(error instanceof ConnectionError) ||
+        error instanceof TokenError ||
+        this.#provenAddresses.has(name)
+      )
+        throw error
+      const explained = new ConnectionError(
+        `broker ${address.id} advertises the address ${name}, which this client cannot reach (${error.message}). If that broker is up, set its advertised.listeners to an address that clients can reach`,
+        error,
+      )
+      this.#log.warn(explained)
+      throw explained
+    }
   }
 
-  /** Informs subscribers of a problem that this client tries to solve. Reports one that lasts every few seconds, not with each attempt. */
+  /** @deprecated Use your own logger. */
   warn(error: Error): void {
-    const { warning } = diagnostics
-    if (!warning.hasSubscribers) return
-    const nowMs = this.clock.monotonicMs()
-    for (const [message, atMs] of this.#warnings)
-      if (nowMs - atMs >= sameWarningMs) this.#warnings.delete(message)
-    if (this.#warnings.has(error.message)) return
-    this.#warnings.set(error.message, nowMs)
-    warning.publish({ clientId: this.clientId, message: error.message, error })
+    this.#log.warn(error)
   }
 
-  /** Remembers that a broker does not answer in time, so that requests to any broker try the others first. */
+  /** @deprecated The client notices slow brokers by itself. */
   suspect(id: number): void {
     const address = this.#brokers.get(id)
-    if (address !== undefined) this.#suspects.add(formatAddress(address))
+    if (address !== undefined) this.#pool.setSuspect(address, true)
   }
 
   /** All known addresses. Those that failed last are at the end. */
-  #addresses(): Address[] {
-    const byName = new Map(
-      [...this.#brokers.values(), ...this.#bootstrap].map(address => [formatAddress(address), address]),
-    )
-    const isSuspect = ([name]: [string, Address]) => Number(this.#suspects.has(name))
-    return [...byName].sort((a, b) => isSuspect(a) - isSuspect(b)).map(([, address]) => address)
+  #addresses(): KnownAddress[] {
+    const brokers = [...this.#brokers].map(([id, broker]) => ({ id, ...broker }))
+    const byName = new Map([...brokers, ...this.#bootstrap].map(address => [formatAddress(address), address]))
+    const rankOf = (address: Address) => Number(this.#pool.isSuspect(address))
+    return [...byName.values()].sort((a, b) => rankOf(a) - rankOf(b))
   }
 
   /** Sends a request to one broker, without retries. */
@@ -314,7 +306,7 @@ export class Cluster implements AsyncDisposable {
     // The broker may be restarting.
     if (address === undefined) throw new ConnectionError(`broker ${id} is not available`)
     try {
-      return await this.#pool.connect(address, lane)
+      return await this.#connect({ id, ...address }, lane)
     } catch (error) {
       // The broker may have returned at another address, which the next attempt looks up.
       if (this.#brokers.get(id) === address) this.#brokers.delete(id)
@@ -336,7 +328,8 @@ export class Cluster implements AsyncDisposable {
       if (this.#controllerId < 0)
         throw new ServerError(errorCode.NOT_CONTROLLER, 'the controller', 'The cluster has no controller.')
       try {
-        const answer = await this.broker(this.#controllerId, api, body)
+        // Changes can take seconds, which must not delay heartbeats and commits.
+        const answer = await this.broker(this.#controllerId, api, body, { lane: 'admin' })
         if (codesOf(answer).includes(errorCode.NOT_CONTROLLER))
           throw new ServerError(errorCode.NOT_CONTROLLER, api.name)
         return answer
@@ -397,35 +390,26 @@ export class Cluster implements AsyncDisposable {
     })
   }
 
-  /** Repeats `attempt` with growing pauses while it fails with a temporary error, for at most `forMs`. */
+  /** Retries `attempt` with exponential backoff while it fails with a temporary error, for at most `forMs`. */
   async retry<T>(attempt: () => Promise<T>, forMs: number = this.retryForMs): Promise<T> {
     const deadlineMs = this.clock.monotonicMs() + forMs
-    for (let pauseMs = firstPauseMs; ; pauseMs = Math.min(pauseMs * 2, longestPauseMs)) {
+    for (let retries = 0; ; retries++) {
       if (this.isClosed) throw new KafkaError('the client is closed')
       try {
         return await attempt()
       } catch (error) {
-        if (!isRetriable(error) || this.isClosed || this.clock.monotonicMs() + pauseMs > deadlineMs)
-          throw error
-        this.warn(error as Error)
+        if (!isRetriable(error) || this.isClosed) throw error
+        const delayMs = backoff(retryBackoff, retries, this.random)
+        if (this.clock.monotonicMs() + delayMs > deadlineMs) throw error
+        this.#log.retrying(error as Error)
+        await this.pause(delayMs)
       }
-      await this.pause(pauseMs)
     }
   }
 
   /** Waits for `ms`, or until the client is closed. */
   pause(ms: number): Promise<void> {
-    const { signal } = this.#closing
-    if (signal.aborted) return Promise.resolve()
-    return new Promise(resolve => {
-      const end = () => {
-        timer.cancel()
-        signal.removeEventListener('abort', end)
-        resolve()
-      }
-      const timer = this.clock.after(ms, end)
-      signal.addEventListener('abort', end)
-    })
+    return sleep(this.clock, ms, this.#closing.signal)
   }
 
   /** Closes all connections. Unanswered requests are rejected. */

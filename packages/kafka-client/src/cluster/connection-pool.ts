@@ -1,3 +1,4 @@
+import { formatAddress } from '@vivarium/platform'
 import { KafkaError } from '../common/errors.ts'
 import {
   type Address,
@@ -10,12 +11,17 @@ import {
  * Each lane uses its own connection to a broker, because brokers answer the requests of a connection in order: a slow one delays
  * the rest.
  */
-export type Lane = 'control' | 'fetch' | 'produce' | `join ${string}` | `jobs ${string}`
+export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`
 
 /** The open connections of a client, at most one for each broker and lane. */
 export class ConnectionPool {
   readonly #settings: ConnectionSettings
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  /** Lanes that belong to one reader or member and were not closed yet. */
+  readonly #ownedLanes = new Set<Lane>()
+  #lanesOpened = 0
+  /** Addresses that failed last time. */
+  readonly #suspects = new Set<string>()
   #isClosed = false
   /** The newest features that a broker has reported. */
   features: ClusterFeatures = { epoch: -1, levels: new Map() }
@@ -24,9 +30,41 @@ export class ConnectionPool {
     this.#settings = settings
   }
 
+  /** Returns a lane for one reader or member, whose requests wait at the broker. Its owner must close it. */
+  openLane(kind: 'fetch' | 'join' | 'jobs'): Lane {
+    const lane = `${kind} #${++this.#lanesOpened}` as const
+    this.#ownedLanes.add(lane)
+    return lane
+  }
+
+  /** Closes the connections of a lane. Its unanswered requests, and later ones, are rejected. */
+  closeLane(lane: Lane): void {
+    this.#ownedLanes.delete(lane)
+    for (const [key, connecting] of this.#connections) {
+      if (!key.endsWith(` ${lane}`)) continue
+      this.#connections.delete(key)
+      connecting.then(
+        connection => connection.close(),
+        () => {},
+      )
+    }
+  }
+
+  /** Remembers whether an address fails or hangs, so that requests to any broker try the others first. */
+  setSuspect(address: Address, isSuspect: boolean): void {
+    if (isSuspect) this.#suspects.add(formatAddress(address))
+    else this.#suspects.delete(formatAddress(address))
+  }
+
+  isSuspect(address: Address): boolean {
+    return this.#suspects.has(formatAddress(address))
+  }
+
   /** Returns the connection, or opens a new one if none works. */
   connect(address: Address, lane: Lane): Promise<BrokerConnection> {
     if (this.#isClosed) return Promise.reject(new KafkaError('the client is closed'))
+    if (lane.includes(' #') && !this.#ownedLanes.has(lane))
+      return Promise.reject(new KafkaError('the consumer is closed'))
     const key = `${address.host}:${address.port} ${lane}`
     const connecting = this.#renew(address, this.#connections.get(key))
     connecting.catch(() => {

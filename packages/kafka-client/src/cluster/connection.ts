@@ -10,6 +10,7 @@ import {
   type Fields,
   type Infer,
   MissingFieldError,
+  OAuthRefusal,
   produce,
   type Sasl,
   SaslError,
@@ -19,7 +20,16 @@ import {
 } from '@vivarium/kafka-protocol'
 import { type Clock, type Connection, type Network, receiveInto, type Timer } from '@vivarium/platform'
 import { diagnostics } from '../common/diagnostics.ts'
-import { ConnectionError, check, KafkaError, ServerError } from '../common/errors.ts'
+import {
+  asError,
+  ConnectionError,
+  check,
+  KafkaError,
+  NonRetriableError,
+  ServerError,
+  TokenError,
+} from '../common/errors.ts'
+import { settlesWithin } from '../common/timeouts.ts'
 import { Frames } from './frames.ts'
 import { connectTls } from './machine.ts'
 
@@ -31,10 +41,10 @@ export interface Address {
 export interface ConnectionSettings {
   clientId: string
   connectTimeoutMs: number
+  maxIdleMs: number
   /** `true` for TLS with Node's defaults. */
   tls?: TlsOptions | true | undefined
   sasl?: Sasl | undefined
-  /** Tests can replace network and clock. Connections with TLS always use Node's network. */
   network: Network
   clock: Clock
 }
@@ -43,8 +53,9 @@ const maxResponseBytes = 256 * 1024 * 1024
 /** Brokers with this version of Produce answer at once and expect the client to wait, instead of waiting themselves (KIP-219). */
 const firstQuietProduce = 6
 const longestQuietMs = 60_000
-/** Part of a login's lifetime in which its connection is used (KIP-368). */
+/** Part of a SASL session's lifetime in which its connection is used (KIP-368). */
 const usableShare = 0.85
+const tokenTimeoutMs = 30_000
 
 /**
  * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch 13, OffsetCommit
@@ -76,6 +87,7 @@ export interface ClusterFeatures {
 export type VersionRange = readonly [number, number]
 
 interface Waiting {
+  apiKey: number
   resolve: (frame: Buffer) => void
   reject: (error: Error) => void
   timer: Timer
@@ -94,9 +106,11 @@ export class BrokerConnection {
   readonly #connection: Connection
   readonly #clientId: string
   readonly #clock: Clock
+  readonly #settings: ConnectionSettings
+  #lastUsedMs: number
   readonly #waiting = new Map<number, Waiting>()
   #nextCorrelationId = 0
-  /** Whether the versions are known and the login is complete. */
+  /** Whether the versions are known and authentication is complete. */
   #isReady = false
   /** Whether the broker has answered any request other than those that open a connection. */
   #hasServed = false
@@ -105,10 +119,13 @@ export class BrokerConnection {
   #quietUntilMs = 0
   /** Callbacks that end the waiting of requests. */
   readonly #quiet = new Set<() => void>()
-  /** Brokers close connections whose login has ended. So after this time, new requests use another connection. */
+  /** Brokers close connections whose SASL session has ended. So after this time, new requests use another connection. */
   #replaceAfterMs = Number.POSITIVE_INFINITY
 
-  private constructor(address: Address, connection: Connection, { clientId, clock }: ConnectionSettings) {
+  private constructor(address: Address, connection: Connection, settings: ConnectionSettings) {
+    const { clientId, clock } = settings
+    this.#settings = settings
+    this.#lastUsedMs = clock.monotonicMs()
     this.address = address
     this.#connection = connection
     this.#clientId = clientId
@@ -138,10 +155,11 @@ export class BrokerConnection {
   }
 
   static async open(address: Address, settings: ConnectionSettings): Promise<BrokerConnection> {
+    const sasl = await withToken(settings)
     const broker = new BrokerConnection(address, await connect(address, settings), settings)
     try {
       await broker.#learnVersions(settings.connectTimeoutMs)
-      if (settings.sasl !== undefined) await broker.#authenticate(settings.sasl, settings.connectTimeoutMs)
+      if (sasl !== undefined) await broker.#authenticate(sasl, settings.connectTimeoutMs)
     } catch (error) {
       broker.close()
       throw error
@@ -155,9 +173,10 @@ export class BrokerConnection {
     return this.#closed !== null
   }
 
-  /** Whether the login ends soon and no response is outstanding, so that another connection should be opened. */
+  /** Whether to open another connection, because this one has been idle for too long, or its SASL session ends soon. */
   get isOutdated(): boolean {
-    return this.#clock.monotonicMs() > this.#replaceAfterMs && this.#waiting.size === 0
+    const limitMs = Math.min(this.#replaceAfterMs, this.#lastUsedMs + this.#settings.maxIdleMs)
+    return this.#waiting.size === 0 && this.#clock.monotonicMs() > limitMs
   }
 
   /** The newest version that both sides support, or null. */
@@ -254,9 +273,13 @@ export class BrokerConnection {
   /** The likely reason why a broker closes a connection without an answer. */
   get #hint(): string {
     if (this.#hasServed || this.#waiting.size === 0) return ''
-    return this.versions.size === 0
-      ? ' before it answered; it may expect TLS (option `tls`)'
-      : ' after the first request; it may expect a login (option `sasl`)'
+    const { tls, sasl } = this.#settings
+    if (this.versions.size === 0)
+      return ` before it answered${tls === undefined ? '; it may expect TLS (option `tls`)' : ''}`
+    // Produce is never the first request of a client, so the brokers have served it without authentication before.
+    const mayNeedSasl =
+      sasl === undefined && this.#waiting.values().every(({ apiKey }) => apiKey !== produce.key)
+    return mayNeedSasl ? ' after the first request; it may expect authentication (option `sasl`)' : ''
   }
 
   get #name(): string {
@@ -309,12 +332,13 @@ export class BrokerConnection {
       const timer = this.#clock.after(timeoutMs, () =>
         this.#fail(new ConnectionError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`)),
       )
-      this.#waiting.set(correlationId, { resolve, reject, timer })
+      this.#waiting.set(correlationId, { apiKey: api.key, resolve, reject, timer })
       this.#write(pieces)
     })
   }
 
   #write(pieces: readonly Buffer[]): void {
+    this.#lastUsedMs = this.#clock.monotonicMs()
     if (pieces.length === 1) this.#connection.writeNow(pieces[0]!)
     else for (const piece of pieces) this.#connection.write(piece)
   }
@@ -341,6 +365,23 @@ export class BrokerConnection {
     }
     this.#waiting.clear()
     for (const end of this.#quiet) end()
+  }
+}
+
+/** Gets the OAuth token before connecting, so that a slow provider does not keep the broker waiting. */
+async function withToken({ sasl, clock }: ConnectionSettings): Promise<Sasl | undefined> {
+  if (sasl?.mechanism !== 'OAUTHBEARER') return sasl
+  const asking = (async () => sasl.token())()
+  if (!(await settlesWithin(clock, asking, tokenTimeoutMs)))
+    throw new TokenError(`no OAuth token within ${tokenTimeoutMs} ms`)
+  try {
+    const token = await asking
+    return { ...sasl, token: () => token }
+  } catch (thrown) {
+    const error = asError(thrown)
+    const message = `no OAuth token: ${error.message}`
+    const isFinal = error instanceof OAuthRefusal || error instanceof NonRetriableError
+    throw isFinal ? new KafkaError(message, { cause: error }) : new TokenError(message, error)
   }
 }
 

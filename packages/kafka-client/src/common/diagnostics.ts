@@ -1,5 +1,5 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel'
-import type { OutgoingRecord } from './records.ts'
+import type { OutgoingRecord, PartitionOffset, ReceivedRecord, TopicPartition } from './records.ts'
 
 /** A warning for the people who run a program. The client continues and tries again. */
 export interface ClientWarning {
@@ -57,6 +57,59 @@ export interface SendTrace {
   records: OutgoingRecord[]
 }
 
+interface GroupEvent {
+  clientId: string
+  groupId: string
+}
+
+/** A call of a handler of `eachRecord`, `eachBatch` or `eachJob`. The `error` event reports its failure. */
+export interface ProcessTrace extends GroupEvent {
+  /** Records of one partition, before they are decoded. */
+  records: readonly ReceivedRecord[]
+  /** Number of earlier attempts with these records. */
+  failures: number
+  /** Calls the handler. Subscribers to `start` may wrap it, for example to make a span the active one. */
+  run: () => unknown
+}
+
+/** Records of one partition that a consumer or queue has handed to the program. */
+export interface RecordsConsumed extends GroupEvent, TopicPartition {
+  records: number
+}
+
+/** A commit of offsets, which has failed if `error` is not null. */
+export interface CommitOutcome extends GroupEvent {
+  offsets: readonly PartitionOffset[]
+  error: Error | null
+}
+
+/** A change of a consumer's partitions. `assigned` lists all that it has now; `lost` ones were taken without a last commit. */
+export interface Rebalance extends GroupEvent {
+  type: 'assigned' | 'revoked' | 'lost'
+  partitions: readonly TopicPartition[]
+}
+
+/** A consumer's progress in a partition. */
+export interface PartitionLag extends TopicPartition {
+  /** Offset after the last processed record. */
+  offset: number
+  /** The high watermark in the last fetch response. */
+  endOffset: number
+  lag: number
+}
+
+/** Published every second by each consumer. */
+export interface LagReport extends GroupEvent {
+  partitions: readonly PartitionLag[]
+}
+
+/** A record that was written to a dead-letter topic because of `error`. */
+export interface DeadLetter extends GroupEvent, TopicPartition {
+  offset: number
+  deadLetterTopic: string
+  error: Error
+}
+
 const prefix = 'vivarium:kafka-client'
 
 /** Channels on which programs can follow the client. Without subscribers they cost nothing. */
@@ -65,6 +118,17 @@ export const diagnostics = {
   connection: channel<ConnectionChange>(`${prefix}:connection`),
   batch: channel<BatchOutcome>(`${prefix}:batch`),
   job: channel<JobAttempt>(`${prefix}:job`),
+  consume: channel<RecordsConsumed>(`${prefix}:consume`),
+  commit: channel<CommitOutcome>(`${prefix}:commit`),
+  rebalance: channel<Rebalance>(`${prefix}:rebalance`),
+  lag: channel<LagReport>(`${prefix}:lag`),
+  deadLetter: channel<DeadLetter>(`${prefix}:dead-letter`),
+  process: tracingChannel<ProcessTrace>(`${prefix}:process`),
   request: tracingChannel<RequestTrace>(`${prefix}:request`),
   send: tracingChannel<SendTrace>(`${prefix}:send`),
+}
+
+/** Calls a handler between the events of the `process` channel. */
+export function traceProcess(trace: ProcessTrace): Promise<unknown> {
+  return diagnostics.process.tracePromise(async () => trace.run(), trace)
 }

@@ -1,3 +1,4 @@
+import { inspect } from 'node:util'
 import { errorName, retriableErrors } from '@vivarium/kafka-protocol'
 
 /** The base class of all errors, except those for wrong calls. */
@@ -38,6 +39,23 @@ export class ConnectionError extends KafkaError {
 
   constructor(message: string, cause?: unknown) {
     super(message, { isRetriable: true, cause })
+  }
+}
+
+/** No OAuth token could be obtained for a new connection. The provider may only be down for a moment. */
+export class TokenError extends ConnectionError {}
+
+/** Throw it from a handler if no retry can succeed: the record goes to the dead-letter topic at once, or ends the loop. */
+export class NonRetriableError extends Error {
+  override name = 'NonRetriableError'
+}
+
+/** A producer holds `maxBufferedBytes` already, and has taken none of the records. `ready()` waits for room. */
+export class BufferFullError extends KafkaError {
+  override name = 'BufferFullError'
+
+  constructor(message: string) {
+    super(message, { isRetriable: true })
   }
 }
 
@@ -85,4 +103,11 @@ export function check(code: number, what: string, detail?: string | null): void 
 
 export function isRetriable(error: unknown): boolean {
   return error instanceof KafkaError && error.isRetriable
+}
+
+/** Programs can throw any value. */
+export function asError(thrown: unknown): Error {
+  return thrown instanceof Error
+    ? thrown
+    : new Error(typeof thrown === 'string' ? thrown : inspect(thrown), { cause: thrown })
 }

@@ -46,3 +46,8 @@ export interface Membership {
   memberId: string
   groupInstanceId: string | null
 }
+
+/** Indexes items by `${topic} ${partition}`. */
+export function byPartition<T extends TopicPartition>(items: readonly T[]): Map<string, T> {
+  return new Map(items.map(item => [`${item.topic} ${item.partition}`, item]))
+}

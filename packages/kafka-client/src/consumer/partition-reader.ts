@@ -1,20 +1,27 @@
 import { errorCode, fetch, ZERO_UUID } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Lane } from '../cluster/connection-pool.ts'
+import { internalsOf, logOf } from '../cluster/internals.ts'
 import { missingMs, missingPartition, offsetsOf } from '../cluster/log-offsets.ts'
 import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { TopicPartition } from '../common/records.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
+import { LeaderEpochs } from './leader-epochs.ts'
+import { inFairOrder, type KnownEnd, needsValidation, type Reading, validate } from './reading.ts'
 
 export interface ReaderOptions {
   /** Whether to leave out records of open and aborted transactions. */
   isReadCommitted?: boolean
   /** Longest time that a broker waits for new records before it answers. */
-  maxWaitMs?: number
-  maxPartitionBytes?: number
-  /** Place to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
-  outOfRange?: 'earliest' | 'latest' | undefined
+  maxWaitMs?: number | undefined
+  minBytes?: number | undefined
+  /** Most bytes in one response, and most that wait for `poll` before fetching stops. */
+  maxBytes?: number | undefined
+  maxPartitionBytes?: number | undefined
+  /** Where to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
+  outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined
   /**
    * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class` chooses one
    * (KIP-392).
@@ -29,34 +36,12 @@ export interface Fetched extends TopicPartition {
   records: RecordCursor
   /** The offset after the last record that can be read now. */
   endOffset: number
+  /** The leader epochs of the records read so far, up to `records.nextOffset`. */
+  epochs?: LeaderEpochs
+  /** Set on an empty part if the position has moved back, because the log was truncated. */
+  isRewind?: boolean
 }
 
-/** An offset that comes after all records which were acknowledged before a time. */
-export interface KnownEnd {
-  readonly offset: number
-  /** By the clock of this machine. */
-  readonly atMs: number
-}
-
-interface Reading extends TopicPartition {
-  /** The id of the topic, which changes when it is deleted and created again; null if it is unknown. */
-  topicId: string | null
-  /** The offset to read next. */
-  position: number
-  isPaused: boolean
-  isFetching: boolean
-  bufferedBytes: number
-  notBeforeMs: number
-  /** Number of the last answer that had records of the partition. */
-  lastAnswer: number
-  /** The broker to read from instead of the leader; null if the leader has chosen none. */
-  replica: number | null
-  /** Time since which no broker knows the partition; null if one did. */
-  missingSinceMs: number | null
-  knownEnd: KnownEnd | null
-}
-
-const maxFetchBytes = 50 * 1024 * 1024
 const retryBackoffMs = 100
 const shortestWaitMs = 10
 /** An answer that is this much too late may never arrive: the broker may hang, and its partitions may have new leaders. */
@@ -68,12 +53,16 @@ const lateMs = 1_000
  */
 export class PartitionReader {
   readonly #cluster: Cluster
-  readonly #options: Required<Omit<ReaderOptions, 'outOfRange'>> & Pick<ReaderOptions, 'outOfRange'>
+  readonly #options: ReturnType<typeof withDefaults>
+  /** Connections of its own: a broker answers nothing else on a connection while a fetch waits there for records. */
+  readonly #lane: Lane
   readonly #timeSlicer: TimeSlicer
   #isReadCommitted: boolean
   readonly #reading = new Map<string, Reading>()
   readonly #busyLeaders = new Set<number>()
-  #ready: { fetched: Fetched; of: Reading; bytes: number }[] = []
+  #ready = new Map<Reading, Fetched[]>()
+  #readyBytes = 0
+  #isPumpDue = false
   #failure: Error | null = null
   #wake: (() => void) | null = null
   #timer: Timer | null = null
@@ -85,25 +74,21 @@ export class PartitionReader {
   constructor(cluster: Cluster, options: ReaderOptions = {}) {
     this.#cluster = cluster
     this.#timeSlicer = new TimeSlicer(cluster.clock)
-    this.#options = {
-      isReadCommitted: options.isReadCommitted ?? false,
-      maxWaitMs: options.maxWaitMs ?? 250,
-      maxPartitionBytes: options.maxPartitionBytes ?? 1024 * 1024,
-      outOfRange: options.outOfRange,
-      rackId: options.rackId ?? '',
-      awaitsPartitions: options.awaitsPartitions ?? false,
-    }
+    this.#options = withDefaults(options)
+    this.#lane = internalsOf(cluster).pool.openLane('fetch')
     this.#isReadCommitted = this.#options.isReadCommitted
   }
 
-  /** Starts to read a partition at an offset. If it is being read already, moves to that offset. */
-  add({ topic, partition }: TopicPartition, offset: number): void {
+  /** Starts to read a partition at an offset. If it is being read already, moves to that offset. `epochs` are those of the records before it. */
+  add({ topic, partition }: TopicPartition, offset: number, epochs = new LeaderEpochs()): void {
     this.remove({ topic, partition })
     this.#reading.set(`${topic} ${partition}`, {
       topic,
       partition,
       topicId: this.#topicIdOf(topic),
       position: offset,
+      epochs: epochs.before(offset),
+      validatedEpoch: -1,
       isPaused: false,
       isFetching: false,
       bufferedBytes: 0,
@@ -113,7 +98,7 @@ export class PartitionReader {
       knownEnd: null,
       missingSinceMs: this.#cluster.clock.monotonicMs(),
     })
-    this.#pump()
+    this.#pumpSoon()
   }
 
   #topicIdOf(topic: string): string | null {
@@ -127,15 +112,20 @@ export class PartitionReader {
     if (topicId === null || topicId === reading.topicId) return false
     const isNew = reading.topicId !== null
     reading.topicId = topicId
-    if (isNew) reading.position = 0
-    return isNew
+    if (!isNew) return false
+    reading.position = 0
+    reading.epochs = new LeaderEpochs()
+    reading.validatedEpoch = -1
+    return true
   }
 
   remove({ topic, partition }: TopicPartition): void {
     const reading = this.#reading.get(`${topic} ${partition}`)
     if (reading === undefined) return
     this.#reading.delete(`${topic} ${partition}`)
-    this.#ready = this.#ready.filter(({ of }) => of !== reading)
+    if (!this.#ready.delete(reading)) return
+    this.#readyBytes -= reading.bufferedBytes
+    this.#pumpSoon()
   }
 
   /** Stops fetching a partition until it is resumed with `isPaused: false`. `poll` still returns records fetched before. */
@@ -145,7 +135,7 @@ export class PartitionReader {
     reading.isPaused = isPaused
     if (isPaused) return
     this.#shortWaitMs = shortestWaitMs
-    this.#pump()
+    this.#pumpSoon()
   }
 
   /** Returns the end of a partition that a broker named last, with or without records; null before its first answer. */
@@ -164,7 +154,7 @@ export class PartitionReader {
 
   /** Resolves when fetched records are available, or after `timeoutMs`. */
   async wait(timeoutMs: number): Promise<void> {
-    if (this.#ready.length > 0 || this.#failure !== null || timeoutMs <= 0 || this.#isClosed) return
+    if (this.#ready.size > 0 || this.#failure !== null || timeoutMs <= 0 || this.#isClosed) return
     await new Promise<void>(resolve => {
       const timer = this.#cluster.clock.after(timeoutMs, resolve)
       this.#wake = () => {
@@ -182,14 +172,14 @@ export class PartitionReader {
       this.#failure = null
       throw failure
     }
+    if (this.#ready.size === 0) return []
     const taken = this.#ready
-    this.#ready = []
-    for (const { of, bytes } of taken) of.bufferedBytes -= bytes
-    if (taken.length > 0) {
-      this.#shortWaitMs = shortestWaitMs
-      this.#pump()
-    }
-    return taken.map(({ fetched }) => fetched)
+    this.#ready = new Map()
+    this.#readyBytes = 0
+    for (const reading of taken.keys()) reading.bufferedBytes = 0
+    this.#shortWaitMs = shortestWaitMs
+    this.#pump()
+    return [...taken.values()].flat()
   }
 
   /**
@@ -208,14 +198,25 @@ export class PartitionReader {
   close(): void {
     this.#isClosed = true
     this.#reading.clear()
-    this.#ready = []
+    this.#ready.clear()
     this.#timer?.cancel()
+    internalsOf(this.#cluster).pool.closeLane(this.#lane)
     this.wake()
+  }
+
+  /** Pumps once after all calls of this turn. A pump for each of thousands of partitions would take quadratic time. */
+  #pumpSoon(): void {
+    if (this.#isPumpDue) return
+    this.#isPumpDue = true
+    queueMicrotask(() => {
+      this.#isPumpDue = false
+      this.#pump()
+    })
   }
 
   /** Sends a fetch to each leader that has no unanswered one. */
   #pump(): void {
-    if (this.#isClosed) return
+    if (this.#isClosed || this.#readyBytes >= this.#options.maxBytes) return
     const nowMs = this.#cluster.clock.monotonicMs()
     const byLeader = new Map<number, Reading[]>()
     let hasFull = false
@@ -233,6 +234,7 @@ export class PartitionReader {
         hasFull = true
         continue
       }
+      if (reading.replica !== null && this.#needsValidation(reading)) reading.replica = null
       const leader = reading.replica ?? this.#cluster.leaderOf(reading.topic, reading.partition)
       if (leader === null) {
         isLost = true
@@ -249,7 +251,7 @@ export class PartitionReader {
     const { maxWaitMs } = this.#options
     const waitMs = hasFull ? Math.min(this.#shortWaitMs, maxWaitMs) : maxWaitMs
     if (hasFull && byLeader.size > 0) this.#shortWaitMs = Math.min(this.#shortWaitMs * 2, maxWaitMs)
-    for (const [leader, list] of byLeader) void this.#fetch(leader, list, waitMs)
+    for (const [leader, list] of byLeader) void this.#ask(leader, list, waitMs)
     if (isLost) void this.#refresh()
     if (nextMs < Number.POSITIVE_INFINITY) this.#pumpLater(nextMs - nowMs)
   }
@@ -285,57 +287,29 @@ export class PartitionReader {
       }
   }
 
-  async #fetch(leader: number, list: readonly Reading[], maxWaitMs: number): Promise<void> {
+  #needsValidation(reading: Reading): boolean {
+    return needsValidation(reading, this.#cluster.leaderEpochOf(reading.topic, reading.partition))
+  }
+
+  /** Sends one request to a broker: it validates the positions that need it, or else fetches. */
+  async #ask(leader: number, all: readonly Reading[], maxWaitMs: number): Promise<void> {
+    const doubtful = all.filter(reading => this.#needsValidation(reading))
+    const waiting = new Set(doubtful.length > 0 ? doubtful : all)
     this.#busyLeaders.add(leader)
-    for (const reading of list) reading.isFetching = true
-    const waiting = new Set(list)
+    for (const reading of waiting) reading.isFetching = true
     const timer = this.#cluster.clock.every(maxWaitMs + lateMs, () => void this.#findOthers(leader, waiting))
-    const { maxPartitionBytes, rackId } = this.#options
-    const isReadCommitted = this.#isReadCommitted
-    const atMs = this.#cluster.clock.wallMs()
     try {
-      const answer = await this.#cluster.broker(
-        leader,
-        fetch,
-        {
-          replicaId: -1,
-          maxWaitMs,
-          minBytes: 1,
-          maxBytes: maxFetchBytes,
-          isolationLevel: isReadCommitted ? 1 : 0,
-          sessionEpoch: -1,
-          rackId,
-          topics: inFairOrder(list).map(({ topic, partitions }) => ({
-            topic,
-            partitions: partitions.map(({ partition, position }) => ({
-              partition,
-              currentLeaderEpoch: this.#cluster.leaderEpochOf(topic, partition),
-              fetchOffset: position,
-              partitionMaxBytes: maxPartitionBytes,
-            })),
-          })),
-        },
-        { lane: 'fetch' },
-      )
-      if (answer.errorCode !== 0) throw new ServerError(answer.errorCode, 'fetching')
-      this.#answers++
-      for (const { topic, partitions } of answer.responses)
-        for (const part of partitions) {
-          const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
-          // Skips partitions that were removed, or moved to another offset, after the request was sent.
-          if (reading === undefined || !waiting.has(reading)) continue
-          if (part.errorCode === 0) reading.knownEnd = { offset: part.highWatermark, atMs }
-          await this.#take(reading, part)
-        }
+      await (doubtful.length > 0 ? this.#validate(leader, waiting) : this.#fetch(leader, waiting, maxWaitMs))
     } catch (error) {
       for (const reading of waiting) {
         reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
         reading.replica = null
       }
-      if (isRetriable(error)) {
-        this.#cluster.warn(error as Error)
+      if (!isRetriable(error)) this.#fail(error as Error)
+      else if (!this.#isClosed && !this.#cluster.isClosed) {
+        logOf(this.#cluster).retrying(error as Error)
         void this.#refresh()
-      } else this.#fail(error as Error)
+      }
     } finally {
       timer.cancel()
       this.#busyLeaders.delete(leader)
@@ -344,9 +318,109 @@ export class PartitionReader {
     }
   }
 
+  async #validate(leader: number, waiting: ReadonlySet<Reading>): Promise<void> {
+    for (const { reading, leaderEpoch, commonEnd, error } of await validate(
+      this.#cluster,
+      leader,
+      this.#lane,
+      [...waiting],
+    )) {
+      if (!waiting.has(reading) || !this.#isCurrent(reading)) continue
+      if (error !== null) this.#retryLater(reading, error)
+      else {
+        reading.validatedEpoch = leaderEpoch
+        if (commonEnd < reading.position) this.#rewind(reading, commonEnd)
+      }
+    }
+  }
+
+  /** Goes back to where the new leader's log differs. It has other records at the offsets that were read since. */
+  #rewind(reading: Reading, offset: number): void {
+    const { topic, partition, position } = reading
+    logOf(this.#cluster).warn(
+      new KafkaError(
+        `the log of ${topic}-${partition} was truncated, probably by an unclean leader election: the records that were read from offset ${offset} to ${position - 1} no longer exist; reading continues at ${offset}`,
+      ),
+    )
+    this.#skipTo(reading, offset)
+  }
+
+  /** Moves the position, and tells the caller by a part without records. */
+  #skipTo(reading: Reading, offset: number): void {
+    const { topic, partition } = reading
+    const isRewind = offset < reading.position
+    const epochs = reading.epochs.before(isRewind ? offset : 0)
+    reading.position = offset
+    reading.epochs = epochs.before(offset)
+    const records = new RecordCursor(Buffer.alloc(0), offset)
+    this.#offer(reading, { topic, partition, records, endOffset: offset, epochs, isRewind }, 0)
+  }
+
+  #offer(reading: Reading, fetched: Fetched, bytes: number): void {
+    reading.bufferedBytes += bytes
+    this.#readyBytes += bytes
+    const parts = this.#ready.get(reading)
+    if (parts === undefined) this.#ready.set(reading, [fetched])
+    else parts.push(fetched)
+    this.#wake?.()
+  }
+
+  /** False if the partition was removed, or moved to another offset, since a request was sent. */
+  #isCurrent(reading: Reading): boolean {
+    return this.#reading.get(`${reading.topic} ${reading.partition}`) === reading
+  }
+
+  /** Throws the error of a partition, unless it is temporary. */
+  #retryLater(reading: Reading, error: ServerError): void {
+    if (!error.isRetriable) throw error
+    logOf(this.#cluster).retrying(error)
+    reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
+    void this.#refresh()
+  }
+
+  async #fetch(leader: number, waiting: ReadonlySet<Reading>, maxWaitMs: number): Promise<void> {
+    const { minBytes, maxBytes, maxPartitionBytes, rackId } = this.#options
+    const isReadCommitted = this.#isReadCommitted
+    const atMs = this.#cluster.clock.wallMs()
+    const answer = await this.#cluster.broker(
+      leader,
+      fetch,
+      {
+        replicaId: -1,
+        maxWaitMs,
+        minBytes,
+        maxBytes,
+        isolationLevel: isReadCommitted ? 1 : 0,
+        sessionEpoch: -1,
+        rackId,
+        topics: inFairOrder([...waiting]).map(({ topic, partitions }) => ({
+          topic,
+          partitions: partitions.map(({ partition, position }) => ({
+            partition,
+            currentLeaderEpoch: this.#cluster.leaderEpochOf(topic, partition),
+            fetchOffset: position,
+            partitionMaxBytes: maxPartitionBytes,
+          })),
+        })),
+      },
+      { lane: this.#lane, timeoutMs: this.#cluster.requestTimeoutMs + maxWaitMs },
+    )
+    if (answer.errorCode !== 0) throw new ServerError(answer.errorCode, 'fetching')
+    this.#answers++
+    for (const { topic, partitions } of answer.responses)
+      for (const part of partitions) {
+        const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
+        // Skips partitions that were removed, or moved to another offset, after the request was sent.
+        if (reading === undefined || !waiting.has(reading)) continue
+        if (part.errorCode === 0) reading.knownEnd = { offset: part.highWatermark, atMs }
+        await this.#take(reading, part)
+      }
+  }
+
   /** For partitions that wait for a late answer, looks for new leaders and reads from these. */
   async #findOthers(leader: number, waiting: Set<Reading>): Promise<void> {
-    this.#cluster.suspect(leader)
+    const address = this.#cluster.brokers.get(leader)
+    if (address !== undefined) internalsOf(this.#cluster).pool.setSuspect(address, true)
     await this.#refresh()
     for (const reading of waiting) {
       const { topic, partition, replica } = reading
@@ -379,43 +453,42 @@ export class PartitionReader {
     }
     const { outOfRange } = this.#options
     if (part.errorCode === errorCode.OFFSET_OUT_OF_RANGE && outOfRange !== undefined)
-      return this.#moveTo(outOfRange, reading)
-    if (part.errorCode !== 0) {
-      const error = new ServerError(part.errorCode, `reading ${topic}-${partition} at ${reading.position}`)
-      if (!error.isRetriable) throw error
-      this.#cluster.warn(error)
-      reading.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
-      void this.#refresh()
-      return
-    }
+      return this.#reset(typeof outOfRange === 'function' ? outOfRange(topic) : outOfRange, reading)
+    if (part.errorCode !== 0)
+      return this.#retryLater(
+        reading,
+        new ServerError(part.errorCode, `reading ${topic}-${partition} at ${reading.position}`),
+      )
     if (part.records === null || part.records.length === 0) return
     const records = new RecordCursor(part.records, reading.position, part.abortedTransactions ?? [])
     if (records.nextOffset === reading.position) return
     reading.position = records.nextOffset
     reading.lastAnswer = this.#answers
-    const bytes = part.records.length
-    reading.bufferedBytes += bytes
+    reading.epochs.learn(part.records)
+    const epochs = reading.epochs.before(reading.position)
     const endOffset = this.#isReadCommitted ? part.lastStableOffset : part.highWatermark
-    this.#ready.push({ fetched: { topic, partition, records, endOffset }, of: reading, bytes })
-    this.#wake?.()
+    this.#offer(reading, { topic, partition, records, endOffset, epochs }, part.records.length)
   }
 
   /** Continues at one end of a partition, because its next offset does not exist. */
-  async #moveTo(side: 'earliest' | 'latest', reading: Reading): Promise<void> {
+  async #reset(side: 'earliest' | 'latest', reading: Reading): Promise<void> {
     const { topic, partition, position } = reading
-    this.#cluster.warn(new KafkaError(`offset ${position} of ${topic}-${partition} is out of range`))
     await this.#cluster.refresh([topic])
     if (this.#startAgainIfNew(reading)) return
     const offsetAt = async (at: typeof side, isReadCommitted: boolean) =>
       (await offsetsOf(this.#cluster, [{ topic, partition }], at, isReadCommitted))[0]!.offset
     const offset = await offsetAt(side, false)
     const isAtEnd = side === 'latest' || (await offsetAt('latest', this.#isReadCommitted)) <= offset
+    if (!this.#isCurrent(reading)) return
+    logOf(this.#cluster).warn(
+      new KafkaError(
+        `offset ${position} of ${topic}-${partition} is out of range; reading continues at the ${side} offset, ${offset}`,
+      ),
+    )
+    // At the end, no record follows that would show the new position. A caller that reads up to an offset would wait for ever.
+    if (isAtEnd || offset < position) return this.#skipTo(reading, offset)
     reading.position = offset
-    if (!isAtEnd || offset < position || this.#reading.get(`${topic} ${partition}`) !== reading) return
-    // No record follows that would show the new position. A caller that reads up to an offset would wait for ever.
-    const records = new RecordCursor(Buffer.alloc(0), offset)
-    this.#ready.push({ fetched: { topic, partition, records, endOffset: offset }, of: reading, bytes: 0 })
-    this.#wake?.()
+    reading.epochs = new LeaderEpochs()
   }
 
   #fail(error: Error): void {
@@ -425,16 +498,15 @@ export class PartitionReader {
   }
 }
 
-/**
- * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill an answer in this order, and
- * exceed their limits only for the first records.
- */
-function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
-  const runs: { topic: string; partitions: Reading[] }[] = []
-  for (const reading of list.toSorted((a, b) => a.lastAnswer - b.lastAnswer)) {
-    const run = runs.at(-1)
-    if (run?.topic === reading.topic) run.partitions.push(reading)
-    else runs.push({ topic: reading.topic, partitions: [reading] })
+function withDefaults(options: ReaderOptions) {
+  return {
+    isReadCommitted: options.isReadCommitted ?? false,
+    maxWaitMs: options.maxWaitMs ?? 250,
+    minBytes: options.minBytes ?? 1,
+    maxBytes: options.maxBytes ?? 50 * 1024 * 1024,
+    maxPartitionBytes: options.maxPartitionBytes ?? 1024 * 1024,
+    outOfRange: options.outOfRange,
+    rackId: options.rackId ?? '',
+    awaitsPartitions: options.awaitsPartitions ?? false,
   }
-  return runs
 }

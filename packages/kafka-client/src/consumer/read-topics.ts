@@ -1,12 +1,17 @@
 import type { Cluster } from '../cluster/cluster.ts'
+import { checkOptionNames } from '../cluster/internals.ts'
 import { offsetsOf } from '../cluster/log-offsets.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { checkList } from '../common/checks.ts'
-import { DamagedRecordsError } from '../common/errors.ts'
-import type { PartitionOffset, ReceivedRecord, TopicPartition } from '../common/records.ts'
+import { DamagedRecordsError, isRetriable } from '../common/errors.ts'
+import type { OptionNames } from '../common/options.ts'
+import type { PartitionOffset, ReceivedRecord } from '../common/records.ts'
+import { byPartition } from '../common/records.ts'
+import { Decoder, isTypedTopic, type ReadableTopic } from '../formats/decoding.ts'
+import { type FetchOptions, fetchOptionNames, readerOptionsOf } from './fetch-options.ts'
 import { type Fetched, PartitionReader } from './partition-reader.ts'
 
-/** A topic and the place from which to read it. */
+/** A topic and the position from which to read it. */
 export interface ReadFrom {
   topic: string
   /** Number of newest records of each partition to start with. Infinity: all records. 0: only new ones. */
@@ -15,7 +20,7 @@ export interface ReadFrom {
   offsets?: ReadonlyMap<number, number>
 }
 
-export interface ReadOptions {
+export interface ReadOptions extends FetchOptions {
   isReadCommitted?: boolean
   /** Aborting it ends the loop. */
   signal?: AbortSignal
@@ -23,18 +28,73 @@ export interface ReadOptions {
   untilEnd?: boolean
 }
 
+const readOptionNames: OptionNames<ReadOptions> = {
+  ...fetchOptionNames,
+  isReadCommitted: true,
+  signal: true,
+  untilEnd: true,
+}
+const readFromNames: OptionNames<ReadFrom> = { topic: true, last: true, offsets: true }
+
 /**
  * Reads all partitions of some topics without a consumer group, and yields records as they arrive. Survives broker failures, and
- * notices partitions that are added.
+ * notices partitions that are added. A record of a typed topic that cannot be decoded ends the loop with a DamagedRecordsError.
  */
-export async function* readTopics(
+export async function* readTopics<K = Buffer, V = Buffer>(
+  cluster: Cluster,
+  from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & { topic: ReadableTopic<K, V> })[],
+  options: ReadOptions = {},
+): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]> {
+  const isTyped = Array.isArray(from) && from.length > 0 && from.every(one => isTypedTopic(one?.topic))
+  if (!isTyped) checkList(from, 'topic', "[{ topic: 'orders' }]")
+  checkOptionNames(cluster, 'readTopics', options, readOptionNames)
+  for (const one of from) checkOptionNames(cluster, 'a topic of readTopics', one, readFromNames)
+  const decoder = Decoder.of(from.map(({ topic }) => topic))
+  const named = from.map(one => ({
+    ...one,
+    topic: typeof one.topic === 'string' ? one.topic : one.topic.name,
+  }))
+  const batches = readBytes(cluster, named, options)
+  yield* (decoder === null ? batches : decodeBatches(cluster, decoder, batches)) as AsyncGenerator<
+    ReceivedRecord<K, V>[]
+  >
+}
+
+async function* decodeBatches(
+  cluster: Cluster,
+  decoder: Decoder,
+  batches: AsyncIterable<ReceivedRecord[]>,
+): AsyncGenerator<ReceivedRecord<unknown, unknown>[]> {
+  for await (const records of batches) {
+    const { decoded, error } = await cluster.retry(async () => {
+      const result = await decoder.decodeAll(records)
+      if (isRetriable(result.error)) throw result.error
+      return result
+    })
+    if (decoded.length > 0) yield decoded
+    if (error !== null) throw undecodable(records[decoded.length]!, error)
+  }
+}
+
+export function undecodable({ topic, partition, offset }: ReceivedRecord, error: Error): DamagedRecordsError {
+  return new DamagedRecordsError(
+    `${topic}-${partition}: `,
+    { firstOffset: offset, nextOffset: offset + 1 },
+    error,
+  )
+}
+
+async function* readBytes(
   cluster: Cluster,
   from: readonly ReadFrom[],
-  options: ReadOptions = {},
+  options: ReadOptions,
 ): AsyncGenerator<ReceivedRecord[]> {
-  checkList(from, 'topic', "[{ topic: 'orders' }]")
   const { isReadCommitted = false, signal, untilEnd = false } = options
-  const reader = new PartitionReader(cluster, { isReadCommitted, outOfRange: 'earliest' })
+  const reader = new PartitionReader(cluster, {
+    ...readerOptionsOf(options),
+    isReadCommitted,
+    outOfRange: 'earliest',
+  })
   const wake = () => reader.wake()
   signal?.addEventListener('abort', wake)
   const known = new Map<string, number>()
@@ -45,10 +105,10 @@ export async function* readTopics(
     reader.wake()
   })
   try {
-    const places = await startingPlaces(cluster, from, isReadCommitted)
+    const starts = await startingOffsets(cluster, from, isReadCommitted)
     if (!untilEnd) await watch.counts()
     const open = new Map<string, number>()
-    for (const { topic, partition, offset, end } of places) {
+    for (const { topic, partition, offset, end } of starts) {
       known.set(topic, Math.max(known.get(topic) ?? 0, partition + 1))
       if (untilEnd && offset >= end) continue
       open.set(`${topic} ${partition}`, end)
@@ -57,15 +117,16 @@ export async function* readTopics(
     while (signal?.aborted !== true && !cluster.isClosed && (!untilEnd || open.size > 0)) {
       if (hasMore) {
         hasMore = false
-        for (const place of await addedPartitions(cluster, known, await watch.counts()))
-          reader.add(place, place.offset)
+        for (const start of await addedPartitions(cluster, known, await watch.counts()))
+          reader.add(start, start.offset)
       }
       const fetched = await reader.poll(1_000)
       const records = fetched.flatMap(receivedRecords)
       if (untilEnd)
-        for (const { topic, partition, records: cursor } of fetched) {
+        for (const { topic, partition, records: cursor, isRewind } of fetched) {
           const end = open.get(`${topic} ${partition}`)
-          if (end === undefined || cursor.nextOffset < end) continue
+          // After a truncation, the records that existed at the start end earlier.
+          if (end === undefined || (cursor.nextOffset < end && isRewind !== true)) continue
           open.delete(`${topic} ${partition}`)
           reader.remove({ topic, partition })
         }
@@ -92,7 +153,7 @@ async function addedPartitions(
   return added.length === 0 ? [] : offsetsOf(cluster, added, 'earliest')
 }
 
-async function startingPlaces(
+async function startingOffsets(
   cluster: Cluster,
   from: readonly ReadFrom[],
   isReadCommitted: boolean,
@@ -106,21 +167,18 @@ async function startingPlaces(
   const partitions = wanted.flat()
   if (partitions.length === 0) return []
   const [starts, ends] = await Promise.all([
-    offsetsOf(cluster, partitions, 'earliest'),
-    offsetsOf(cluster, partitions, 'latest', isReadCommitted),
+    offsetsOf(cluster, partitions, 'earliest').then(byPartition),
+    offsetsOf(cluster, partitions, 'latest', isReadCommitted).then(byPartition),
   ])
-  const at = (places: readonly PartitionOffset[], { topic, partition }: TopicPartition) =>
-    places.find(place => place.topic === topic && place.partition === partition)!.offset
-  return partitions.map(place => {
-    const start = at(starts, place)
-    const end = at(ends, place)
-    const offset = Math.min(Math.max(place.offset ?? end - place.last, start), end)
-    return { topic: place.topic, partition: place.partition, offset, end }
+  return partitions.map(({ topic, partition, offset, last }) => {
+    const start = starts.get(`${topic} ${partition}`)!.offset
+    const end = ends.get(`${topic} ${partition}`)!.offset
+    return { topic, partition, offset: Math.min(Math.max(offset ?? end - last, start), end), end }
   })
 }
 
 /** Converts fetched records to objects. Throws a DamagedRecordsError that names the partition. */
-export function receivedRecords({ topic, partition, records }: Fetched): ReceivedRecord[] {
+function receivedRecords({ topic, partition, records }: Fetched): ReceivedRecord[] {
   const list: ReceivedRecord[] = []
   try {
     while (records.next()) {

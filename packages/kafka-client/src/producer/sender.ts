@@ -2,6 +2,7 @@ import { compressionTypes, errorCode, produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
+import { logOf } from '../cluster/internals.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, TopicPartition } from '../common/records.ts'
@@ -356,7 +357,7 @@ export class Sender {
         }
       if (sent.size > 0) throw new ConnectionError(`broker ${leader} left out partitions in its answer`)
     } catch (error) {
-      this.#cluster.warn(error as Error)
+      logOf(this.#cluster).retrying(error as Error)
       for (const [outbox, batch] of sent) this.#miss(outbox, batch, wasSent, error as Error)
       if (isRetriable(error)) void this.#locate(list)
     } finally {
@@ -411,7 +412,7 @@ export class Sender {
     if (verdict === 'split') return void outbox.split()
     const error = new ServerError(code, `writing to ${outbox.name}`, detail)
     if (verdict === 'refused') return this.#giveUp(outbox, error)
-    this.#cluster.warn(error)
+    logOf(this.#cluster).retrying(error)
     outbox.postpone(error, this.#cluster.clock.monotonicMs())
     void this.#locate([outbox])
   }

@@ -7,6 +7,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
 import type { Membership, OutgoingRecord, PartitionOffset } from '../common/records.ts'
 import { type Identity, requestIdentity } from './identity.ts'
@@ -159,7 +160,7 @@ export class TransactionalProducer extends Producer {
         hasNewEpoch = true
       } catch (error) {
         // Transactions of the older kind still work.
-        this.cluster.warn(error as Error)
+        logOf(this.cluster).warn(error as Error)
       }
     this.#transaction.ended(hasNewEpoch)
   }

@@ -1,5 +1,6 @@
 import { describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { DeadLetters } from '../consumer/processing/dead-letters.ts'
 import type { HeldJob } from './job.ts'
 
@@ -32,7 +33,7 @@ export class DeadLetterQueue {
         await this.#letters.add(job, error, job.deliveries)
         return true
       } catch (problem) {
-        this.#cluster.warn(problem as Error)
+        logOf(this.#cluster).warn(problem as Error)
         return false
       }
     }

@@ -1,5 +1,6 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { checkNumbers, checkReader } from '../common/checks.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { KafkaError } from '../common/errors.ts'
@@ -119,7 +120,7 @@ export class JobQueue implements AsyncDisposable {
     const { topic, partition, offset, deliveries } = job
     const place = `${topic}-${partition} at offset ${offset}`
     const problem = `attempt ${deliveries} with the job of ${place} has failed: ${error.message}`
-    this.#cluster.warn(new KafkaError(problem, { cause: error }))
+    logOf(this.#cluster).warn(new KafkaError(problem, { cause: error }))
     const pauseMs = Math.min(retryPauseMs * 2 ** (deliveries - 1), longestPauseMs)
     job.releaseAt(this.#cluster.clock.monotonicMs() + pauseMs)
   }

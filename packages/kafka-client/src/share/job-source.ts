@@ -1,6 +1,7 @@
 import type { Timer } from '@vivarium/platform'
 import { alterConfigs, describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { needShareGroups } from '../cluster/share-support.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { isRetriable, KafkaError } from '../common/errors.ts'
@@ -323,7 +324,7 @@ export class JobSource {
       for (const partition of partitions) partition.doubt()
       leader.notBeforeMs = this.#cluster.clock.monotonicMs() + retryBackoffMs
       if (isRetriable(error)) {
-        this.#cluster.warn(error as Error)
+        logOf(this.#cluster).retrying(error as Error)
         this.#refresh()
       } else this.#fail(error as Error)
     } finally {

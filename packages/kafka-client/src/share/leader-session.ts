@@ -8,6 +8,7 @@ import {
   shareFetch,
 } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
 import { type Acknowledgement, batchesOf, verdict } from './acknowledgements.ts'
 import type { HeldJob } from './job.ts'
@@ -105,7 +106,7 @@ export class LeaderSession {
       for (const job of partition.acquire(result.acquiredRecords, result.records, {
         sentMs,
         lockMs: answer.acquisitionLockTimeoutMs,
-        warn: error => this.#cluster.warn(error),
+        warn: error => logOf(this.#cluster).warn(error),
       }))
         jobs.push(job)
     }
@@ -208,7 +209,7 @@ export class LeaderSession {
 
   #lament(partition: SharedPartition, offsets: readonly number[]): void {
     for (const offset of offsets)
-      this.#cluster.warn(
+      logOf(this.#cluster).warn(
         new KafkaError(
           `the job of ${nameOf(partition)} at offset ${offset} is no longer locked for this program: the queue gives it out again`,
         ),

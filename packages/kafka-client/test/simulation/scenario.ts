@@ -1,4 +1,5 @@
 import assert from 'node:assert/strict'
+import { subscribe } from 'node:diagnostics_channel'
 import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
@@ -11,6 +12,9 @@ import { logsOf } from './logs.ts'
 import { narrowTopic, producing, SentRecords } from './producing.ts'
 import { copiesTopic, Site, topics } from './site.ts'
 import { Transactions, transacting } from './transacting.ts'
+
+// Faults cause warnings, which would otherwise go to stderr.
+subscribe('vivarium:kafka-client:warning', () => {})
 
 export interface Outcome {
   steps: number

@@ -1,9 +1,13 @@
 import assert from 'node:assert/strict'
+import { subscribe } from 'node:diagnostics_channel'
 import { soundNetwork, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { type Cluster, createTopics, JobQueue, Producer, shareGroupProgress } from '../../src/index.ts'
 import { Site } from './site.ts'
+
+// Faults cause warnings, which would otherwise go to stderr.
+subscribe('vivarium:kafka-client:warning', () => {})
 
 const topic = 'jobs'
 const jobCount = 150

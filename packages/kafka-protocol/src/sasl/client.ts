@@ -10,7 +10,7 @@ import {
   xor,
 } from './scram.ts'
 
-/** The login of a client. */
+/** The credentials of a client. */
 export type Sasl =
   | {
       mechanism: 'PLAIN' | ScramMechanism
@@ -23,6 +23,8 @@ export type Sasl =
       mechanism: 'OAUTHBEARER'
       /** Returns a token that is valid now. */
       token: () => string | Promise<string>
+      /** Sent with the token (KIP-342). Confluent Cloud needs `logicalCluster` and `identityPoolId`. */
+      extensions?: Readonly<Record<string, string>>
     }
 
 /** The broker did not keep to the protocol, or does not know the password itself. */
@@ -36,14 +38,29 @@ export class SaslError extends Error {
  */
 const iterationLimits = { min: 4096, max: 1_000_000 } as const
 
-/** Logs in. `exchange` sends a message to the broker and returns its reply. */
+/** Encodes an extension. RFC 7628 has no way to escape other characters. */
+function extensionOf([name, value]: [string, string]): string {
+  if (!/^[A-Za-z]+$/.test(name) || name === 'auth')
+    throw new SaslError(
+      `'${name}' is not a valid name for a SASL extension: use only letters, and not 'auth'`,
+    )
+  if (typeof value !== 'string' || !/^[\x20-\x7e\t\r\n]+$/.test(value))
+    throw new SaslError(`the SASL extension ${name} takes a string of printable ASCII characters`)
+  return `${name}=${value}`
+}
+
+/** Authenticates. `exchange` sends a message to the broker and returns its reply. */
 export async function saslLogin(sasl: Sasl, exchange: (message: Buffer) => Promise<Buffer>): Promise<void> {
   if (sasl.mechanism === 'PLAIN') {
     await exchange(Buffer.from(`\0${sasl.username}\0${sasl.password}`))
     return
   }
   if (sasl.mechanism === 'OAUTHBEARER') {
-    const refusal = await exchange(Buffer.from(`n,,\x01auth=Bearer ${await sasl.token()}\x01\x01`))
+    const pairs = [
+      `auth=Bearer ${await sasl.token()}`,
+      ...Object.entries(sasl.extensions ?? {}).map(extensionOf),
+    ]
+    const refusal = await exchange(Buffer.from(`n,,\x01${pairs.join('\x01')}\x01\x01`))
     if (refusal.length === 0) return
     // Brokers first say why they refuse a token, and end the login after this message (RFC 7628).
     await exchange(Buffer.of(1))

@@ -1,3 +1,5 @@
+import { setTimeout as delay } from 'node:timers/promises'
+
 /** A program's account at an OAuth provider, with which it gets tokens for itself (client credentials, RFC 6749 section 4.4). */
 export interface OAuthAccount {
   /** The provider's address for tokens: https, or http on this machine. */
@@ -20,7 +22,7 @@ export interface OAuthPatience {
   readonly refreshMinPeriodMs: number
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
-  /** Time limit for one answer of the provider. */
+  /** Timeout for one response of the provider. */
   readonly answerTimeoutMs: number
 }
 
@@ -65,7 +67,9 @@ export function oauthTokens(
   const renew = async (): Promise<Token> => {
     // Some brokers change these values while they run.
     const rules = { ...defaultPatience, ...patience }
-    const token = await askPatiently(account, rules)
+    // While the last token is valid, no connection needs to wait for retries.
+    const hasValidToken = current !== null && Date.now() < current.expiresMs
+    const token = await (hasValidToken ? ask(account, rules.answerTimeoutMs) : askWithRetries(account, rules))
     const nowMs = Date.now()
     refreshMs = refreshTime(nowMs, token.expiresMs, rules, Math.random())
     current = token
@@ -100,21 +104,24 @@ export function refreshTime(
   return Math.max(fromMs + refreshMinPeriodMs, Math.min(wantedMs, untilMs - refreshBufferMs))
 }
 
-async function askPatiently(account: OAuthAccount, patience: OAuthPatience): Promise<Token> {
+async function askWithRetries(account: OAuthAccount, patience: OAuthPatience): Promise<Token> {
   const { retryBackoffMs, retryBackoffMaxMs, answerTimeoutMs } = patience
   const deadlineMs = performance.now() + retryBackoffMaxMs
   for (let pauseMs = retryBackoffMs; ; pauseMs *= 2) {
     try {
       return await ask(account, answerTimeoutMs)
     } catch (error) {
-      if (error instanceof Refusal || performance.now() + pauseMs > deadlineMs) throw error
+      if (error instanceof OAuthRefusal || performance.now() + pauseMs > deadlineMs) throw error
     }
-    await new Promise(resolve => setTimeout(resolve, pauseMs))
+    await delay(pauseMs)
   }
 }
 
-/** The provider does not know this account, so asking again is of no use. */
-class Refusal extends Error {}
+/** The provider does not accept this account, so a retry cannot succeed. */
+export class OAuthRefusal extends Error {}
+
+/** Request Timeout, Too Early and Too Many Requests. */
+const temporaryStatuses = [408, 425, 429]
 
 async function ask(
   { tokenUrl, clientId, clientSecret, scope, isFormEncoded = true }: OAuthAccount,
@@ -144,8 +151,8 @@ async function ask(
     throw fail(`does not answer: ${cause instanceof Error ? cause.message : message}`)
   }
   // Never repeat the answer: it can come from anywhere, and go to a log (CVE-2025-27817).
-  if (response.status >= 400 && response.status < 500)
-    throw new Refusal(fail(`refuses the client ${clientId} (status ${response.status})`).message)
+  if (response.status >= 400 && response.status < 500 && !temporaryStatuses.includes(response.status))
+    throw new OAuthRefusal(fail(`refuses the client ${clientId} (status ${response.status})`).message)
   if (!response.ok) throw fail(`has a problem (status ${response.status})`)
   const token = readToken(text)
   if (token === null) throw fail('sent no valid token')
@@ -167,15 +174,20 @@ async function limitedText(response: Response): Promise<string> {
   return Buffer.concat(chunks).toString('utf8')
 }
 
-/** Reads a token and the time until which it is valid, which is part of it. Only brokers check its signature. */
+/** Reads a token and its expiry: the claim `exp` of a JWT, or else `expires_in` of the response. Only brokers check signatures. */
 function readToken(answer: string): Token | null {
+  const { access_token: text, expires_in: seconds } = parseObject(answer)
+  if (typeof text !== 'string' || !/^[\w.~+/-]+=*$/.test(text)) return null
+  const { exp } = parseObject(Buffer.from(text.split('.')[1] ?? '', 'base64url').toString('utf8'))
+  const expiresMs = exp === undefined ? Date.now() + Number(seconds) * 1000 : Number(exp) * 1000
+  return Number.isFinite(expiresMs) ? { text, expiresMs } : null
+}
+
+/** Returns an empty object if the text is not valid JSON. */
+function parseObject(text: string): Record<string, unknown> {
   try {
-    const text = (JSON.parse(answer) as { access_token?: unknown }).access_token
-    if (typeof text !== 'string' || !/^[\w.~+/-]+=*$/.test(text)) return null
-    const claims = Buffer.from(text.split('.')[1] ?? '', 'base64url').toString('utf8')
-    const expiresMs = Number((JSON.parse(claims) as { exp?: unknown }).exp) * 1000
-    return Number.isFinite(expiresMs) ? { text, expiresMs } : null
+    return Object(JSON.parse(text))
   } catch {
-    return null
+    return {}
   }
 }

@@ -1,6 +1,8 @@
 import { heartbeat, joinGroup, leaveGroup, syncGroup } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
+import type { Lane } from '../../cluster/connection-pool.ts'
+import { internalsOf } from '../../cluster/internals.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
 import { ClassicMembership, type ClassicStep } from './classic-membership.ts'
@@ -45,7 +47,7 @@ export class ClassicMember {
   /**
    * A separate connection, because a join request waits for all members, and other users of this `Cluster` may need to commit.
    */
-  readonly #lane: `join ${string}`
+  readonly #lane: Lane
   readonly #state: ClassicMembership
   #membership: Membership | null = null
   #isLeader = false
@@ -57,9 +59,9 @@ export class ClassicMember {
   #wake: (() => void) | null = null
   #running: Promise<void> | null = null
 
-  constructor(cluster: Cluster, work: ClassicWork, options: GroupMemberOptions) {
+  constructor(cluster: Cluster, work: ClassicWork, options: GroupMemberOptions & { memberId?: string }) {
     this.#cluster = cluster
-    this.#lane = `join ${cluster.random.bytes(16).toString('hex')}`
+    this.#lane = internalsOf(cluster).pool.openLane('join')
     this.#work = work
     this.#options = {
       groupId: options.groupId,
@@ -69,6 +71,11 @@ export class ClassicMember {
       groupInstanceId: options.groupInstanceId ?? null,
     }
     this.#state = new ClassicMembership(options.groupId)
+    this.#state.memberId = options.memberId ?? ''
+  }
+
+  get memberId(): string {
+    return this.#state.memberId
   }
 
   /** This member's id and generation; null while the group is rebalancing. */
@@ -108,6 +115,7 @@ export class ClassicMember {
     this.#wake?.()
     await untilLeft(this.#cluster, this.#running, this.#state.memberId !== '')
     this.#hasLeft = true
+    internalsOf(this.#cluster).pool.closeLane(this.#lane)
   }
 
   async #live(): Promise<void> {
@@ -160,7 +168,7 @@ export class ClassicMember {
   async #join(): Promise<{ assignment: Buffer; assignor: string } | null> {
     const { groupId, sessionTimeoutMs, rebalanceTimeoutMs, groupInstanceId } = this.#options
     const protocols = await this.#work.protocols()
-    const patience = { lane: this.#lane, timeoutMs: rebalanceTimeoutMs + this.#cluster.requestTimeoutMs }
+    const waiting = { lane: this.#lane, timeoutMs: rebalanceTimeoutMs + this.#cluster.requestTimeoutMs }
     const joined = await this.#cluster.coordinator(
       'group',
       groupId,
@@ -175,7 +183,7 @@ export class ClassicMember {
         protocols,
       },
       answer => answer.errorCode,
-      patience,
+      waiting,
     )
     const names = protocols.map(({ name }) => name).join("' or '")
     if (!(await this.#mayGoOn(this.#state.joined(joined, names)))) return null
@@ -197,7 +205,7 @@ export class ClassicMember {
         assignments: mustAssign ? await this.#work.assign(assignor, joined.members) : [],
       },
       answer => answer.errorCode,
-      patience,
+      waiting,
     )
     return (await this.#mayGoOn(this.#state.synced(synced.errorCode)))
       ? { assignment: synced.assignment, assignor }

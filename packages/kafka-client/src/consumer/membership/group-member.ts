@@ -34,7 +34,8 @@ export interface GroupRole {
 export class GroupMember {
   readonly #member: ClassicMember
 
-  constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions) {
+  /** With `memberId`, it first tries to join under that id, to take the place of a member that has crashed. */
+  constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions & { memberId?: string }) {
     this.#member = new ClassicMember(
       cluster,
       {
@@ -65,6 +66,11 @@ export class GroupMember {
   /** This member's id and generation; null while the group is rebalancing. */
   get membership(): Membership | null {
     return this.#member.membership
+  }
+
+  /** The id that the coordinator has given this member; empty if it has none. */
+  get memberId(): string {
+    return this.#member.memberId
   }
 
   /** Joins, and stays a member until `close`. Rejects if that is impossible, e.g. because the group uses another assignor. */

@@ -1,6 +1,7 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { logOf } from '../../cluster/internals.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import { CommittedError, type TransactionalProducer } from '../../producer/transactional-producer.ts'
 import type { GroupReader } from '../group-reader.ts'
@@ -123,7 +124,7 @@ export class ExactlyOnce {
         return await this.#commit()
       } catch (error) {
         problem = error
-        this.#cluster.warn(error as Error)
+        logOf(this.#cluster).retrying(error as Error)
       }
     await this.#insist(() => this.#abort())
     this.#error = none

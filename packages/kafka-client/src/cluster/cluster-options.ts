@@ -1,0 +1,106 @@
+import type { ConnectionOptions as TlsOptions } from 'node:tls'
+import type { Sasl } from '@vivarium/kafka-protocol'
+import type { Clock, Network, Random } from '@vivarium/platform'
+import { checkChoice, checkNumbers, describe } from '../common/checks.ts'
+import type { Logger } from '../common/client-log.ts'
+import { KafkaError } from '../common/errors.ts'
+import { type OptionNames, protectionsAskedBy, protectionsOfProtocol } from '../common/options.ts'
+
+export interface ClusterOptions {
+  /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
+  bootstrapServers: string | readonly string[]
+  clientId?: string
+  /** `true` for TLS with Node's defaults, or the options of `tls.connect`. */
+  tls?: TlsOptions | boolean | undefined
+  sasl?: Sasl | undefined
+  /** Gets warnings, and rebalances as `info`. By default, warnings go to stderr; `false` drops them. */
+  logger?: Logger | false | undefined
+  /** Default: 5 seconds. */
+  connectTimeoutMs?: number
+  /** Timeout of one request. Default: 30 seconds. */
+  requestTimeoutMs?: number
+  /** Time for which a request with a temporary error is retried. Default: 1 minute. */
+  retryForMs?: number
+  /** Age at which metadata is refreshed, which shows new topics and partitions. Default: 5 minutes. */
+  metadataMaxAgeMs?: number
+  /** A connection that was idle for longer is replaced before its next request: a firewall may have dropped it. Default: 9 minutes. */
+  connectionsMaxIdleMs?: number
+  /** Tests can replace network, clock and random numbers. Connections with TLS always use Node's network. */
+  network?: Network
+  clock?: Clock
+  random?: Random
+}
+
+export const clusterOptionNames: OptionNames<ClusterOptions> = {
+  ...{ bootstrapServers: true, clientId: true, tls: true, sasl: true, logger: true },
+  ...{
+    connectTimeoutMs: true,
+    requestTimeoutMs: true,
+    retryForMs: true,
+    metadataMaxAgeMs: true,
+    connectionsMaxIdleMs: true,
+  },
+  ...{ network: true, clock: true, random: true },
+}
+
+export type Protections = Readonly<Record<'tls' | 'sasl', boolean>>
+
+const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
+
+/** Throws a KafkaError if an option is invalid. Returns the protections that connections will have. */
+export function checkClusterOptions(options: ClusterOptions): Protections {
+  checkNumbers(options, {
+    requestTimeoutMs: 0,
+    connectTimeoutMs: 0,
+    retryForMs: 0,
+    metadataMaxAgeMs: 0,
+    connectionsMaxIdleMs: 0,
+  })
+  const { tls = false, sasl, logger } = options
+  if (typeof tls !== 'boolean' && typeof tls !== 'object')
+    throw new KafkaError(
+      `the option tls is ${describe(tls)}; it takes true, false or the options of tls.connect`,
+    )
+  if (logger && typeof logger.warn !== 'function')
+    throw new KafkaError(
+      `the option logger is ${describe(logger)}; it takes console, a logger such as pino, or false`,
+    )
+  if (sasl) checkSasl(sasl)
+  const protections = { tls: Boolean(tls), sasl: Boolean(sasl) }
+  for (const [, protocol] of `${options.bootstrapServers}`.matchAll(/(\w+):\/\//g))
+    refuseWeaker(`${protocol}:// in bootstrapServers`, protectionsOfProtocol(protocol!), protections)
+  return protections
+}
+
+function checkSasl(sasl: Sasl): void {
+  checkChoice('sasl.mechanism', sasl.mechanism ?? null, mechanisms)
+  // The values are secret, so the errors do not repeat them.
+  if (sasl.mechanism === 'OAUTHBEARER') {
+    if (typeof sasl.token !== 'function')
+      throw new KafkaError('the option sasl.token takes a function that returns a token')
+  } else if (typeof sasl.username !== 'string' || typeof sasl.password !== 'string')
+    throw new KafkaError(`${sasl.mechanism} needs the strings sasl.username and sasl.password`)
+}
+
+/** Throws if an unknown option asks for TLS or authentication that the connections lack. */
+export function checkProtections(options: object, known: object, protections: Protections): void {
+  for (const [name, value] of Object.entries(options))
+    if (!Object.hasOwn(known, name))
+      refuseWeaker(`the unknown option ${name}`, protectionsAskedBy(name, value), protections)
+}
+
+function refuseWeaker(source: string, asked: readonly (keyof Protections)[], protections: Protections): void {
+  const lacking = asked.find(one => !protections[one])
+  if (lacking === undefined) return
+  const what = lacking === 'tls' ? 'TLS' : 'authentication'
+  throw new KafkaError(
+    `${source} asks for ${what}, but the connections would have none: give Cluster the option ${lacking}`,
+  )
+}
+
+/** Picks the options of a `Cluster` out of wider ones. Keeps unknown ones that ask for protection, so that they are refused. */
+export function clusterOptionsOf(options: ClusterOptions): ClusterOptions {
+  const isKept = ([name, value]: [string, unknown]) =>
+    Object.hasOwn(clusterOptionNames, name) || protectionsAskedBy(name, value).length > 0
+  return Object.fromEntries(Object.entries(options).filter(isKept)) as unknown as ClusterOptions
+}

@@ -1,0 +1,41 @@
+import { describe } from '../common/checks.ts'
+import type { ClientLog } from '../common/client-log.ts'
+import { KafkaError } from '../common/errors.ts'
+import { unknownOptions } from '../common/options.ts'
+import { checkProtections, type Protections } from './cluster-options.ts'
+import type { ConnectionPool } from './connection-pool.ts'
+import type { KnownTopics } from './known-topics.ts'
+
+/** The parts of a `Cluster` that the classes of this package need, and programs do not. */
+interface Internals {
+  readonly log: ClientLog
+  readonly pool: ConnectionPool
+  readonly topics: KnownTopics
+  readonly protections: Protections
+}
+
+type AnyCluster = { readonly clientId: string }
+
+const all = new WeakMap<AnyCluster, Internals>()
+
+export function setInternals(cluster: AnyCluster, internals: Internals): void {
+  all.set(cluster, internals)
+}
+
+export function internalsOf(cluster: AnyCluster): Internals {
+  const internals = all.get(cluster)
+  if (internals === undefined)
+    throw new KafkaError(`the first argument is ${describe(cluster)}; it takes a Cluster`)
+  return internals
+}
+
+export function logOf(cluster: AnyCluster): ClientLog {
+  return internalsOf(cluster).log
+}
+
+/** Warns of options that `subject` does not have. Throws if one asks for a protection that the connections lack. */
+export function checkOptionNames(cluster: AnyCluster, subject: string, options: object, known: object): void {
+  const { log, protections } = internalsOf(cluster)
+  checkProtections(options, known, protections)
+  for (const warning of unknownOptions(subject, options, known)) log.warn(warning)
+}

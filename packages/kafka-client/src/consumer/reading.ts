@@ -1,0 +1,105 @@
+import { errorCode, offsetForLeaderEpoch } from '@vivarium/kafka-protocol'
+import type { Cluster } from '../cluster/cluster.ts'
+import type { Lane } from '../cluster/connection-pool.ts'
+import { ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
+
+/** An offset that comes after all records which were acknowledged before a time. */
+export interface KnownEnd {
+  readonly offset: number
+  /** By the clock of this machine. */
+  readonly atMs: number
+}
+
+/** The state of one partition in a `PartitionReader`. */
+export interface Reading extends TopicPartition {
+  /** The id of the topic, which changes when it is deleted and created again; null if it is unknown. */
+  topicId: string | null
+  /** The offset to read next. */
+  position: number
+  epochs: LeaderEpochs
+  /** The last leader epoch in which the position was known to lie within the leader's log. */
+  validatedEpoch: number
+  isPaused: boolean
+  isFetching: boolean
+  bufferedBytes: number
+  notBeforeMs: number
+  /** Number of the last response that had records of the partition. */
+  lastAnswer: number
+  /** The broker to read from instead of the leader; null if the leader has chosen none. */
+  replica: number | null
+  /** Time since which no broker knows the partition; null if one did. */
+  missingSinceMs: number | null
+  knownEnd: KnownEnd | null
+}
+
+/**
+ * Puts first the partitions that have waited longest, so a topic may appear several times. Brokers fill a response in this order, and
+ * exceed their limits only for the first records.
+ */
+export function inFairOrder(list: readonly Reading[]): { topic: string; partitions: Reading[] }[] {
+  const runs: { topic: string; partitions: Reading[] }[] = []
+  for (const reading of list.toSorted((a, b) => a.lastAnswer - b.lastAnswer)) {
+    const run = runs.at(-1)
+    if (run?.topic === reading.topic) run.partitions.push(reading)
+    else runs.push({ topic: reading.topic, partitions: [reading] })
+  }
+  return runs
+}
+
+/** Whether a partition has a leader that may lack records which were already read, as after an unclean election. */
+export function needsValidation(reading: Reading, leaderEpoch: number): boolean {
+  if (leaderEpoch <= reading.validatedEpoch) return false
+  const lastEpoch = reading.epochs.epochBefore(reading.position)
+  return lastEpoch >= 0 && lastEpoch < leaderEpoch
+}
+
+export interface Validation {
+  readonly reading: Reading
+  readonly leaderEpoch: number
+  /** The offset up to which the leader has the records that were read. */
+  commonEnd: number
+  error: ServerError | null
+}
+
+/** Before this version, only brokers may send the request (Kafka 2.3). */
+const consumerVersions = [3, 99] as const
+
+/** Asks a leader how much of what was read is in its log (KIP-320). */
+export async function validate(
+  cluster: Cluster,
+  leader: number,
+  lane: Lane,
+  list: readonly Reading[],
+): Promise<Validation[]> {
+  const validations = new Map<string, Validation>()
+  const topics = [...Map.groupBy(list, ({ topic }) => topic)].map(([topic, readings]) => ({
+    topic,
+    partitions: readings.map(reading => {
+      const { partition, position, epochs } = reading
+      const leaderEpoch = cluster.leaderEpochOf(topic, partition)
+      validations.set(`${topic} ${partition}`, { reading, leaderEpoch, commonEnd: position, error: null })
+      return { partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epochs.epochBefore(position) }
+    }),
+  }))
+  const connection = await cluster.connection(leader, lane)
+  if (connection.versionOf(offsetForLeaderEpoch, consumerVersions) === null) return [...validations.values()]
+  const answer = await cluster.broker(
+    leader,
+    offsetForLeaderEpoch,
+    { replicaId: -1, topics },
+    { lane, versions: consumerVersions },
+  )
+  for (const { topic, partitions } of answer.topics)
+    for (const { partition, errorCode: code, leaderEpoch, endOffset } of partitions) {
+      const validation = validations.get(`${topic} ${partition}`)
+      if (validation === undefined) continue
+      const { position, epochs } = validation.reading
+      if (code !== errorCode.NONE)
+        validation.error = new ServerError(code, `validating the position in ${topic}-${partition}`)
+      // A leader that does not know the epoch names no offset. The next fetch then shows whether the position is in range.
+      else if (endOffset >= 0) validation.commonEnd = Math.min(position, endOffset, epochs.endOf(leaderEpoch))
+    }
+  return [...validations.values()]
+}

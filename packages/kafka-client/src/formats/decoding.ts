@@ -1,0 +1,103 @@
+import { asError, isRetriable, NonRetriableError } from '../common/errors.ts'
+import type { ReceivedRecord } from '../common/records.ts'
+import type { Format } from './formats.ts'
+
+type ReadFormat<T> = Pick<Format<T>, 'name' | 'deserialize' | 'prepareDeserialize'>
+
+/** A topic whose keys and values are read as these types. */
+export interface ReadableTopic<K, V> {
+  readonly name: string
+  readonly key: ReadFormat<K>
+  readonly value: ReadFormat<V>
+  readonly startAt?: 'earliest' | 'latest' | undefined
+}
+
+/** The options of a consumer or queue whose topics were declared with `topic()`. */
+export type WithTopics<Options, K, V> = Omit<Options, 'topics'> & { topics: readonly ReadableTopic<K, V>[] }
+
+export function isTypedTopic(topic: unknown): topic is ReadableTopic<unknown, unknown> {
+  const { name, key, value } = Object(topic) as Partial<ReadableTopic<unknown, unknown>>
+  return (
+    typeof name === 'string' &&
+    typeof key?.deserialize === 'function' &&
+    typeof value?.deserialize === 'function'
+  )
+}
+
+/** Decodes the records of typed topics. Throws a NonRetriableError for a record that cannot be decoded. */
+export class Decoder {
+  readonly #topics: ReadonlyMap<string, ReadableTopic<unknown, unknown>>
+
+  private constructor(topics: readonly ReadableTopic<unknown, unknown>[]) {
+    this.#topics = new Map(topics.map(topic => [topic.name, topic]))
+  }
+
+  /** Returns null if the topics are only names or patterns. */
+  static of(topics: readonly unknown[]): Decoder | null {
+    const typed = topics.filter(isTypedTopic)
+    return typed.length === 0 ? null : new Decoder(typed)
+  }
+
+  startOf(topic: string): 'earliest' | 'latest' | undefined {
+    return this.#topics.get(topic)?.startAt
+  }
+
+  /**
+   * Loads the schemas of records. Returns null if they are all known. The promise rejects with a retriable KafkaError if the
+   * registry is down, which is not the fault of a record.
+   */
+  prepare(records: readonly ReceivedRecord[]): Promise<unknown> | null {
+    let loading: Promise<void>[] | null = null
+    for (const { topic, key, value } of records) {
+      const formats = this.#topics.get(topic)!
+      const forKey = key === null ? undefined : formats.key.prepareDeserialize?.(key, 0, key.length)
+      const forValue = value === null ? undefined : formats.value.prepareDeserialize?.(value, 0, value.length)
+      if (forKey === undefined && forValue === undefined) continue
+      loading ??= []
+      if (forKey !== undefined) loading.push(forKey.catch(error => refuse('key', formats.key, error)))
+      if (forValue !== undefined) loading.push(forValue.catch(error => refuse('value', formats.value, error)))
+    }
+    return loading && Promise.all(loading)
+  }
+
+  /** Call `prepare` first. */
+  decode(record: ReceivedRecord): ReceivedRecord<unknown, unknown> {
+    const { topic, partition, offset, timestampMs, timestampType, headers } = record
+    const formats = this.#topics.get(topic)!
+    const key = decodePart('key', formats.key, record.key)
+    const value = decodePart('value', formats.value, record.value)
+    return { topic, partition, offset, timestampMs, timestampType, key, value, headers }
+  }
+
+  /** Decodes records up to the first that fails, and returns that one's error. */
+  async decodeAll(
+    records: readonly ReceivedRecord[],
+  ): Promise<{ decoded: ReceivedRecord<unknown, unknown>[]; error: Error | null }> {
+    const decoded: ReceivedRecord<unknown, unknown>[] = []
+    try {
+      for (const record of records) {
+        const loading = this.prepare([record])
+        if (loading !== null) await loading
+        decoded.push(this.decode(record))
+      }
+      return { decoded, error: null }
+    } catch (error) {
+      return { decoded, error: error as Error }
+    }
+  }
+}
+
+function decodePart(part: string, format: ReadFormat<unknown>, bytes: Buffer | null): unknown {
+  try {
+    return bytes === null ? null : format.deserialize(bytes, 0, bytes.length)
+  } catch (error) {
+    return refuse(part, format, error)
+  }
+}
+
+function refuse(part: string, { name }: ReadFormat<unknown>, error: unknown): never {
+  if (isRetriable(error)) throw error
+  throw new NonRetriableError(`the ${part} cannot be decoded as ${name}: ${asError(error).message}`, {
+    cause: error,
+  })
+}
