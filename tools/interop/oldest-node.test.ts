@@ -11,7 +11,7 @@ test('the packages and all examples run on the oldest Node that knows `await usi
   const { NODE_TEST_CONTEXT: _, ...env } = process.env
   const outcome = await runProgram(
     process.execPath,
-    ['--conditions=source', '--test', 'tools/packages.test.ts'],
+    ['--conditions=source', '--test', 'tools/packages.install.test.ts'],
     { timeoutMs: 300_000, env: { ...env, PACKAGES_RUNTIME: runtime } },
   )
   const lines = linesOf(outcome)

@@ -34,7 +34,7 @@ const shared =
   wanted.length > 0 || values.core || without('apache-3.9')
     ? []
     : [
-        'packages/zookeeper-server/test/quorum-apache.test.ts',
+        'packages/zookeeper-server/test/quorum-apache.slow.test.ts',
         'packages/zookeeper-client/test/real-servers.test.ts',
       ]
 const files = [...scenarios.filter((_, i) => wanted.length === 0 || wanted.includes(names[i]!)), ...shared]

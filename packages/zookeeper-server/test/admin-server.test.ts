@@ -13,7 +13,7 @@ const [apacheKeys, apacheSeries] = ['mntr-keys', 'prometheus-series'].map(name =
     .split('\n'),
 ) as [string[], string[]]
 
-/** Series that only a leader has. `quorum-ensemble.test.ts` checks them. */
+/** Series that only a leader has. `quorum-ensemble.slow.test.ts` checks them. */
 const ofLeaders =
   /^(learners|leader_uptime|pending_syncs|quorum_size|synced_\w+|(last|max|min)_proposal_size)$/
 

@@ -218,7 +218,7 @@ test('every package has a README, and no source file is too long', () => {
 
 test('there is no TODO and no disabled test', () => {
   for (const [path, text] of textOf) {
-    if (basename(path) === 'tidy.test.ts') continue
+    if (basename(path) === 'tidy.unit.test.ts') continue
     assert.doesNotMatch(text, /\b(TODO|FIXME|XXX|HACK)\b/, path)
     assert.doesNotMatch(text, /\b(test|it|describe)\.(only|todo)\b/, path)
   }
@@ -233,10 +233,11 @@ test('comments name their subject', () => {
   assert.deepEqual(found, [], 'Say what it is about. Not "What is in flight", but "The requests in flight"')
 })
 
-test('subjects of unpublished commits have at most 72 characters', t => {
-  const { status, stdout } = spawnSync('git', ['log', '--format=%s', '@{upstream}..'], { encoding: 'utf8' })
-  if (status !== 0) return t.skip('this branch has no upstream to compare with')
-  for (const subject of stdout.split('\n'))
+test('subjects of unpublished commits have at most 72 characters', () => {
+  const log = (range: string) => spawnSync('git', ['log', '--format=%s', range], { encoding: 'utf8' })
+  const unpublished = log('@{upstream}..')
+  // A branch without an upstream has its last commit checked.
+  for (const subject of (unpublished.status === 0 ? unpublished : log('-1')).stdout.split('\n'))
     assert.ok(subject.length <= 72, `${subject.length} characters: ${subject}`)
 })
 
