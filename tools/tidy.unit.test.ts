@@ -17,7 +17,7 @@ const mayImport: Record<string, readonly string[]> = {
   'zookeeper-client': ['bytes', 'platform', 'zookeeper-protocol'],
   'kafka-client': ['bytes', 'platform', 'kafka-protocol'],
   'zookeeper-server': ['bytes', 'platform', 'zookeeper-protocol', 'zab'],
-  broker: ['bytes', 'platform', 'kafka-protocol', 'log-storage', 'zookeeper-client'],
+  broker: ['bytes', 'platform', 'kafka-protocol', 'log-storage', 'zookeeper-client', 'zookeeper-server'],
   monitor: ['bytes', 'platform', 'zookeeper-client', 'kafka-protocol', 'kafka-client'],
   dashboard: [
     'bytes',
@@ -165,6 +165,13 @@ test('no two folders of a package import each other', () => {
     if (from === to || from!.endsWith('src') || to!.endsWith('src')) continue
     assert.ok(!ways.has(`${to} → ${from}`), `${from} and ${to} import each other`)
   }
+})
+
+test('only the broker of a single node loads the ZooKeeper server', () => {
+  const importing = sources.filter(
+    path => packageOf(path) === 'broker' && importsOf(path).includes('@vivarium/zookeeper-server'),
+  )
+  assert.deepEqual(importing, ['packages/broker/src/combined/embedded-zookeeper.ts'])
 })
 
 test('the dashboard imports only types from the monitor', () => {

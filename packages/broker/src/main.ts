@@ -32,6 +32,7 @@ import {
 } from '@vivarium/platform/node'
 import { isAccessFlag } from '@vivarium/zookeeper-client'
 import { pagesTls } from './admin/pages-tls.ts'
+import type { EmbeddedZooKeeper } from './combined/embedded-zookeeper.ts'
 import { KafkaBroker } from './kafka-broker.ts'
 import { type BrokerSettings, readSettings } from './settings.ts'
 
@@ -44,7 +45,8 @@ const log = createLog({
 
 function die(error: Error): never {
   // The message of an operator's mistake says what to do. A bug needs its stack.
-  const isOperatorError = error instanceof ConfigError || error.name === 'LogDirectoryError'
+  const isOperatorError =
+    error instanceof ConfigError || ['LogDirectoryError', 'DataError'].includes(error.name)
   log.error(error.message, isOperatorError ? undefined : error)
   process.exit(1)
 }
@@ -71,17 +73,24 @@ async function main(): Promise<void> {
       `${where}: -D${key} has no effect: a broker reads its settings only from server.properties`,
     )
   }
+  const machine = { clock: nodeClock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log }
+  const onFailure = (error: Error) => process.nextTick(die, error)
+  let zookeeper: EmbeddedZooKeeper | null = null
+  if (settings.embeddedZooKeeper !== undefined) {
+    const { startEmbeddedZooKeeper } = await import('./combined/embedded-zookeeper.ts')
+    zookeeper = await startEmbeddedZooKeeper(settings.embeddedZooKeeper, machine, onFailure)
+  }
   const world = {
-    clock: nodeClock,
-    random: nodeRandom,
-    disk: nodeDisk,
-    network: nodeNetwork,
-    log,
+    ...machine,
+    network: zookeeper?.network ?? nodeNetwork,
     compact: compactInThreads(new URL(import.meta.url)),
     inspect: inspectInThread(new URL(import.meta.url)),
   }
-  const broker = new KafkaBroker(settings, world, error => process.nextTick(die, error))
-  stopOnSignal(() => broker.stop(), die)
+  const broker = new KafkaBroker(settings, world, onFailure)
+  stopOnSignal(async () => {
+    await broker.stop()
+    await zookeeper?.stop()
+  }, die)
   // Serve the pages first, because opening large logs after a crash takes a while.
   const { 'vivarium.http.host': host, 'vivarium.http.port': port } = settings.values
   if (port !== null) await servePages(broker, settings, { host, port })

@@ -1,3 +1,4 @@
+import { basename } from 'node:path'
 import {
   ConfigError,
   type Disk,
@@ -12,6 +13,7 @@ import type { ClientAccess } from '@vivarium/zookeeper-client'
 import { refuseContradictions } from './settings/contradictions.ts'
 import { checkGroupNumbers } from './settings/group-settings.ts'
 import { type BrokerValues, brokerKeys } from './settings/keys.ts'
+import { embeddedConnect, withoutKraft } from './settings/kraft.ts'
 import {
   controlPlaneListener,
   interBrokerListener,
@@ -19,7 +21,7 @@ import {
   readListeners,
   withOwnName,
 } from './settings/listeners.ts'
-import { examineLogDirs, readLogDirs } from './settings/log-dirs.ts'
+import { examineLogDirs, findEmbeddedZooKeeper, readLogDirs } from './settings/log-dirs.ts'
 import { refuseMissingProtection } from './settings/protection.ts'
 import { type RemoteStore, readRemoteStore } from './settings/remote-store.ts'
 import { readZooKeeperAccess } from './settings/zookeeper-access.ts'
@@ -49,6 +51,8 @@ export interface BrokerSettings {
   loginFile: LoginFile
   /** How the broker connects to ZooKeeper. */
   zooKeeperAccess: ClientAccess
+  /** The data folder of the ZooKeeper server that a single KRaft node runs in its own process. */
+  embeddedZooKeeper?: string
   /** Where old segments are kept; null if tiered storage is off. */
   remoteStore: RemoteStore | null
   warnings: string[]
@@ -77,7 +81,7 @@ export async function readSettings(
       fix: 'give the path of a server.properties',
     })
   }
-  const file = path.split('/').at(-1)!
+  const file = basename(path)
   const properties = parseProperties(content, file)
   for (const override of overrides) {
     const equals = override.indexOf('=')
@@ -93,9 +97,12 @@ export async function readSettings(
   const readFile = (name: string) => disk.readFile(name)
   const settings = checkSettings(file, properties, await readLoginFile(flags, readFile))
   const { given, values, warnings } = settings
-  warnings.push(...(await examineLogDirs(disk, readLogDirs(file, values, given), given)))
+  const directories = readLogDirs(file, values, given)
+  warnings.push(...(await examineLogDirs(disk, directories, given)))
+  const isSingleNode = values['zookeeper.connect'] === embeddedConnect
   return {
     ...settings,
+    ...(isSingleNode && { embeddedZooKeeper: await findEmbeddedZooKeeper(disk, directories) }),
     listeners: await withOwnName(settings, ownName),
     zooKeeperAccess: await readZooKeeperAccess(given, flags, readFile),
   }
@@ -124,23 +131,7 @@ export function checkSettings(
   written: ReadonlyMap<string, Property>,
   loginFile: LoginFile = new Map(),
 ): BrokerSettings {
-  const properties = withOldNames(written)
-  for (const key of [
-    'process.roles',
-    'controller.quorum.voters',
-    'controller.quorum.bootstrap.servers',
-  ] as const) {
-    const given = properties.get(key)
-    if (given !== undefined && given.value.trim() !== '') {
-      throw new ConfigError({
-        key,
-        value: given.value,
-        where: given.where,
-        problem: 'is for brokers without ZooKeeper',
-        fix: 'remove it, and name the ensemble in zookeeper.connect',
-      })
-    }
-  }
+  const properties = withOldNames(withoutKraft(file, written))
   refuseMissingProtection(properties)
   const { values, warnings } = readConfig(brokerKeys, properties, {
     isKnownOtherwise: key => key.startsWith('listener.name.') || authorizerKeys.has(key),

@@ -15,8 +15,13 @@ export interface FolderName {
   kind: 'log' | 'delete' | 'future' | 'stray'
 }
 
-/** Names that Kafka itself creates beside partitions, and the folder `lost+found` at the root of a file system. */
-const foreign = new Set(['remote-log-index-cache', '__cluster_metadata-0', 'lost+found'])
+/** Names that Kafka itself creates beside partitions, `lost+found` at the root of a file system, and a single node's metadata. */
+const foreign = new Set([
+  'remote-log-index-cache',
+  '__cluster_metadata-0',
+  'lost+found',
+  'embedded-zookeeper',
+])
 const longestName = 255
 
 /** Returns null for a folder that does not belong in a log directory. */

@@ -35,7 +35,7 @@ export async function buildExecutable(architecture: Architecture, output: string
     await bundle(join(root, source), file, plugin)
     assets.set(`/${source}`, file)
   }
-  for (const path of [...globSync('config/*', { cwd: root }), ...webFiles()])
+  for (const path of [...globSync('config/*.*', { cwd: root }), ...webFiles()])
     assets.set(`/${path}`, join(root, path))
 
   const configuration = join(work, 'sea.json')

@@ -1,9 +1,11 @@
-import { resolve } from 'node:path'
+import { join, resolve } from 'node:path'
 import {
   ConfigError,
   type DirectorySetting,
   type Disk,
+  isDiskError,
   type Property,
+  parseProperties,
   pathWarning,
   refuseMisreadDirectory,
 } from '@vivarium/platform'
@@ -28,10 +30,49 @@ export async function examineLogDirs(
   given: Given,
 ): Promise<string[]> {
   for (const [index, directory] of directories.entries()) {
+    await refuseKraftData(disk, directory)
     const misread = pathsIn(given.get(directory.key)?.misread ?? '')[index]
     if (misread !== undefined) await refuseMisreadDirectory(disk, directory, misread)
   }
   return directories.map(pathWarning).filter(warning => warning !== null)
+}
+
+/** KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics would be strangers here. */
+async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySetting): Promise<void> {
+  const content = await disk.readFile(join(path, 'meta.properties')).catch(error => {
+    // A missing file marks a new directory. A failing disk is reported when the broker opens it.
+    if (!isDiskError(error)) throw error
+    return ''
+  })
+  if (parseProperties(content, 'meta.properties').get('version')?.value !== '1') return
+  throw new ConfigError({
+    key,
+    value: path,
+    where,
+    problem: 'holds the data of a KRaft cluster, which Vivarium cannot open; nothing was changed',
+    fix: 'name an empty directory, and copy the topics with MirrorMaker',
+  })
+}
+
+/** Returns the folder for the data of a single node's ZooKeeper server. Rejects if there are partitions, but that data is missing. */
+export async function findEmbeddedZooKeeper(
+  disk: Disk,
+  directories: readonly DirectorySetting[],
+): Promise<string> {
+  const folders = directories.map(({ path }) => join(path, 'embedded-zookeeper'))
+  for (const folder of folders) if ((await disk.stat(join(folder, 'version-2'))) !== null) return folder
+  for (const { key, path, where } of directories) {
+    const names = (await disk.list(path)) ?? []
+    if (!names.some(name => /.-\d+$/.test(name))) continue
+    throw new ConfigError({
+      key,
+      value: path,
+      where,
+      problem: 'has partitions, but not the folder embedded-zookeeper with their metadata',
+      fix: 'restore that folder; or set zookeeper.connect to the ensemble that these partitions belong to; or name an empty directory',
+    })
+  }
+  return folders[0]!
 }
 
 function pathsIn(list: string): string[] {

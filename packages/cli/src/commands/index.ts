@@ -160,6 +160,10 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Measure the time from writing a record to reading it.',
       () => import('./kafka-e2e-latency.ts'),
     ),
+    'kafka-storage': entry(
+      'Format the log directories of a single node, as in Kafka 4.',
+      () => import('./kafka-storage.ts'),
+    ),
     'kafka-dump-log': entry(
       'Print the files of a partition, and check them.',
       () => import('./kafka-dump-log/kafka-dump-log.ts'),

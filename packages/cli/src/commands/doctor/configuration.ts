@@ -79,7 +79,7 @@ async function needsOfBroker(path: string): Promise<Needs> {
     ({ advertisedHost, advertisedPort }) => `${advertisedHost}:${advertisedPort}`,
   )
   const connect = values['zookeeper.connect']
-  if (connect !== null)
+  if (connect !== null && settings.embeddedZooKeeper === undefined)
     findings.push(
       ...(await examineRegistration(connect, zooKeeperAccess, { id: configured, addresses, clusterIds })),
     )

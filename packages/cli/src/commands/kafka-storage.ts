@@ -1,0 +1,109 @@
+import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
+import { type BrokerSettings, readSettings } from '@vivarium/broker'
+import { ConfigError } from '@vivarium/platform'
+import { nodeDisk } from '@vivarium/platform/node'
+import { UsageError } from '../tool/options.ts'
+import type { Output } from '../tool/output.ts'
+import { type Given, ToolError, tool } from '../tool/tool.ts'
+
+const spec = {
+  name: 'kafka-storage',
+  about: 'Format the log directories of a single node, as the tutorials of Kafka 4 do.',
+  words: 'random-uuid | format | info',
+  options: {
+    config: { short: 'c', argument: '<file>', about: 'The server.properties of the node.' },
+    'cluster-id': { short: 't', argument: '<id>', about: 'The id of the cluster, from random-uuid.' },
+    'ignore-formatted': { short: 'g', about: 'Succeed if a directory is formatted already.' },
+    standalone: { short: 's', about: 'Accepted for compatibility: a formatted node is always standalone.' },
+    'release-version': {
+      short: 'r',
+      argument: '<version>',
+      about: 'Accepted for compatibility, and ignored.',
+    },
+    'add-scram': {
+      short: 'S',
+      argument: '<user>',
+      isRepeatable: true,
+      about: 'Not supported: create users with kafka-configs.',
+    },
+  },
+  examples: [
+    'kafka-storage.sh random-uuid',
+    'kafka-storage.sh format --standalone -t "$KAFKA_CLUSTER_ID" -c config/kraft/server.properties',
+    'kafka-storage.sh info -c config/kraft/server.properties',
+  ],
+  notes: 'Formatting is optional: it only chooses the cluster id. A broker formats empty directories itself.',
+} as const
+
+/** Apache's kafka-storage. */
+export const run = tool<keyof typeof spec.options>(spec, async (options, _, out) => {
+  const action = options.words.join(' ')
+  if (action === 'random-uuid') {
+    const uuid = randomUuid()
+    out.result({ uuid }, `${uuid}\n`)
+  } else if (action === 'format') await format(options, out)
+  else if (action === 'info') {
+    const { logDirs } = await settingsOf(options)
+    const formatted = await formattedAmong(logDirs)
+    const directories = logDirs.map(path => ({ path, isFormatted: formatted.includes(path) }))
+    out.result(
+      { directories },
+      directories.map(one => `${one.path} is ${one.isFormatted ? '' : 'not '}formatted.\n`).join(''),
+    )
+  } else throw new UsageError('Command must include exactly one action: random-uuid, format, info')
+  return 0
+})
+
+/** Like Kafka's, it never begins with a dash, which would read as an option. */
+function randomUuid(): string {
+  const uuid = randomBytes(16).toString('base64url')
+  return uuid.startsWith('-') ? randomUuid() : uuid
+}
+
+async function format(options: Given<typeof spec>, out: Output): Promise<void> {
+  const clusterId = options.required('cluster-id')
+  if (!/^[\w.-]{1,255}$/.test(clusterId))
+    throw new ToolError(
+      `--cluster-id "${clusterId}" is not a valid id. Fix: use the output of kafka-storage.sh random-uuid`,
+    )
+  if (options.has('add-scram'))
+    throw new ToolError(
+      '--add-scram is not supported. Fix: start the broker, then create the user with kafka-configs.sh --entity-type users',
+    )
+  const { embeddedZooKeeper, file, logDirs, values } = await settingsOf(options)
+  if (embeddedZooKeeper === undefined)
+    return out.result(
+      { formatted: [] },
+      `${file} needs no formatting: the ZooKeeper ensemble at ${values['zookeeper.connect']} has the cluster id. Start it before the broker.\n`,
+    )
+  const [formatted] = await formattedAmong(logDirs)
+  if (formatted !== undefined && !options.has('ignore-formatted'))
+    throw new ToolError(
+      `Log directory ${formatted} is already formatted. Use --ignore-formatted to ignore this directory and format the others.`,
+    )
+  // The cluster keeps its id then, and the broker formats directories that were added.
+  if (formatted !== undefined)
+    return out.result({ formatted: [] }, 'All of the log directories are already formatted.\n')
+  for (const path of logDirs) {
+    await nodeDisk.makeDirectory(path)
+    // Without this marker, the first start would take the directory for that of a crashed machine.
+    await nodeDisk.replaceFile(join(path, '.kafka_cleanshutdown'), '{"version":0,"brokerEpoch":-1}')
+    await nodeDisk.replaceFile(
+      join(path, 'meta.properties'),
+      `#\nversion=0\nbroker.id=${values['broker.id']}\ncluster.id=${clusterId}\n`,
+    )
+  }
+  out.result({ formatted: logDirs }, logDirs.map(path => `Formatting ${path}\n`).join(''))
+}
+
+async function formattedAmong(logDirs: readonly string[]): Promise<string[]> {
+  const stats = await Promise.all(logDirs.map(path => nodeDisk.stat(join(path, 'meta.properties'))))
+  return logDirs.filter((_, index) => stats[index] !== null)
+}
+
+function settingsOf(options: Given<typeof spec>): Promise<BrokerSettings> {
+  return readSettings(nodeDisk, options.required('config')).catch(error => {
+    throw error instanceof ConfigError ? new ToolError(error.message) : error
+  })
+}

@@ -1,0 +1,106 @@
+// A node that is configured as in the tutorials of Kafka 4, from formatting to the move to an ensemble.
+import assert from 'node:assert/strict'
+import { cpSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
+import { connect } from 'node:net'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { startServer, temporaryFolder } from '../../test-support/src/embedded-server.ts'
+import { freePorts } from '../../test-support/src/free-ports.ts'
+import { ServerProcess } from '../../test-support/src/server-process.ts'
+import { until } from '../../test-support/src/until.ts'
+import { runCommand } from './run-command.ts'
+
+async function configure(folder: string) {
+  const [port, controllerPort] = (await freePorts(2)) as [number, number]
+  const [file, logs] = [join(folder, 'server.properties'), join(folder, 'logs')]
+  const write = (...lines: string[]) =>
+    writeFileSync(
+      file,
+      ['node.id=1', `log.dirs=${logs}`, 'offsets.topic.replication.factor=1', ...lines].join('\n'),
+    )
+  write(
+    'process.roles=broker,controller',
+    `controller.quorum.bootstrap.servers=localhost:${controllerPort}`,
+    'controller.listener.names=CONTROLLER',
+    `listeners=PLAINTEXT://127.0.0.1:${port},CONTROLLER://127.0.0.1:${controllerPort}`,
+  )
+  return { file, logs, write, port, controllerPort }
+}
+
+async function output(tool: string, args: string[], input?: string): Promise<string> {
+  const { exitCode, stdout, stderr } = await runCommand(tool, args, input)
+  assert.equal(exitCode, 0, stdout + stderr)
+  return stdout.trim()
+}
+
+function isOpen(port: number): Promise<boolean> {
+  return new Promise(resolve => {
+    const socket = connect(port, '127.0.0.1', () => resolve(socket.destroy().destroyed)).on('error', () =>
+      resolve(false),
+    )
+  })
+}
+
+async function start(t: TestContext, file: string): Promise<ServerProcess> {
+  const broker = ServerProcess.start('broker', file)
+  t.after(() => broker.stop())
+  await until(
+    () => /\] started/.test(broker.output) || broker.hasExited,
+    () => broker.output,
+  )
+  assert.equal(broker.hasExited, false, broker.output)
+  return broker
+}
+
+test('a single node keeps its records and its cluster id through a crash, and through the move to an ensemble', async t => {
+  await using folder = await temporaryFolder()
+  const { file, logs, write, port, controllerPort } = await configure(folder.path)
+  const id = await output('kafka-storage', ['random-uuid'])
+  const format = ['format', '--standalone', '-t', id, '-c', file]
+  await output('kafka-storage', format)
+  assert.match((await runCommand('kafka-storage', format)).stderr, /already formatted/)
+  const server = ['--bootstrap-server', `127.0.0.1:${port}`]
+  const assertKept = async () => {
+    const read = ['--topic', 'events', '--partition', '0', '--offset', 'earliest', '--max-messages', '1']
+    assert.equal(await output('kafka-console-consumer', [...server, ...read]), 'first')
+    assert.equal(await output('kafka-cluster', ['cluster-id', ...server]), `Cluster ID: ${id}`)
+  }
+
+  const first = await start(t, file)
+  assert.match(first.output, /an embedded ZooKeeper server/)
+  assert.doesNotMatch(first.output, /WARN|ERROR/)
+  assert.equal(await isOpen(controllerPort), false)
+  await output('kafka-topics', [...server, '--create', '--topic', 'events'])
+  await output('kafka-console-producer', [...server, '--topic', 'events'], 'first\n')
+  await first.stop('SIGKILL')
+
+  const second = await start(t, file)
+  await assertKept()
+  await second.stop('SIGTERM')
+
+  const moved = join(folder.path, 'moved')
+  renameSync(join(logs, 'embedded-zookeeper'), moved)
+  assert.match(
+    (await runCommand('kafka-storage', ['info', '-c', file])).stderr,
+    /has partitions, but not the folder embedded-zookeeper/,
+  )
+  cpSync(join(moved, 'version-2'), join(folder.path, 'data', 'version-2'), { recursive: true })
+  await using zookeeper = await startServer({ folder: folder.path })
+  write(`listeners=PLAINTEXT://127.0.0.1:${port}`, `zookeeper.connect=127.0.0.1:${zookeeper.port}`)
+  const third = await start(t, file)
+  await assertKept()
+  await third.stop('SIGTERM')
+})
+
+test('a directory that KRaft has written is refused untouched', async () => {
+  await using folder = await temporaryFolder()
+  const { file, logs } = await configure(folder.path)
+  mkdirSync(join(logs, '__cluster_metadata-0'), { recursive: true })
+  writeFileSync(join(logs, 'meta.properties'), 'version=1\nnode.id=1\ncluster.id=MkU3OEVBNTcwNTJENDM2Qk\n')
+  const broker = ServerProcess.start('broker', file)
+  await until(
+    () => broker.hasExited && /holds the data of a KRaft cluster/.test(broker.output),
+    () => broker.output,
+  )
+  assert.deepEqual(readdirSync(logs, { recursive: true }).sort(), ['__cluster_metadata-0', 'meta.properties'])
+})
