@@ -19,7 +19,8 @@ export async function clientProperties(
     } catch (error) {
       throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)
     }
-    for (const [key, { value }] of parseProperties(content, file)) properties.set(key, value)
+    // Apache's clients trim values, and editors do not show spaces at the end of a line.
+    for (const [key, { value }] of parseProperties(content, file)) properties.set(key, value.trim())
   }
   for (const word of words) {
     for (const [key, value] of keyValues(word)) properties.set(key, value)
