@@ -1,12 +1,8 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
-import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
-import { nodeDisk } from '@vivarium/platform/node'
+import { planMonitor } from '../packages/cli/src/container/services.ts'
 import { parseAlertSettings } from '../packages/monitor/src/alerts/alert-settings.ts'
-import { readConfig } from '../packages/monitor/src/config.ts'
 
 const read = (path: string) => readFileSync(`deploy/${path}`, 'utf8')
 
@@ -57,30 +53,31 @@ test('the monitor of the compose file takes receivers from config/alerts.json, a
   const [, monitor] = /^ {2}monitor:\n((?: {4}.*\n)+)/m.exec(read('docker/compose.yaml'))!
   assert.match(monitor!, /volumes: \[monitor:\/var\/lib\/vivarium, \.\.\/\.\.\/config:\/etc\/vivarium:ro\]/)
   parseAlertSettings(readFileSync('config/alerts.json', 'utf8'), 'config/alerts.json')
-  assert.match(read('docker/start.mjs'), /'\/etc\/vivarium\/alerts\.json'/)
+  assert.equal(monitorConfig().alertsFile, '/etc/vivarium/alerts.json')
 })
 
-test('the monitor of a container reads the metrics of every broker', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'vivarium-image-'))
-  t.after(() => rmSync(folder, { recursive: true }))
-  copyFileSync('deploy/docker/start.mjs', join(folder, 'start.mjs'))
-  // Only the configuration matters here, so the server that would read it is empty.
-  const server = join(folder, 'node_modules/@vivarium/monitor')
-  mkdirSync(server, { recursive: true })
-  writeFileSync(join(server, 'package.json'), '{ "exports": { "./main": "./main.mjs" } }')
-  writeFileSync(join(server, 'main.mjs'), '')
-  const watched = async (file: string) => {
+test('the monitor of a container reads the metrics of every broker', () => {
+  const watched = (file: string) => {
     const [, metrics] = /BROKER_METRICS(?:,\n\s+value)?: "?([^"\n]+)/.exec(read(file))!
-    const servers = { ZOOKEEPER_SERVERS: 'zookeeper:2181', BOOTSTRAP_SERVERS: 'broker:9092' }
-    const env = { ...servers, BROKER_METRICS: metrics, VIVARIUM_DATA: folder }
-    execFileSync(process.execPath, [join(folder, 'start.mjs'), 'monitor'], { env })
-    return (await readConfig(nodeDisk, join(folder, 'monitor.conf'))).brokers
+    return monitorConfig({ BROKER_METRICS: metrics! }).brokers
   }
-  assert.deepEqual(await watched('docker/compose.yaml'), [
+  assert.deepEqual(watched('docker/compose.yaml'), [
     { name: 'broker-0', metrics: 'http://broker:8080/metrics' },
   ])
   assert.deepEqual(
-    await watched('kubernetes/vivarium.yaml'),
+    watched('kubernetes/vivarium.yaml'),
     [0, 1, 2].map(id => ({ name: `broker-${id}`, metrics: `http://broker-${id}.broker:8080/metrics` })),
   )
 })
+
+function monitorConfig(more: Record<string, string> = {}) {
+  const env = { ZOOKEEPER_SERVERS: 'zookeeper:2181', BOOTSTRAP_SERVERS: 'broker:9092', ...more }
+  const { configFile, files } = planMonitor({
+    env,
+    hostname: 'monitor',
+    isOnVolume: () => false,
+    exists: () => false,
+    read: () => null,
+  })
+  return JSON.parse(files.get(configFile)!)
+}

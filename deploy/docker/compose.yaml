@@ -1,4 +1,4 @@
-# A coordination server, a broker, a schema registry, the monitor and the dashboard on one machine. In the root of a clone:
+# A ZooKeeper server, a broker, a schema registry, the monitor and the dashboard on one machine. In the root of a clone:
 #   docker compose --file deploy/docker/compose.yaml up
 # Programs on this machine connect to localhost:9092, other containers to broker:19092; the schema registry is at http://localhost:8081
 # and http://registry:8081. The dashboard is at http://localhost:8080; its token is in the log of its container. Alerts go to the receivers in config/alerts.json, which docs/alerts.md describes.
@@ -6,7 +6,8 @@ name: vivarium
 
 x-server: &server
   image: vivarium
-  build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
+  # The service `zookeeper` builds the image. A registry may have a stranger's of this name.
+  pull_policy: never
   # Also after a restart of the machine.
   restart: unless-stopped
   stop_grace_period: 1m
@@ -21,6 +22,7 @@ x-ready: &ready
 services:
   zookeeper:
     <<: *server
+    build: { context: ../.., dockerfile: deploy/docker/Dockerfile }
     command: zookeeper
     healthcheck: *ready
     volumes: [zookeeper:/var/lib/vivarium]

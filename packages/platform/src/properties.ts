@@ -27,16 +27,22 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
   return properties
 }
 
+const sourceComment = '#vivarium:source '
+
 /**
  * Reads the syntax of Java: `=`, `:` or a space between key and value, comments after `#` or `!`, backslash escapes
  * (`\t \n \r \f \uXXXX`), and a backslash at the end of a line to continue it. Later entries replace earlier ones.
+ *
+ * In a generated file, the comment `#vivarium:source NAME` says where the next entry comes from, for messages about it.
  */
 function parse(text: string, fileName: string): Map<string, Property> {
   const properties = new Map<string, Property>()
   const lines = splitLines(text)
+  let source: string | undefined
   for (let index = 0; index < lines.length; index++) {
     const lineNumber = index + 1
     let part = withoutIndent(lines[index]!)
+    if (part.startsWith(sourceComment)) source = part.slice(sourceComment.length)
     if (part === '' || part[0] === '#' || part[0] === '!') continue
     let line = ''
     while (endsInContinuation(part)) {
@@ -48,8 +54,9 @@ function parse(text: string, fileName: string): Map<string, Property> {
     const value = line.slice(keyEnd).replace(/^[ \t\f]*[=:]?[ \t\f]*/, '')
     properties.set(unescaped(line.slice(0, keyEnd)), {
       value: unescaped(value),
-      where: `${fileName}:${lineNumber}`,
+      where: source ?? `${fileName}:${lineNumber}`,
     })
+    source = undefined
   }
   return properties
 }

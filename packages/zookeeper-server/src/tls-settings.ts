@@ -18,9 +18,12 @@ export interface TlsSettings {
 const others = ['hostnameVerification', 'clientAuth', 'protocol']
 const prefixes = ['ssl.quorum.', 'ssl.']
 
+export const tlsKeys: readonly string[] = prefixes.flatMap(prefix =>
+  [...Object.values(zooKeeperTlsNames), ...others].map(name => prefix + name),
+)
+
 export function isTlsKey(key: string): boolean {
-  const prefix = prefixes.find(one => key.startsWith(one)) ?? ' '
-  return [...Object.values(zooKeeperTlsNames), ...others].includes(key.slice(prefix.length))
+  return tlsKeys.includes(key)
 }
 
 const clientAuths: Readonly<Record<string, TlsSettings['clientAuth']>> = {

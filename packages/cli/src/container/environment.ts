@@ -1,0 +1,103 @@
+/** Facts about the container from which a server's configuration follows. */
+export interface Container {
+  readonly env: Readonly<Record<string, string | undefined>>
+  readonly hostname: string
+  /** Whether a volume is mounted at this path or above it. */
+  isOnVolume(path: string): boolean
+  exists(path: string): boolean
+  /** The content of a file; null if it is missing. */
+  read(path: string): string | null
+}
+
+/** The files that a server needs, and what the log must say about them. */
+export interface Plan {
+  /** The path of the server's configuration, which is one of `files`. */
+  readonly configFile: string
+  readonly files: ReadonlyMap<string, string>
+  readonly notes: readonly string[]
+}
+
+/** The environment does not describe a server that we can run. The message names the variable. */
+export class EnvironmentError extends Error {
+  override name = 'EnvironmentError'
+}
+
+/** The image's own volume. */
+export function dataFolder({ env }: Container): string {
+  return env.VIVARIUM_DATA ?? '/var/lib/vivarium'
+}
+
+/** The port for metrics, health checks and the dashboard. */
+export function httpPort({ env }: Container): string {
+  return env.VIVARIUM_HTTP_PORT ?? '8080'
+}
+
+/** The number at the end of a pod's name in a Kubernetes StatefulSet. */
+export function ordinalOf({ hostname }: Container): number | null {
+  const digits = /-(\d+)$/.exec(hostname)?.[1]
+  return digits === undefined ? null : Number(digits)
+}
+
+/** Kubernetes sets such variables for each service, for example ZOOKEEPER_PORT=tcp://10.0.0.1:2181. */
+function isServiceLink(name: string, value: string): boolean {
+  return (
+    /_SERVICE_(HOST|PORT)|_PORT_\d+_(TCP|UDP)/.test(name) ||
+    (name.endsWith('_PORT') && /^(tcp|udp):\/\//.test(value))
+  )
+}
+
+/** The variables that begin with a prefix, each with the rest of its name. */
+export function variablesIn(
+  { env }: Container,
+  prefix: RegExp,
+): { name: string; rest: string; value: string }[] {
+  return Object.entries(env)
+    .map(([name, value = '']) => ({ name, rest: name.replace(prefix, ''), value }))
+    .filter(({ name, rest, value }) => rest !== name && !isServiceLink(name, value))
+    .sort((a, b) => (a.name < b.name ? -1 : 1))
+}
+
+/** LOG_RETENTION_MS stands for log.retention.ms. Two underscores stand for one, and three for a hyphen. */
+export function dottedKey(name: string): string {
+  return name.toLowerCase().replace(/_{1,3}/g, ({ length }) => '._-'[length - 1]!)
+}
+
+export function isOff(value: string): boolean {
+  return /^(|no|false|0|none|plaintext)$/i.test(value.trim())
+}
+
+/** A properties file whose lines remember their variables, so that the server's errors and warnings name those. */
+export class PropertiesFile {
+  readonly #entries = new Map<string, { value: string; variable: string | undefined }>()
+
+  constructor(defaults: Readonly<Record<string, string | number>> = {}) {
+    for (const [key, value] of Object.entries(defaults)) this.set(key, String(value))
+  }
+
+  /** The value has the syntax of a properties file, as in the other images: a backslash begins an escape. */
+  set(key: string, value: string, variable?: string): void {
+    this.#entries.set(key, { value, variable })
+  }
+
+  /** Sets a value that must arrive unchanged, such as a path or a password from a file. */
+  setVerbatim(key: string, value: string, variable?: string): void {
+    this.set(key, value.replaceAll('\\', '\\\\'), variable)
+  }
+
+  get(key: string): string | undefined {
+    return this.#entries.get(key)?.value
+  }
+
+  variableOf(key: string): string | undefined {
+    return this.#entries.get(key)?.variable
+  }
+
+  toString(): string {
+    const lines = [...this.#entries].map(([key, { value, variable }]) => {
+      // A block of YAML brings line breaks. Those that do not continue a line must not begin another entry.
+      const oneLine = value.replace(/[\r\n]+$/, '').replace(/(?<![\\\r])\r?\n/g, '\\n')
+      return `${variable === undefined ? '' : `#vivarium:source ${variable}\n`}${key}=${oneLine}\n`
+    })
+    return lines.join('')
+  }
+}

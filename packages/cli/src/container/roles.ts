@@ -1,0 +1,36 @@
+import { type Container, EnvironmentError, type Plan, variablesIn } from './environment.ts'
+
+type Planner = (container: Container) => Plan & { readonly clusterId?: string | null }
+
+/** The servers of the image. `sign` matches variables that only this role has; the first role with a match is meant. */
+export const roles = {
+  registry: {
+    sign: /^SCHEMA_REGISTRY_KAFKASTORE_/,
+    load: async () => (await import('./services.ts')).planRegistry,
+  },
+  broker: {
+    sign: /^KAFKA_(CFG_)?(ZOOKEEPER_CONNECT|PROCESS_ROLES|(ADVERTISED_)?LISTENERS)$/,
+    load: async () => (await import('./broker.ts')).planBroker,
+  },
+  zookeeper: {
+    sign: /^(ZOO_|ZOOKEEPER_(?!SERVERS$)|ALLOW_ANONYMOUS_LOGIN$)/,
+    load: async () => (await import('./zookeeper.ts')).planZooKeeper,
+  },
+  monitor: { sign: null, load: async () => (await import('./services.ts')).planMonitor },
+  dashboard: { sign: null, load: async () => (await import('./services.ts')).planDashboard },
+} satisfies Record<string, { sign: RegExp | null; load(): Promise<Planner> }>
+
+export type Role = keyof typeof roles
+
+/** The role that the container's command names or, without a command, that its variables imply. */
+export function roleOf(command: string | undefined, container: Container): Role {
+  const all = Object.keys(roles) as Role[]
+  const role = all.find(one => {
+    const { sign } = roles[one]
+    return command === undefined ? sign !== null && variablesIn(container, sign).length > 0 : one === command
+  })
+  if (role !== undefined) return role
+  const problem =
+    command === undefined ? 'The variables do not say which server to run' : `${command} is not a server`
+  throw new EnvironmentError(`${problem}. Fix: give the container one of these commands: ${all.join(', ')}`)
+}

@@ -1,0 +1,168 @@
+// Configures a ZooKeeper server from the variables of Docker's official image (ZOO_…), Bitnami's (ZOO_…) and Confluent's (ZOOKEEPER_…).
+import { join } from 'node:path'
+import { findSetting } from '@vivarium/zookeeper-server'
+import {
+  type Container,
+  dataFolder,
+  EnvironmentError,
+  httpPort,
+  isOff,
+  ordinalOf,
+  type Plan,
+  PropertiesFile,
+  variablesIn,
+} from './environment.ts'
+
+/** Most variables spell the name of their setting. These do not. */
+const aliases: ReadonlyMap<string, string> = new Map([
+  ['PORT', 'clientPort'],
+  ['PORT_NUMBER', 'clientPort'],
+  ['ADMINSERVER_ENABLED', 'admin.enableServer'],
+  ['ENABLE_ADMIN_SERVER', 'admin.enableServer'],
+  ['ADMIN_SERVER_PORT_NUMBER', 'admin.serverPort'],
+  ['AUTOPURGE_INTERVAL', 'autopurge.purgeInterval'],
+  ['AUTOPURGE_RETAIN_COUNT', 'autopurge.snapRetainCount'],
+  ['LISTEN_ALLIPS_ENABLED', 'quorumListenOnAllIPs'],
+  ['PROMETHEUS_METRICS_PORT_NUMBER', 'metricsProvider.httpPort'],
+  ['AUTH_PROVIDER_X509', 'authProvider.x509'],
+  ['AUTH_PROVIDER_SASL', 'authProvider.sasl'],
+  ['X509_AUTHENTICATION_PROVIDER_SUPER_USER', 'X509AuthenticationProvider.superUser'],
+])
+
+/** Settings that take true and false, for which Bitnami's variables take yes and no. */
+const switches = new Set([
+  'admin.enableServer',
+  'quorumListenOnAllIPs',
+  'reconfigEnabled',
+  'standaloneEnabled',
+])
+
+/** A variable with one of these words in its name decides who may connect, or who is a member. It must not be ignored. */
+const critical = /AUTH|SASL|SSL|TLS|ACL|USER|PASSWORD|SECURE|SERVERS|(^|_)ID$|PEER|QUORUM/
+
+/** Where the other images keep their data. */
+const volumes = [
+  { dataDir: '/var/lib/zookeeper/data', dataLogDir: '/var/lib/zookeeper/log' },
+  { dataDir: '/bitnami/zookeeper/data', dataLogDir: null },
+  { dataDir: '/data', dataLogDir: '/datalog' },
+]
+
+export function planZooKeeper(container: Container): Plan {
+  const notes: string[] = []
+  const config = new PropertiesFile({
+    tickTime: 2000,
+    initLimit: 10,
+    syncLimit: 5,
+    'autopurge.purgeInterval': 1,
+    '4lw.commands.whitelist': 'mntr,srvr,ruok,conf',
+    'admin.serverPort': httpPort(container),
+  })
+  chooseFolders(container, config, notes)
+  const members = new PropertiesFile()
+  let id: { name: string; value: string } | undefined
+  let servers: string[] = []
+  for (const variable of variablesIn(container, /^ZOO(KEEPER)?_(CFG_(?!EXTRA$))?/)) {
+    const { name, rest, value } = variable
+    const key = aliases.get(rest) ?? findSetting(rest)
+    if (value.trim() === '' || name === 'ZOO_CFG_EXTRA') continue
+    if (rest === 'MY_ID' || rest === 'SERVER_ID') id = variable
+    else if (rest === 'SERVERS') servers = addMembers(members, name, value)
+    else if (rest === 'GROUPS' || rest === 'WEIGHTS')
+      for (const [index, one] of value.split(';').entries())
+        members.set(`${rest.slice(0, -1).toLowerCase()}.${index + 1}`, one, name)
+    else if (rest === 'ENABLE_PROMETHEUS_METRICS') {
+      if (!isOff(value))
+        config.set(
+          'metricsProvider.className',
+          'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider',
+          name,
+        )
+    } else if (key !== null)
+      config.set(
+        key,
+        switches.has(key) ? value.replace(/^yes$/i, 'true').replace(/^no$/i, 'false') : value,
+        name,
+      )
+    else if (critical.test(rest) && !isOff(value))
+      throw new EnvironmentError(
+        `${name} defines membership or security, and this image cannot honour it. Fix: give the settings of zoo.cfg in ZOO_CFG_EXTRA instead, and a JAAS file in JVMFLAGS (docs/security.md)`,
+      )
+    else notes.push(`${name} has no effect in this image`)
+  }
+  for (const entry of words(container.env.ZOO_CFG_EXTRA)) config.set(...splitEntry(entry), 'ZOO_CFG_EXTRA')
+  // A member's own line may name its client port.
+  if (
+    config.get('clientPort') === undefined &&
+    config.get('secureClientPort') === undefined &&
+    !servers.some(line => line.includes(';'))
+  )
+    config.set('clientPort', '2181')
+
+  const dataDir = config.get('dataDir')!.replaceAll('\\\\', '\\')
+  const configFile = join(dataDir, 'zookeeper.conf')
+  // With reconfigEnabled=true, the server points its configuration to the members that were agreed on last.
+  const agreed =
+    config.get('reconfigEnabled') === 'true' && servers.length > 0
+      ? /^dynamicConfigFile=.*$/m.exec(container.read(configFile) ?? '')
+      : null
+  const files = new Map([
+    [join(dataDir, 'myid'), `${myId(container, id, members, servers.length, dataDir)}\n`],
+    [configFile, `${config}${agreed === null ? members : `${agreed[0]}\n`}`],
+  ])
+  return { configFile, files, notes }
+}
+
+/** A volume at another image's path is meant for the data. Data that is already in the image's own volume stays there. */
+function chooseFolders(container: Container, config: PropertiesFile, notes: string[]): void {
+  const own = dataFolder(container)
+  const isFixed = container.env.VIVARIUM_DATA !== undefined || container.exists(join(own, 'version-2'))
+  const volume = isFixed ? undefined : volumes.find(({ dataDir }) => container.isOnVolume(dataDir))
+  config.setVerbatim('dataDir', volume?.dataDir ?? own)
+  if (volume === undefined) return
+  if (volume.dataLogDir !== null && container.isOnVolume(volume.dataLogDir))
+    config.set('dataLogDir', volume.dataLogDir)
+  notes.push(`The data is in the volume at ${volume.dataDir}`)
+}
+
+/**
+ * Reads `server.1=host:2888:3888;2181 server.2=…` (official image), or `host:2888:3888` separated by semicolons, commas or spaces,
+ * numbered from 1 or by `::id` at the end. Returns the values of the lines.
+ */
+function addMembers(members: PropertiesFile, name: string, text: string): string[] {
+  const entries = text.includes('=')
+    ? words(text).map(splitEntry)
+    : words(text.replace(/[;,]/g, ' ')).map((entry, index) => {
+        const [, address, id = index + 1] = /^(.*?)(?:::(\d+))?$/.exec(entry)!
+        return [`server.${id}`, address!] as const
+      })
+  for (const [key, value] of entries) members.set(key, value, name)
+  return entries.map(([, value]) => value)
+}
+
+function myId(
+  container: Container,
+  given: { name: string; value: string } | undefined,
+  members: PropertiesFile,
+  count: number,
+  dataDir: string,
+): string {
+  const ordinal = ordinalOf(container)
+  const id =
+    given?.value.trim() ??
+    (ordinal === null ? container.read(join(dataDir, 'myid'))?.trim() : String(ordinal + 1)) ??
+    '1'
+  if (count > 1 && members.get(`server.${id}`) === undefined && given !== undefined)
+    throw new EnvironmentError(
+      `${given.name}=${id} is not among the ${count} servers of the ensemble. Fix: give the number of this server's entry`,
+    )
+  return id
+}
+
+function splitEntry(entry: string): [key: string, value: string] {
+  const [key, ...value] = entry.split('=')
+  return [key!, value.join('=')]
+}
+
+function words(text = ''): string[] {
+  return text.split(/\s+/).filter(word => word !== '')
+}
