@@ -1,3 +1,4 @@
+import { errorHeaders } from '../../api/dead-letters.ts'
 import { matchesPattern } from './person.ts'
 
 /** Fields that only some people may see. */
@@ -5,8 +6,8 @@ export interface MaskRule {
   /** Patterns of the names of topics. */
   topics: readonly string[]
   /**
-   * Names of fields, at any depth, or the ends of their paths, such as `card.number`. Lists are no step of a path. Headers of such
-   * a name are hidden, too.
+   * Names of fields at any depth, or paths such as `card.number`, in any letter case. A path also matches with further steps in it,
+   * because Avro wraps an optional record in the name of its type. Headers of such a name are hidden, too.
    */
   fields: readonly string[]
   /** Whether whole keys are hidden. */
@@ -22,52 +23,93 @@ export interface Mask {
 
 const stars = '***'
 const hidden = Buffer.from(stars)
+/** A zero and the id of a schema. */
+const schemaHeaderBytes = 5
 
 /** The mask for a topic; null if none of the rules is about it. */
 export function maskFor(rules: readonly MaskRule[], topic: string): Mask | null {
   const own = rules.filter(({ topics }) => topics.some(pattern => matchesPattern(pattern, topic)))
   if (own.length === 0) return null
-  const paths = own.flatMap(({ fields }) => fields.map(field => field.split('.')))
+  const paths = own.flatMap(({ fields }) => fields.map(stepsOf))
   const hidesKeys = own.some(({ keys }) => keys === true)
+  const asText = (bytes: Buffer, way: Path) => {
+    const text = bytes.toString()
+    const masked = maskedText(text, way, paths)
+    return masked === text ? bytes : Buffer.from(masked)
+  }
   return {
-    key: bytes => (bytes === null ? null : hidesKeys ? hidden : (maskedJson(bytes, paths) ?? bytes)),
+    // A key that begins with a zero may be written with a schema that is not known here.
+    key: bytes =>
+      bytes &&
+      (hidesKeys || (bytes[0] === 0 && bytes.length > schemaHeaderBytes) ? hidden : asText(bytes, [])),
     // Fields cannot be found in anything but JSON, so all of it is hidden.
-    value: bytes => (bytes === null ? null : (maskedJson(bytes, paths) ?? hidden)),
+    value: bytes => bytes && Buffer.from(maskedJson(bytes.toString(), [], paths) ?? stars),
     header: (name, bytes) =>
-      bytes !== null && paths.some(([first, second]) => first === name && second === undefined)
-        ? hidden
-        : bytes,
+      bytes &&
+      (isHidden(stepsOf(name), paths) || mayQuoteRecord(name) ? hidden : asText(bytes, stepsOf(name))),
   }
 }
 
+/** Names of fields in lower case, from the outside in. */
 type Path = readonly string[]
 
-/** The JSON with hidden fields; null if the bytes are not a JSON object or list, or nested too deeply to be searched. */
-function maskedJson(bytes: Buffer, paths: readonly Path[]): Buffer | null {
+function stepsOf(name: string): Path {
+  return name.toLowerCase().split('.')
+}
+
+/** Whether the way to a field passes through all steps of one of the paths. */
+function isHidden(way: Path, paths: readonly Path[]): boolean {
+  return paths.some(
+    path => way.reduce((found, step) => (step === path[found] ? found + 1 : found), 0) === path.length,
+  )
+}
+
+/** The error of a dead letter often quotes the value that could not be processed. Where the record came from is harmless. */
+function mayQuoteRecord(name: string): boolean {
+  return (
+    errorHeaders.some(start => name.startsWith(start)) &&
+    !/(topic|partition|offset|group|count|attempts|tries)$/i.test(name)
+  )
+}
+
+/** Masks the JSON in a text. Other text is hidden as a whole if it seems to assign a hidden field, as `email=…` or cut-off JSON does. */
+function maskedText(text: string, way: Path, paths: readonly Path[]): string {
+  const json = /^\s*["[{]/.test(text) ? maskedJson(text, way, paths, true) : null
+  if (json !== null) return json
+  const lower = text.toLowerCase()
+  const isAssigned = (name: string) =>
+    lower
+      .split(name)
+      .slice(1)
+      .some(rest => /^[\s"'\\]*[:=>]/.test(rest))
+  return paths.some(path => isAssigned(path.at(-1)!)) ? stars : text
+}
+
+/** The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be searched. */
+function maskedJson(text: string, way: Path, paths: readonly Path[], mayBeString = false): string | null {
   try {
-    const content: unknown = JSON.parse(bytes.toString(), keepDigits)
-    if (typeof content !== 'object' || content === null || isDigits(content)) return null
-    hide(content, [], paths)
-    return Buffer.from(JSON.stringify(content))
+    const content: unknown = JSON.parse(text, keepDigits)
+    const isSearchable = typeof content === 'string' ? mayBeString : isContainer(content)
+    return isSearchable ? JSON.stringify(masked(content, way, paths)) : null
   } catch (error) {
     if (error instanceof SyntaxError || error instanceof RangeError) return null
     throw error
   }
 }
 
-function hide(content: object, way: Path, paths: readonly Path[]): void {
-  const isList = Array.isArray(content)
-  for (const [name, part] of Object.entries(content)) {
-    const here = isList ? way : [...way, name]
-    if (!isList && paths.some(path => endsWith(here, path)))
-      Object.defineProperty(content, name, { value: stars, enumerable: true })
-    else if (typeof part === 'object' && part !== null && !isDigits(part)) hide(part, here, paths)
-  }
+function masked(content: unknown, way: Path, paths: readonly Path[]): unknown {
+  if (typeof content === 'string') return maskedText(content, way, paths)
+  if (!isContainer(content)) return content
+  if (Array.isArray(content)) return content.map(item => masked(item, way, paths))
+  const fields = Object.entries(content).map(([name, part]) => {
+    const here = [...way, ...stepsOf(name)]
+    return [name, isHidden(here, paths) ? stars : masked(part, here, paths)]
+  })
+  return Object.fromEntries(fields)
 }
 
-function endsWith(way: Path, path: Path): boolean {
-  const from = way.length - path.length
-  return from >= 0 && path.every((name, index) => way[from + index] === name)
+function isContainer(content: unknown): content is object {
+  return typeof content === 'object' && content !== null && !isDigits(content)
 }
 
 // TypeScript does not know these two yet.
