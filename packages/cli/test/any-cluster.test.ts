@@ -219,6 +219,11 @@ test('bench measures, and deletes its topic', async () => {
   const sizes = ['--seconds', '1', '--record-size', '100', '--partitions', '2']
   const figures = JSON.parse(await output('bench', ...server, ...sizes, '--json'))
   assert.ok(figures.every(({ value }: { value: number }) => value > 0))
+  const names: string[] = figures.map(({ name }: { name: string }) => name)
+  assert.deepEqual(
+    names,
+    [...new Set(names.map(name => name.trim()))].filter(name => name !== ''),
+  )
   assert.doesNotMatch(await output('kafka-topics', '--list', ...server), /vivarium-bench/)
 })
 

@@ -76,7 +76,7 @@ async function measure(
   out: Output,
 ): Promise<void> {
   const print = (name: string, value: number, unit: string) =>
-    out.result({ name, value, unit }, `${name.padEnd(28)}${figure(value).padStart(10)} ${unit}\n`)
+    out.result({ name, value, unit }, `${name.padEnd(32)}${figure(value).padStart(10)} ${unit}\n`)
   // Random bytes, because compression would make the results look better than they are.
   const value = Buffer.from(Array.from({ length: size }, () => Math.floor(Math.random() * 256)))
   const producer = new Producer(cluster, { acks: 'all' })
@@ -98,10 +98,10 @@ async function measure(
   })
   await producer.close()
   print('write throughput', full.records / (full.elapsedMs / 1000), 'records/s')
-  print('', full.bytes / 1e6 / (full.elapsedMs / 1000), 'MB/s')
+  print('write bandwidth', full.bytes / 1e6 / (full.elapsedMs / 1000), 'MB/s')
   const read = await readAll(cluster, topic)
   print('read throughput', read.records / read.seconds, 'records/s')
-  print('', read.bytes / 1e6 / read.seconds, 'MB/s')
+  print('read bandwidth', read.bytes / 1e6 / read.seconds, 'MB/s')
 }
 
 function printLatency(
@@ -110,7 +110,7 @@ function printLatency(
   print: (name: string, value: number, unit: string) => void,
 ): void {
   print(`${name}, median`, latencies.percentile(0.5), 'ms')
-  print(`${' '.repeat(name.length)}  99 %`, latencies.percentile(0.99), 'ms')
+  print(`${name}, p99`, latencies.percentile(0.99), 'ms')
 }
 
 function figure(value: number): string {

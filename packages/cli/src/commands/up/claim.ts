@@ -6,6 +6,7 @@ import { typed } from '../../installation.ts'
 import { readClusterFile } from '../../local-cluster/cluster-file.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { writeProblem } from './disk-room.ts'
+import { dataFlag } from './running-cluster.ts'
 
 /**
  * Locks a data directory for this supervisor until its process ends. Throws a ToolError if another supervisor holds the lock,
@@ -17,7 +18,7 @@ export async function claimDirectory(dataDirectory: string): Promise<void> {
   const inUse = (holder: string) =>
     new ToolError(
       `A cluster is already running on ${dataDirectory} (${holder}).\n` +
-        `Stop it with ${typed.vivarium} down, or start this one with other ports and another --data directory.`,
+        `Stop it with ${typed.vivarium} down${dataFlag(dataDirectory)}, or start this one with other ports and another --data directory.`,
     )
   const lock = join(dataDirectory, '.lock')
   try {
