@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises'
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import type { Property } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
-import { type Settings, textOf } from './embedded-server.ts'
+import { escaped, type Settings, textOf } from './embedded-server.ts'
 import { KafkaDialect, kafkaErrors, kafkaRequests } from './kafka-dialect.ts'
 import { Member, type Surroundings, type World } from './member.ts'
 
@@ -58,7 +58,11 @@ export class EmbeddedBroker extends Member {
   protected async run(world: World, onFailure: (error: Error) => void): Promise<KafkaBroker> {
     const { folder } = this
     const file = `${folder}.properties`
-    const own = { 'broker.id': this.id, listeners: `PLAINTEXT://${this.address}`, 'log.dirs': folder }
+    const own = {
+      'broker.id': this.id,
+      listeners: `PLAINTEXT://${this.address}`,
+      'log.dirs': escaped(folder),
+    }
     await writeFile(file, textOf({ ...own, ...this.#settings }))
     const settings = await readSettings(nodeDisk, file, [], this.#flags)
     const broker = new KafkaBroker(settings, world, onFailure)

@@ -72,7 +72,10 @@ export class EmbeddedServer extends Member {
     const file = `${folder}.cfg`
     await mkdir(folder, { recursive: true })
     await writeFile(join(folder, 'myid'), String(this.id))
-    await writeFile(file, textOf({ ...defaults, dataDir: folder, ...this.#addresses(), ...this.#settings }))
+    await writeFile(
+      file,
+      textOf({ ...defaults, dataDir: escaped(folder), ...this.#addresses(), ...this.#settings }),
+    )
     const server = new ZooKeeperServer(await readSettings(nodeDisk, file), world, onFailure)
     this.#running = server
     await server.start()
@@ -88,6 +91,11 @@ export class EmbeddedServer extends Member {
       ]),
     )
   }
+}
+
+/** A path as a settings file needs it, where a backslash begins an escape. */
+export function escaped(path: string): string {
+  return path.replaceAll('\\', '\\\\')
 }
 
 /** The text of a settings file. */

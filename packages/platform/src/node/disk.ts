@@ -77,6 +77,8 @@ export const nodeDisk: Disk = {
       stat(path).then(s => ({ sizeBytes: s.size, modifiedMs: s.mtimeMs, isDirectory: s.isDirectory() })),
     ),
   syncDirectory: async path => {
+    // Windows cannot sync a directory (EPERM). NTFS journals changes of names itself.
+    if (process.platform === 'win32') return
     const handle = await open(path, constants.O_RDONLY)
     try {
       await handle.sync()

@@ -1,6 +1,6 @@
 import { splitLines } from '@vivarium/platform'
 
-/** Replaces or adds settings in the text of a configuration file, and removes the keys in `without`. */
+/** Replaces or adds settings in the text of a configuration file, and removes the keys in `without`. Escapes the backslashes of paths. */
 export function overriding(
   text: string,
   settings: Record<string, string>,
@@ -11,6 +11,6 @@ export function overriding(
     const key = keyOf(line)
     return key === undefined || !(key in settings || without.includes(key))
   })
-  const added = Object.entries(settings).map(([key, value]) => `${key}=${value}`)
+  const added = Object.entries(settings).map(([key, value]) => `${key}=${value.replaceAll('\\', '\\\\')}`)
   return `${kept.join('\n').trimEnd()}\n\n# Settings of this process.\n${added.join('\n')}\n`
 }
