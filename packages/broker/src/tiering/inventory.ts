@@ -32,6 +32,7 @@ export class Inventory {
   readonly #confirmed = new WeakSet<RemoteSegment>()
   /** Lists that were compared with the store, or for which that failed. */
   readonly #discoveries = new WeakMap<RemoteLog, 'done' | 'failed'>()
+  readonly #running = new WeakMap<RemoteLog, Promise<void>>()
 
   constructor(store: ObjectStore, topic: MetadataTopic, { clock, log }: { clock: Clock; log: Log }) {
     this.#clock = clock
@@ -108,8 +109,15 @@ export class Inventory {
     }
   }
 
-  /** Adds the segments to the list that only the store knows, because `__remote_log_metadata` was lost. For leaders. */
-  async discover(remote: RemoteLog): Promise<void> {
+  /** Adds the segments to the list that only the store knows, because `__remote_log_metadata` has lost records. */
+  discover(remote: RemoteLog): Promise<void> {
+    const running =
+      this.#running.get(remote) ?? this.#discover(remote).finally(() => this.#running.delete(remote))
+    this.#running.set(remote, running)
+    return running
+  }
+
+  async #discover(remote: RemoteLog): Promise<void> {
     const stored = await listSegments(this.#store, folderOf(remote))
     // A segment is announced before its first object is stored, and leaves the list after its last one is removed.
     if (stored.length > 0)

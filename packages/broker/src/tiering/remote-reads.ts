@@ -10,6 +10,7 @@ import {
 } from '@vivarium/log-storage'
 import type { Clock, Log } from '@vivarium/platform'
 import { type Failure, Failures } from './failures.ts'
+import type { Inventory } from './inventory.ts'
 import { type MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import { isPartOf, type RemoteLog } from './remote-log.ts'
 
@@ -34,15 +35,22 @@ export interface RemoteRecords {
 export class RemoteReads {
   readonly #topic: MetadataTopic
   readonly #reader: RemoteReader
+  readonly #inventory: Inventory
   readonly #clock: Clock
   readonly #log: Log
   readonly #failures: Failures
   /** The read that failed last in each log. Other consumers may succeed in other segments meanwhile. */
   readonly #failedReads = new WeakMap<PartitionLog, string>()
 
-  constructor(topic: MetadataTopic, reader: RemoteReader, { clock, log }: { clock: Clock; log: Log }) {
+  constructor(
+    topic: MetadataTopic,
+    reader: RemoteReader,
+    inventory: Inventory,
+    { clock, log }: { clock: Clock; log: Log },
+  ) {
     this.#topic = topic
     this.#reader = reader
+    this.#inventory = inventory
     this.#clock = clock
     this.#log = log.named('kafka.log.remote.RemoteLogReader')
     this.#failures = new Failures(clock, this.#log)
@@ -144,6 +152,9 @@ export class RemoteReads {
     const known = this.#topic.logOf({ topic: log.topic, topicId: log.topicId, partition: log.partition })
     if (known === null || known.find(offset, log.leaderEpochs) !== null) return known
     await this.#topic.catchUp(this.#topic.partitionFor(log.topicId, log.partition))
+    // A consumer skips a gap only if the store itself has one.
+    const isGap = offset >= log.logStartOffset && known.find(offset, log.leaderEpochs) === null
+    if (isGap && !this.#inventory.hasListed(known)) await this.#inventory.discover(known)
     return known
   }
 

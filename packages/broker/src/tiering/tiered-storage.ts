@@ -1,3 +1,4 @@
+import { errorCode } from '@vivarium/kafka-protocol'
 import {
   counting,
   LeaderEpochs,
@@ -23,8 +24,7 @@ import { Inventory } from './inventory.ts'
 import { MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { RemoteReads } from './remote-reads.ts'
-import { firstAvailableOffset } from './remote-retention.ts'
-import { Restorer } from './restorer.ts'
+import { RestoreError, Restorer } from './restorer.ts'
 import { SegmentUpkeep, type UpkeepHost } from './segment-upkeep.ts'
 
 /** Memory for the indexes of remote segments. */
@@ -89,8 +89,8 @@ export class TieredStorage {
         return values['remote.log.manager.fetch.max.bytes.per.second']
       },
     })
-    this.reads = new RemoteReads(this.#topic, this.reader, host)
     this.#inventory = new Inventory(store, this.#topic, host)
+    this.reads = new RemoteReads(this.#topic, this.reader, this.#inventory, host)
     this.upkeep = new SegmentUpkeep(host, store, this.#topic, this.#inventory)
     this.restorer = new Restorer(host, {
       ...{ store, topic: this.#topic, reader: this.reader, inventory: this.#inventory, upkeep: this.upkeep },
@@ -252,9 +252,17 @@ export class TieredStorage {
   /** Runs a restore with an up-to-date list. The log then has other epochs, and its segments are no longer orphans. */
   #restoreIn(partition: Partition, restore: (remote: RemoteLog) => Promise<void>): Promise<void> {
     return this.#enqueue(partition.log.name, async () => {
-      this.#followLists()
-      const remote = await this.#caughtUp(partition.log)
-      if (remote === null) throw new Error(`${metadataTopic} is not available`)
+      const caughtUp = async () => {
+        // The target may be the first tiered topic of a new cluster.
+        if (this.#topic.partitionCount === 0) await autoCreateTopic(this.#host, metadataTopic)
+        this.#followLists()
+        const remote = this.#topic.partitionCount === 0 ? null : await this.#caughtUp(partition.log)
+        if (remote === null) throw new Error(`${metadataTopic} is not available yet`)
+        return remote
+      }
+      const remote = await caughtUp().catch(({ message }: Error) => {
+        throw new RestoreError(errorCode.LEADER_NOT_AVAILABLE, message)
+      })
       await restore(remote)
       this.#noteEpochs(partition)
       this.#run(partition.log.name, () => this.#maintain(partition))
@@ -278,8 +286,8 @@ export class TieredStorage {
       if (missing !== null) throw new Error(missing)
       return
     }
-    // A partition that has never had another leader cannot have lost its log.
-    if (leaderEpoch > 0 || firstAvailableOffset(log, remote) > log.logStartOffset)
+    // A partition that has never had another leader cannot have lost its log, only its list.
+    if (leaderEpoch > 0 || remote.endFrom(log.logStartOffset, log.leaderEpochs) < log.localLogStartOffset)
       await this.#inventory.tryToDiscover(remote)
     if (!isCurrent()) return
     await this.#inventory.markOrphans(log, remote, this.#electionEpochs.get(partition) ?? log.leaderEpochs)

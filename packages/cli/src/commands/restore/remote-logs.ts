@@ -18,6 +18,12 @@ export type Lineage = RemoteLog['lineages'][number]
 const describeTimeoutMs = 600_000
 /** How often a running restore reports its progress. */
 const pollMs = 1_000
+/** Errors of a leader that has just been replaced, or whose topics have just been created. */
+const notReady: ReadonlySet<number> = new Set([
+  errorCode.NOT_LEADER_OR_FOLLOWER,
+  errorCode.UNKNOWN_TOPIC_OR_PARTITION,
+  errorCode.LEADER_NOT_AVAILABLE,
+])
 
 /** Lists the logs in remote storage of all topics that have had this name, or describes one of them. */
 export async function remoteLogs(
@@ -80,11 +86,8 @@ export async function restore(
   for (;;) {
     const answer = await cluster.retry(async () => {
       const polled = await cluster.broker(await leaderOf(cluster, target), restoreRemoteLog, request)
-      // The leader of a new topic may not know it yet.
-      const hasMoved =
-        polled.errorCode === errorCode.NOT_LEADER_OR_FOLLOWER ||
-        polled.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION
-      if (hasMoved) throw new ServerError(errorCode.NOT_LEADER_OR_FOLLOWER, polled.errorMessage)
+      if (notReady.has(polled.errorCode))
+        throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, polled.errorMessage)
       return polled
     })
     if (answer.errorCode !== errorCode.REQUEST_TIMED_OUT) {
