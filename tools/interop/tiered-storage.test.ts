@@ -2,9 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, createTopics, deleteTopics, Producer } from '@vivarium/kafka-client'
 import { errorCode, fetch, listOffsets } from '@vivarium/kafka-protocol'
-import { S3Store } from '@vivarium/log-storage'
 import { until } from './brokers.ts'
-import { accessKey, bucket, startSeaweed } from './bucket.ts'
+import { bucketSettings, openBucket, startSeaweed } from './bucket.ts'
 import { LoneBroker } from './lone-broker.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
@@ -20,27 +19,9 @@ test('a bucket that is slow, fails and goes away loses no record, and keeps no o
 }, async () => {
   await using parts = new AsyncDisposableStack()
   const endpoint = await startSeaweed(parts)
-  const store = await S3Store.open({
-    ...{ bucket, region: 'us-east-1', endpoint, usesPathStyle: true, storageClass: null, accessKey },
-  })
+  const store = await openBucket(endpoint)
   const troubled = parts.use(await TroubledStore.before(endpoint))
-  const broker = parts.use(
-    await LoneBroker.start('ours', [
-      'remote.log.storage.system.enable=true',
-      'rsm.config.storage.backend.class=io.aiven.kafka.tieredstorage.storage.s3.S3Storage',
-      `rsm.config.storage.s3.bucket.name=${bucket}`,
-      'rsm.config.storage.s3.region=us-east-1',
-      `rsm.config.storage.s3.endpoint.url=${troubled.address}`,
-      'rsm.config.storage.s3.path.style.access.enabled=true',
-      `rsm.config.storage.aws.access.key.id=${accessKey.id}`,
-      `rsm.config.storage.aws.secret.access.key=${accessKey.secret}`,
-      'rlmm.config.remote.log.metadata.topic.replication.factor=1',
-      'rlmm.config.remote.log.metadata.topic.num.partitions=2',
-      'remote.log.manager.task.interval.ms=500',
-      'log.retention.check.interval.ms=500',
-      'log.initial.task.delay.ms=500',
-    ]),
-  )
+  const broker = parts.use(await LoneBroker.start('ours', bucketSettings(troubled.address, 1)))
   const cluster = parts.use(new Cluster({ bootstrapServers: broker.address }))
   const configs = {
     'remote.storage.enable': 'true',

@@ -332,3 +332,14 @@ test('aborted transactions are in the indexes of a remote segment', async () => 
   assert.deepEqual(indexes.aborted, [{ producerId: 9, firstOffset: 0, lastOffset: 1, lastStableOffset: 2 }])
   assert.equal(indexes.firstOpenOffset, null)
 })
+
+test('a segment that is corrupt on the disk is not uploaded', async () => {
+  const { directory, log, store, write, copy } = await logWith()
+  await write(30)
+  const file = await directory.run(
+    directory.doors.disk.open(`${log.folder}/${'0'.repeat(20)}.log`, 'read-write'),
+  )
+  await directory.run(file.write([Buffer.from('?')], 70))
+  await assert.rejects(copy(), /0\.log has a corrupt batch at position 0/)
+  assert.ok((await directory.run(store.list(''))).every(name => name.endsWith('.incomplete')))
+})
