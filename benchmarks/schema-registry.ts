@@ -54,3 +54,40 @@ for (const [name, path] of Object.entries(paths)) {
   console.log(`read ${name}: median ${at(0.5)} ms, 99 % within ${at(0.99)} ms`)
 }
 agent.destroy()
+
+// Large schemas: the second version is parsed, compared with the first and stored.
+const repeated = <T>(count: number, item: (at: number) => T) =>
+  Array.from({ length: count }, (_, at) => item(at))
+const large: Record<string, (count: number) => string> = {
+  AVRO: count =>
+    JSON.stringify({
+      type: 'record',
+      name: 'R',
+      fields: repeated(count, at => ({ name: `f${at}`, type: 'int', default: 0 })),
+    }),
+  JSON: count =>
+    JSON.stringify({
+      properties: Object.fromEntries(repeated(count, at => [`f${at}`, { type: 'string', maxLength: 9 }])),
+      additionalProperties: false,
+    }),
+  PROTOBUF: count =>
+    `syntax = "proto3";\nmessage M {\n${repeated(count, at => `  repeated string field_${at} = ${20_000 + at};\n`).join('')}}`,
+}
+for (const [schemaType, schemaOf] of Object.entries(large))
+  for (const count of [5_000, 10_000, 20_000]) {
+    const register = async (schema: string) => {
+      const [body, before] = [JSON.stringify({ schemaType, schema }), process.cpuUsage()]
+      const response = await fetch(`${url}/subjects/${schemaType}-${count}/versions`, {
+        method: 'POST',
+        body,
+      })
+      if (!response.ok) throw new Error(await response.text())
+      const { user, system } = process.cpuUsage(before)
+      return `${((user + system) / 1000).toFixed(0)} ms`
+    }
+    const [first, second] = [await register(schemaOf(count)), await register(schemaOf(count + 1))]
+    const size = `${(schemaOf(count).length / 1000).toFixed(0)} kB`
+    console.log(
+      `${schemaType} of ${size}, CPU time with client and broker: first version ${first}, second ${second}`,
+    )
+  }

@@ -17,24 +17,27 @@ export class RegistryError extends Error {
 export const errors = {
   subjectNotFound: (subject: string) => new RegistryError(40401, `Subject '${subject}' not found.`),
   versionNotFound: (version: number | string) => new RegistryError(40402, `Version ${version} not found.`),
-  schemaNotFound: (id?: number) =>
+  schemaNotFound: (id?: number | string) =>
     new RegistryError(40403, `Schema ${id === undefined ? '' : `${id} `}not found`),
   subjectIsDeleted: (subject: string) =>
     new RegistryError(
       40404,
-      `Subject '${subject}' was soft deleted. Set permanent=true to delete it for good`,
+      `Subject '${subject}' was soft deleted. Set permanent=true to delete it permanently`,
     ),
   subjectIsNotDeleted: (subject: string) =>
-    new RegistryError(40405, `Subject '${subject}' must be deleted first before it can be deleted for good`),
+    new RegistryError(
+      40405,
+      `Subject '${subject}' must be deleted first before it can be deleted permanently`,
+    ),
   versionIsDeleted: (subject: string, version: number) =>
     new RegistryError(
       40406,
-      `Version ${version} of '${subject}' was soft deleted. Set permanent=true to delete it for good`,
+      `Version ${version} of '${subject}' was soft deleted. Set permanent=true to delete it permanently`,
     ),
   versionIsNotDeleted: (subject: string, version: number) =>
     new RegistryError(
       40407,
-      `Version ${version} of '${subject}' must be deleted first before it can be deleted for good`,
+      `Version ${version} of '${subject}' must be deleted first before it can be deleted permanently`,
     ),
   noOwnLevel: (subject: string) =>
     new RegistryError(40408, `Subject '${subject}' does not have subject-level compatibility configured`),
@@ -66,6 +69,7 @@ export const errors = {
     new RegistryError(42206, `One or more references exist to version ${version} of '${subject}'`),
   invalidSubject: (subject: string) => new RegistryError(42208, `The subject '${subject}' is not valid`),
   tooLarge: () => new RegistryError(42209, 'The schema is larger than the topic of the registry allows'),
+  invalidRuleSet: (reason: string) => new RegistryError(42210, `Invalid rule set: ${reason}`),
   contextNotEmpty: (context: string) => new RegistryError(42211, `The context '${context}' is not empty`),
   store: (reason: string) =>
     new RegistryError(50001, `The topic of the registry cannot be written: ${reason}`),

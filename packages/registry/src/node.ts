@@ -2,8 +2,8 @@ import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { background, type Log } from '@vivarium/platform'
 import { errors } from './errors.ts'
 import type { Change } from './operations/change.ts'
+import type { Facts } from './operations/facts.ts'
 import { ParsedSchemas } from './operations/parsed-schemas.ts'
-import type { Facts } from './operations/register.ts'
 import type { Level, SchemaRecord } from './store/records.ts'
 import { SchemaState } from './store/state.ts'
 import { Election, type ElectionOptions, type Identity } from './topic/election.ts'
@@ -47,11 +47,21 @@ export class RegistryNode {
 
   constructor(cluster: Cluster, options: NodeOptions, log: Log) {
     const state = new SchemaState()
-    this.facts = { state, parsed: new ParsedSchemas(state), defaultLevel: options.defaultLevel }
+    this.facts = {
+      state,
+      parsed: new ParsedSchemas(state),
+      defaultLevel: options.defaultLevel,
+      warn: message => log.warn(message),
+    }
     this.#cluster = cluster
     this.#options = options
     this.#log = log
-    this.#schemas = new SchemaLog(cluster, options.topic, record => state.apply(record), log)
+    this.#schemas = new SchemaLog(
+      cluster,
+      options.topic,
+      (record, timestampMs) => state.apply(record, timestampMs),
+      log,
+    )
     this.#writer = new SchemaWriter(cluster, options.topic, options.groupId)
   }
 

@@ -25,13 +25,17 @@ export function referredFrom(name: string, referred: string): string {
   return context === defaultContext ? nameOf({ context: placeOf(name).context, subject }) : referred
 }
 
-/** Whether clients may give this name to a subject. Confluent's registry reserves the others. */
+/** Whether clients may give this name to a subject. */
 export function isValidSubject(name: string): boolean {
   const { context, subject } = placeOf(name)
+  return isValidOwner(name) && subject !== '' && subject !== '*' && context !== globalContext
+}
+
+/** Whether a subject or context of this name may have settings. Confluent's registry reserves some names. */
+export function isValidOwner(name: string): boolean {
+  const { context, subject } = placeOf(name)
   return (
-    !/[\0-\x1f\x7f-\x9f]/.test(name) &&
-    !['', '*', '__GLOBAL', '__EMPTY'].includes(subject) &&
-    context !== globalContext
+    !/[\0-\x1f\x7f-\x9f]/.test(name) && context !== '*' && subject !== '__GLOBAL' && subject !== '__EMPTY'
   )
 }
 

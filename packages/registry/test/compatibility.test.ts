@@ -174,7 +174,11 @@ test('schemas that are made to take long are given up, not compared for ever', (
           })),
         }
   const parsed = parseSchema('JSON', JSON.stringify(nested(4)))
-  assert.throws(() => parsed.whyUnreadable(parsed), /too many alternatives/)
+  assert.deepEqual(parsed.whyUnreadable(parseSchema('JSON', parsed.text)), [])
+  const constants = (from: number) =>
+    JSON.stringify({ oneOf: Array.from({ length: 1_500 }, (_, at) => ({ enum: [at, from + at] })) })
+  const [found] = parseSchema('JSON', constants(10_000)).whyUnreadable(parseSchema('JSON', constants(0)))
+  assert.equal(found?.type, 'SCHEMA_TOO_COMPLEX')
   const strange = { patternProperties: { '(a+)+$': text }, additionalProperties: false }
   check('JSON', {
     'a pattern': [

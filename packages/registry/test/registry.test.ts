@@ -66,7 +66,7 @@ test('a change that breaks readers is refused, and the level decides what breaks
   assert.deepEqual((await request('DELETE', '/config/levels-value')).body.compatibilityLevel, 'FORWARD')
   assert.deepEqual((await request('GET', '/config')).body, { compatibilityLevel: 'BACKWARD' })
   assert.equal(await code('PUT', '/config', { compatibility: 'sideways' }), 42203)
-  assert.match((await request('PUT', '/config', { alias: 'a' })).body.message, /alias/)
+  assert.match((await request('PUT', '/config', { aliasForDeks: 'a' })).body.message, /aliasForDeks/)
 })
 
 test('deleted schemas stay readable by id until they are deleted for good', async () => {

@@ -1,9 +1,9 @@
 import type { Context } from 'hono'
-import { errors, RegistryError } from '../errors.ts'
-import type { Facts } from '../operations/register.ts'
+import { RegistryError } from '../errors.ts'
+import type { Facts } from '../operations/facts.ts'
+import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
-import { defaultContext, nameOf, placeOf } from '../subjects.ts'
-import { flag } from './requests.ts'
+import { referredFrom } from '../subjects.ts'
 
 const type = 'application/vnd.schemaregistry.v1+json'
 
@@ -18,51 +18,48 @@ export function answerError(error: Error, c: Context): Response {
   return c.body(body, known.status as 500, { 'content-type': type })
 }
 
-/** A schema without its place. Avro is not named, as older clients expect. */
-export function contentOf({ parsed }: Facts, stored: StoredSchema, format = ''): object {
-  const { subject, schema, schemaType = 'AVRO', references = [], metadata, ruleSet } = stored
+/** How a client wants to see schemas. */
+export interface View {
+  readonly format: string
+  /** Whether references name their context. */
+  readonly qualifiesReferences: boolean
+  /** Older clients fail on fields that they do not know, so as in Confluent Cloud, newer ones ask for them with a header. */
+  readonly hasAllFields: boolean
+}
+
+export function viewOf(query: URLSearchParams, hasAllFields: boolean): View {
+  if (query.has('findTags')) throw new RegistryError(422, 'findTags is not supported')
+  const format = query.get('format')?.trim().toLowerCase() ?? ''
+  return { format, qualifiesReferences: query.get('referenceFormat') === 'qualified', hasAllFields }
+}
+
+export function viewIn(c: Context): View {
+  return viewOf(
+    new URL(c.req.url).searchParams,
+    c.req.header('confluent-accept-unknown-properties') === 'true',
+  )
+}
+
+/** A schema as it is found by its id. */
+export function contentOf({ parsed }: Facts, stored: StoredSchema, view: View) {
+  const { subject, version, schemaType = 'AVRO', references = [], metadata, ruleSet, ts, deleted } = stored
+  const qualified = () => references.map(one => ({ ...one, subject: referredFrom(subject, one.subject) }))
   return {
-    schema: format === '' ? schema : parsed.parse(subject, stored).formatted(format),
+    ...(view.hasAllFields && { subject, version, guid: guidOf(stored), schemaType, ts, deleted }),
+    schema: view.format === '' ? stored.schema : parsed.parse(subject, stored).formatted(view.format),
     ...(schemaType !== 'AVRO' && { schemaType }),
-    ...(references.length > 0 && { references }),
-    ...(metadata !== undefined && { metadata }),
-    ...(ruleSet !== undefined && { ruleSet }),
+    ...(references.length > 0 && { references: view.qualifiesReferences ? qualified() : references }),
+    ...(metadata != null && { metadata }),
+    ...(ruleSet != null && { ruleSet }),
   }
 }
 
-export function versionOf(facts: Facts, stored: StoredSchema, format = ''): object {
+export function versionOf(facts: Facts, stored: StoredSchema, view: View) {
   const { subject, version, id } = stored
-  return { subject, version, id, ...contentOf(facts, stored, format) }
+  return { subject, version, id, ...contentOf(facts, stored, view) }
 }
 
-/** Finds a version of a subject. A subject without a context is also looked for in the others. */
-export function findVersion(
-  { state }: Facts,
-  c: Context,
-  name: string,
-  version: number | 'latest',
-): StoredSchema {
-  const withDeleted = flag(c, 'deleted')
-  const isVisible = (schema: StoredSchema | null) => schema !== null && (withDeleted || !schema.deleted)
-  const place = placeOf(name)
-  const names =
-    place.context === defaultContext
-      ? [name, ...state.contexts.map(context => nameOf({ ...place, context }))]
-      : [name]
-  const found = names
-    .map(one => (version === 'latest' ? state.latest(one) : state.version(one, version)))
-    .find(isVisible)
-  if (found != null) return found
-  if (state.versions(name).some(isVisible)) throw errors.versionNotFound(version)
-  throw errors.subjectNotFound(name)
-}
-
-/** Finds the versions with an id. `subject` names the subject or the context in which it was given away. */
-export function findId({ state }: Facts, id: number, subject = ''): readonly StoredSchema[] {
-  const { context, subject: name } = placeOf(subject)
-  const contexts = context === defaultContext ? [context, ...state.contexts] : [context]
-  const found = contexts.map(one => state.withId(one, id)).find(list => list.length > 0)
-  if (found === undefined) throw errors.schemaNotFound(id)
-  const own = found.filter(one => placeOf(one.subject).subject === name)
-  return own.length > 0 ? own : found
+/** The answer to a registration. */
+export function registered(facts: Facts, stored: StoredSchema, view: View): object {
+  return view.hasAllFields ? versionOf(facts, stored, view) : { id: stored.id }
 }

@@ -2,17 +2,19 @@ import { type Context, Hono } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
 import { errors, RegistryError } from '../errors.ts'
 import type { RegistryNode } from '../node.ts'
-import { type Facts, lookUp } from '../operations/register.ts'
+import { candidateOf } from '../operations/candidate.ts'
+import type { Facts } from '../operations/facts.ts'
+import { alreadyRegistered } from '../operations/register.ts'
 import type { StoredSchema } from '../store/records.ts'
 import type { Identity } from '../topic/election.ts'
-import { answer, answerError } from './answers.ts'
-import { withoutContextPath } from './contexts.ts'
+import { answer, answerError, registered, viewIn } from './answers.ts'
 import { type Forwarding, forward, forwardHeader, UnreachableError } from './forward.ts'
 import { guard } from './guard.ts'
 import type { Login } from './login.ts'
 import { reads } from './reads.ts'
 import { schemaIn, subjectIn } from './requests.ts'
-import { offsetHeader, registered, writes } from './writes.ts'
+import { canonicalPath } from './rewrite.ts'
+import { offsetHeader, writes } from './writes.ts'
 
 const maxBodyBytes = 8 * 1024 * 1024
 const pauseMs = 200
@@ -47,7 +49,7 @@ export function createApp(options: AppOptions): { fetch(request: Request): Respo
     // Producers register their schema at each start. If it is known, that needs no writer.
     .post('/subjects/:subject/versions', async (c, next) => {
       const known = await knownVersion(node.facts, c)
-      return known === null ? next() : answer(c, registered(c, known))
+      return known === null ? next() : answer(c, registered(node.facts, known, viewIn(c)))
     })
     .use(async (c, next) => (isWrite(c) ? change(c, { ...options, own }) : next()))
     .route('/', reads(node.facts))
@@ -55,9 +57,12 @@ export function createApp(options: AppOptions): { fetch(request: Request): Respo
     .get('/v1/metadata/version', c => answer(c, { version: 'vivarium', commitId: '' }))
   return {
     fetch: request => {
-      const { origin, pathname, searchParams } = new URL(request.url)
-      if (!pathname.startsWith('/contexts/')) return app.fetch(request)
-      return app.fetch(new Request(`${origin}${withoutContextPath(pathname, searchParams)}`, request))
+      const url = new URL(request.url)
+      // Permissions are checked after this, so they apply to the subject that an alias stands for.
+      const path = canonicalPath(url, request.headers.has(forwardHeader) ? null : node.facts.state)
+      return app.fetch(
+        path === `${url.pathname}${url.search}` ? request : new Request(`${url.origin}${path}`, request),
+      )
     },
   }
 }
@@ -71,12 +76,16 @@ function isWrite(c: Context): boolean {
   )
 }
 
-/** Returns the version of a subject that has the schema of the request; null if there is none, or if the request asks for more. */
+/** Returns the version of a subject that has the schema of the request; null if there is none. */
 async function knownVersion(facts: Facts, c: Context): Promise<StoredSchema | null> {
   try {
     const given = await schemaIn(c)
-    if (given.id !== undefined || given.version !== undefined) return null
-    return lookUp(facts, subjectIn(c), given, false)
+    // Only the writer is sure to know the newest version.
+    const needsNewest =
+      given.version !== undefined ||
+      given.schema.trim() === '' ||
+      given.references?.some(one => one.version === -1)
+    return needsNewest ? null : alreadyRegistered(facts, candidateOf(facts, subjectIn(c), given), given)
   } catch (error) {
     // Only the writer is sure to know all schemas that this one uses.
     if (error instanceof RegistryError) return null

@@ -1,17 +1,21 @@
 import { type Context, Hono } from 'hono'
-import { errors } from '../errors.ts'
+import { errors, RegistryError } from '../errors.ts'
+import { candidateOf, checkValid, withInherited } from '../operations/candidate.ts'
 import { reasonsAgainst } from '../operations/compatibility.ts'
-import { type Facts, lookUp, understood } from '../operations/register.ts'
+import type { Facts } from '../operations/facts.ts'
+import { checkExists, findId, findSchema, findVersion } from '../operations/find.ts'
 import { schemaTypes } from '../schemas/schema.ts'
+import { propertyOf, rulesOf } from '../store/contracts.ts'
+import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
-import { placeOf } from '../subjects.ts'
-import { answer, contentOf, findId, findVersion, versionOf } from './answers.ts'
+import { globalContext, placeOf } from '../subjects.ts'
+import { answer, contentOf, versionOf, viewIn } from './answers.ts'
 import { flag, idIn, ownerIn, paged, schemaIn, subjectIn, versionIn } from './requests.ts'
 
 /** The requests that every instance answers by itself. */
 export function reads(facts: Facts): Hono {
   return new Hono()
-    .get('/', c => answer(c, {}))
+    .on(['GET', 'POST'], '/', c => answer(c, {}))
     .route('/subjects', subjectReads(facts))
     .route('/schemas', schemaReads(facts))
     .route('/compatibility/subjects', checks(facts))
@@ -20,155 +24,180 @@ export function reads(facts: Facts): Hono {
 
 function subjectReads(facts: Facts): Hono {
   const { state } = facts
-  const referencedBy = (c: Context) => {
-    const { subject, version } = findVersion(facts, c, subjectIn(c), versionIn(c))
-    const users = state.usersOf(subject, version).filter(one => flag(c, 'deleted') || !one.deleted)
-    return answer(
-      c,
-      paged(
-        c,
-        [...new Set(users.map(({ id }) => id))].sort((a, b) => a - b),
-      ),
-    )
-  }
+  const version = (c: Context, withDeleted = flag(c, 'deleted')) =>
+    findVersion(state, subjectIn(c), versionIn(c), withDeleted)
   return new Hono()
     .get('/', c => {
-      const visible = visibleTo(c)
       const isWanted = subjectFilter(c.req.query('subjectPrefix') ?? ':*:')
-      return answer(
+      const isVisible = visibleTo(c)
+      return page(
         c,
-        paged(
-          c,
-          state.subjects.filter(name => isWanted(name) && state.versions(name).some(visible)),
-        ),
+        state.subjects.filter(name => isWanted(name) && isVisible({ deleted: state.latest(name) === null })),
       )
     })
     .post('/:subject', async c => {
-      const subject = subjectIn(c)
-      const given = await schemaIn(c)
-      if (!state.versions(subject).some(visibleTo(c))) throw errors.subjectNotFound(subject)
-      const found = lookUp(facts, subject, given, flag(c, 'deleted'))
-      if (found === null) throw errors.schemaNotFound()
-      return answer(c, versionOf(facts, found, c.req.query('format')))
+      const found = findSchema(facts, subjectIn(c), await schemaIn(c), flag(c, 'deleted'))
+      return answer(c, versionOf(facts, found, viewIn(c)))
     })
     .get('/:subject/versions', c => {
-      const subject = subjectIn(c)
-      const versions = state.versions(subject).filter(visibleTo(c))
-      if (versions.length === 0) throw errors.subjectNotFound(subject)
-      return answer(
-        c,
-        paged(
+      checkExists(state, subjectIn(c), flag(c, 'deleted') || flag(c, 'deletedOnly'))
+      const versions = state.versions(subjectIn(c))
+      if (flag(c, 'deletedAsNegative'))
+        return page(
           c,
-          versions.map(({ version }) => version),
-        ),
+          versions.map(one => (one.deleted ? -one.version : one.version)),
+        )
+      return page(
+        c,
+        versions.filter(visibleTo(c)).map(one => one.version),
       )
     })
     .get('/:subject/metadata', c => {
       const [names, values] = [c.req.queries('key') ?? [], c.req.queries('value') ?? []]
-      const subject = subjectIn(c)
-      const found = state.versions(subject).findLast(one => {
-        const properties =
-          (one.metadata as { properties?: Record<string, string> } | undefined)?.properties ?? {}
-        return visibleTo(c)(one) && names.every((name, at) => properties[name] === values[at])
-      })
-      if (found === undefined) throw errors.subjectNotFound(subject)
-      return answer(c, versionOf(facts, found, c.req.query('format')))
+      const matches = (one: StoredSchema) =>
+        one.metadata != null &&
+        names.slice(0, values.length).every((name, at) => propertyOf(one, name) === values[at])
+      checkExists(state, subjectIn(c), flag(c, 'deleted'))
+      const found = state.versions(subjectIn(c)).filter(visibleTo(c)).findLast(matches)
+      if (found === undefined) throw errors.schemaNotFound()
+      return answer(c, versionOf(facts, found, viewIn(c)))
     })
-    .get('/:subject/versions/:version', c =>
-      answer(c, versionOf(facts, findVersion(facts, c, subjectIn(c), versionIn(c)), c.req.query('format'))),
-    )
-    .get('/:subject/versions/:version/schema', c =>
-      c.text(findVersion(facts, c, subjectIn(c), versionIn(c)).schema),
-    )
-    .get('/:subject/versions/:version/referencedby', referencedBy)
+    .get('/:subject/versions/:version', c => answer(c, versionOf(facts, version(c), viewIn(c))))
+    .get('/:subject/versions/:version/schema', c => c.text(contentOf(facts, version(c), viewIn(c)).schema))
+    .get('/:subject/versions/:version/referencedby', c => {
+      const used = version(c, true)
+      const ids = state
+        .usersOf(used.subject, used.version)
+        .filter(visibleTo(c))
+        .map(({ id }) => id)
+      return page(
+        c,
+        [...new Set(ids)].sort((a, b) => a - b),
+      )
+    })
 }
 
 function schemaReads(facts: Facts): Hono {
   const { state } = facts
-  const placesOf = (c: Context) => {
-    const found = findId(facts, idIn(c), c.req.query('subject')).filter(
-      one => flag(c, 'deleted') || !one.deleted,
-    )
-    return found.map(({ subject, version }) => ({ subject, version }))
-  }
+  const byId = (c: Context) => findId(state, idIn(c), c.req.query('subject'))
+  const usesOfId = (c: Context) =>
+    state.withId(placeOf(byId(c).subject).context, idIn(c)).filter(visibleTo(c))
+  const byGuid = (c: Context) => state.withGuid(c.req.param('guid')!.toLowerCase())
   return new Hono()
     .get('/', c => {
       const isWanted = subjectFilter(c.req.query('subjectPrefix') ?? '')
-      const versions = state.subjects.filter(isWanted).flatMap(name => {
-        const visible = state.versions(name).filter(visibleTo(c))
-        return flag(c, 'latestOnly') ? visible.slice(-1) : visible
-      })
+      const aliases = Map.groupBy(flag(c, 'aliases') ? state.aliases.filter(isWanted) : [], name =>
+        state.aliasOf(name),
+      )
+      const ruleType = c.req.query('ruleType') ?? ''
+      const versions = state.subjects
+        .filter(name => isWanted(name) || aliases.has(name))
+        .flatMap(name =>
+          state
+            .versions(name)
+            .filter(visibleTo(c))
+            .slice(flag(c, 'latestOnly') ? -1 : 0),
+        )
+        .filter(one => ruleType === '' || rulesOf(one).some(({ type }) => type === ruleType))
+      const view = viewIn(c)
       return answer(
         c,
-        paged(c, versions).map(one => versionOf(facts, one)),
+        paged(c, versions).map(one => ({
+          ...versionOf(facts, one, view),
+          aliases: aliases.get(one.subject),
+        })),
       )
     })
     .get('/types', c => answer(c, schemaTypes))
     .get('/ids/:id', c => {
-      const [found] = findId(facts, idIn(c), c.req.query('subject'))
-      const maxId = state.nextId(placeOf(found!.subject).context) - 1
-      return answer(c, {
-        ...contentOf(facts, found!, c.req.query('format')),
-        ...(flag(c, 'fetchMaxId') && { maxId }),
-      })
+      const found = byId(c)
+      const maxId = flag(c, 'fetchMaxId') ? state.nextId(placeOf(found.subject).context) - 1 : undefined
+      return answer(c, { ...contentOf(facts, found, viewIn(c)), maxId })
     })
-    .get('/ids/:id/schema', c => c.text(findId(facts, idIn(c), c.req.query('subject'))[0]!.schema))
-    .get('/ids/:id/subjects', c =>
-      answer(c, paged(c, [...new Set(placesOf(c).map(({ subject }) => subject))])),
+    .get('/ids/:id/schema', c => c.text(contentOf(facts, byId(c), viewIn(c)).schema))
+    .get('/ids/:id/subjects', c => page(c, [...new Set(usesOfId(c).map(({ subject }) => subject))]))
+    .get('/ids/:id/versions', c =>
+      page(
+        c,
+        usesOfId(c).map(({ subject, version }) => ({ subject, version })),
+      ),
     )
-    .get('/ids/:id/versions', c => answer(c, paged(c, placesOf(c))))
+    .get('/guids/:guid', c => {
+      const [found] = byGuid(c)
+      if (found === undefined) throw errors.schemaNotFound(c.req.param('guid'))
+      // A guid belongs to no subject, so the references must name their context.
+      const { subject, version, ...content } = contentOf(facts, found, {
+        ...viewIn(c),
+        qualifiesReferences: true,
+      })
+      return answer(c, { ...content, guid: guidOf(found) })
+    })
+    .get('/guids/:guid/ids', c =>
+      answer(
+        c,
+        byGuid(c).map(({ subject, id }) => ({ context: placeOf(subject).context, id })),
+      ),
+    )
 }
 
 /** Says whether a schema could be registered. */
 function checks(facts: Facts): Hono {
-  const { state, parsed, defaultLevel } = facts
-  const check = async (c: Context, subject: string, earlier: readonly StoredSchema[]) => {
-    const { schema } = understood(facts, subject, await schemaIn(c))
-    const { compatibilityLevel } = state.configFor(subject, defaultLevel)
-    const messages = reasonsAgainst(schema, earlier, compatibilityLevel, one => parsed.parse(subject, one))
+  const { state } = facts
+  const check = async (c: Context, earlier: readonly StoredSchema[]) => {
+    let messages: string[]
+    try {
+      const candidate = withInherited(facts, candidateOf(facts, subjectIn(c), await schemaIn(c)))
+      checkValid(facts, candidate)
+      messages = reasonsAgainst(facts, candidate, earlier)
+    } catch (error) {
+      const isInvalid = error instanceof RegistryError && error.code === errors.invalidSchema('').code
+      if (!isInvalid || !flag(c, 'verbose')) throw error
+      messages = [error.message]
+    }
     return answer(c, { is_compatible: messages.length === 0, ...(flag(c, 'verbose') && { messages }) })
   }
   return new Hono()
-    .post('/:subject/versions', c => {
-      const subject = subjectIn(c)
-      return check(
-        c,
-        subject,
-        state.versions(subject).filter(({ deleted }) => !deleted),
-      )
-    })
+    .post('/:subject/versions', c => check(c, state.activeVersions(subjectIn(c))))
     .post('/:subject/versions/:version', c => {
-      const [subject, version] = [subjectIn(c), versionIn(c)]
-      const found = version === 'latest' ? state.latest(subject) : state.version(subject, version)
-      if (version !== 'latest' && (found === null || found.deleted)) throw errors.versionNotFound(version)
-      return check(c, subject, found === null ? [] : [found])
+      const [active, version] = [state.activeVersions(subjectIn(c)), versionIn(c)]
+      const found = version === 'latest' ? active.slice(-1) : active.filter(one => one.version === version)
+      if (version !== 'latest' && found.length === 0) throw errors.versionNotFound(version)
+      return check(c, found)
     })
 }
 
 function settingReads({ state, defaultLevel }: Facts): Hono {
-  const config = (c: Context) => {
-    const owner = ownerIn(c)
-    const own = state.config(owner)
-    if (own === null && owner !== null && !flag(c, 'defaultToGlobal')) throw errors.noOwnLevel(owner)
-    const { compatibilityLevel, normalize } = state.configFor(owner, defaultLevel)
-    return answer(c, { compatibilityLevel, ...(normalize && { normalize }) })
-  }
-  const mode = (c: Context) => {
-    const owner = ownerIn(c)
-    if (state.mode(owner) === null && owner !== null && !flag(c, 'defaultToGlobal'))
-      throw errors.noOwnMode(owner)
-    return answer(c, { mode: state.modeFor(owner) })
-  }
+  /** Whether the request asks for a subject's or context's own setting, and not for the one that applies. */
+  const needsOwn = (c: Context, owner: string | null): owner is string =>
+    owner !== null && placeOf(owner).context !== globalContext && !flag(c, 'defaultToGlobal')
   return new Hono()
-    .get('/config', config)
-    .get('/config/:subject', config)
-    .get('/mode', mode)
-    .get('/mode/:subject', mode)
-    .get('/contexts', c => answer(c, paged(c, ['.', ...state.contexts])))
+    .get('/config/:subject?', c => {
+      const owner = ownerIn(c)
+      const effective = state.configFor(owner, defaultLevel)
+      if (!needsOwn(c, owner)) return answer(c, effective)
+      const own = state.config(owner)
+      if (own === null) throw errors.noOwnLevel(owner)
+      return answer(c, { ...own, compatibilityLevel: effective.compatibilityLevel })
+    })
+    .get('/mode/:subject?', c => {
+      const owner = ownerIn(c)
+      if (needsOwn(c, owner) && state.mode(owner) === null) throw errors.noOwnMode(owner)
+      return answer(c, { mode: state.modeFor(owner) })
+    })
+    .get('/contexts', c =>
+      page(
+        c,
+        ['.', ...state.contexts].filter(name => name.startsWith(c.req.query('contextPrefix') ?? '')),
+      ),
+    )
+}
+
+function page(c: Context, list: readonly unknown[]): Response {
+  return answer(c, paged(c, list))
 }
 
 /** Whether an answer contains deleted versions, too, or only these. */
-function visibleTo(c: Context): (schema: StoredSchema) => boolean {
+function visibleTo(c: Context): (schema: { readonly deleted: boolean }) => boolean {
   const [withDeleted, onlyDeleted] = [flag(c, 'deleted'), flag(c, 'deletedOnly')]
   return ({ deleted }) => (onlyDeleted ? deleted : withDeleted || !deleted)
 }

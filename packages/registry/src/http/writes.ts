@@ -2,19 +2,15 @@ import { type Context, Hono } from 'hono'
 import type { Written } from '../node.ts'
 import type { Change } from '../operations/change.ts'
 import { deleteContext, deleteSubject, deleteVersion } from '../operations/delete.ts'
-import { type Facts, register } from '../operations/register.ts'
+import type { Facts } from '../operations/facts.ts'
+import { register } from '../operations/register.ts'
 import { changeConfig, changeMode, removeConfig, removeMode } from '../operations/settings.ts'
-import type { StoredSchema } from '../store/records.ts'
-import { answer } from './answers.ts'
-import { configIn, flag, modeIn, ownerIn, schemaIn, subjectIn, versionIn } from './requests.ts'
+import { answer, registered, viewIn } from './answers.ts'
+import { configChange, modeChange } from './bodies.ts'
+import { bodyOf, flag, ownerIn, schemaIn, subjectIn, versionIn } from './requests.ts'
 
 /** Names the offset of a change, so that the instance that forwarded the request can wait for it. */
 export const offsetHeader = 'x-vivarium-offset'
-
-/** The answer to a registration. Older clients fail if it has more than the id. */
-export function registered(c: Context, { id, version }: StoredSchema): object {
-  return c.req.header('confluent-accept-unknown-properties') === 'true' ? { id, version } : { id }
-}
 
 /** The requests that change something. Only the writing instance carries them out. */
 export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promise<Written<T>>): Hono {
@@ -27,37 +23,13 @@ export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promis
     c.header(offsetHeader, String(offset))
     return done === null ? c.body(null, 204) : answer(c, shown(done))
   }
-  const putConfig = async (c: Context) => {
-    const config = await configIn(c)
-    return change(
-      c,
-      ({ state }) => changeConfig(state, ownerIn(c), config),
-      ({ compatibilityLevel: compatibility, normalize }) => ({ compatibility, normalize }),
-    )
-  }
-  const deleteConfig = (c: Context) => change(c, ({ state }) => removeConfig(state, ownerIn(c)))
-  const putMode = async (c: Context) => {
-    const mode = await modeIn(c)
-    return change(
-      c,
-      ({ state }) => changeMode(state, ownerIn(c), mode, flag(c, 'force')),
-      done => ({ mode: done }),
-    )
-  }
-  const deleteMode = (c: Context) =>
-    change(
-      c,
-      ({ state }) => removeMode(state, ownerIn(c)),
-      done => ({ mode: done }),
-    )
   return new Hono()
     .post('/subjects/:subject/versions', async c => {
-      const given = await schemaIn(c)
-      return change(
-        c,
-        facts => register(facts, subjectIn(c), given),
-        done => registered(c, done),
-      )
+      const [given, view] = [await schemaIn(c), viewIn(c)]
+      return change(c, facts => {
+        const { records, answer: stored } = register(facts, subjectIn(c), given)
+        return { records, answer: registered(facts, stored, view) }
+      })
     })
     .delete('/subjects/:subject', c =>
       change(c, ({ state }) => deleteSubject(state, subjectIn(c), flag(c, 'permanent'))),
@@ -65,13 +37,23 @@ export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promis
     .delete('/subjects/:subject/versions/:version', c =>
       change(c, ({ state }) => deleteVersion(state, subjectIn(c), versionIn(c), flag(c, 'permanent'))),
     )
-    .put('/config', putConfig)
-    .put('/config/:subject', putConfig)
-    .delete('/config', deleteConfig)
-    .delete('/config/:subject', deleteConfig)
-    .put('/mode', putMode)
-    .put('/mode/:subject', putMode)
-    .delete('/mode', deleteMode)
-    .delete('/mode/:subject', deleteMode)
+    .put('/config/:subject?', async c => {
+      const config = configChange(await bodyOf(c))
+      return change(
+        c,
+        ({ state }) => changeConfig(state, ownerIn(c), config),
+        ({ compatibilityLevel: compatibility, ...others }) => ({ compatibility, ...others }),
+      )
+    })
+    .delete('/config/:subject?', c =>
+      change(c, ({ state, defaultLevel }) => removeConfig(state, ownerIn(c), defaultLevel)),
+    )
+    .put('/mode/:subject?', async c => {
+      const mode = modeChange(await bodyOf(c))
+      return change(c, ({ state }) => changeMode(state, ownerIn(c), mode, flag(c, 'force')))
+    })
+    .delete('/mode/:subject?', c =>
+      change(c, ({ state }) => removeMode(state, ownerIn(c), flag(c, 'recursive'))),
+    )
     .delete('/contexts/:subject', c => change(c, ({ state }) => deleteContext(state, subjectIn(c))))
 }

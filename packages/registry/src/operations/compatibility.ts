@@ -1,62 +1,98 @@
-import { errors } from '../errors.ts'
-import type { Incompatibility, ParsedSchema } from '../schemas/schema.ts'
+import { errors, RegistryError } from '../errors.ts'
+import type { Incompatibility, Schema } from '../schemas/schema.ts'
+import { type Contract, propertyOf } from '../store/contracts.ts'
 import type { Level, StoredSchema } from '../store/records.ts'
-
-/** An earlier version with its parsed schema. */
-export interface Earlier {
-  readonly stored: StoredSchema
-  readonly parsed: ParsedSchema
-}
+import type { Candidate } from './candidate.ts'
+import { type Facts, parseStored } from './facts.ts'
 
 /**
- * Compares a new schema with earlier versions, the oldest first, as the level demands. Returns the reasons against it in the format of
- * Confluent's registry; empty if there are none. `parse` is called only for versions that matter.
+ * Compares a new schema with earlier versions, the oldest first, as the subject's configuration demands. Returns the reasons against
+ * it in the format of Confluent's registry; empty if there are none.
  */
 export function reasonsAgainst(
-  schema: ParsedSchema,
+  facts: Facts,
+  candidate: Candidate,
   earlier: readonly StoredSchema[],
-  level: Level,
-  parse: (stored: StoredSchema) => ParsedSchema,
 ): string[] {
-  if (level === 'NONE') return []
-  const compared = level.endsWith('_TRANSITIVE') ? earlier.toReversed() : earlier.slice(-1)
-  for (const stored of compared) {
-    const found = differences(schema, { stored, parsed: parse(stored) }, level)
+  const { subject, content, schema } = candidate
+  const config = facts.state.configFor(subject, facts.defaultLevel)
+  const { compatibilityLevel: level, compatibilityGroup: group } = config
+  const misused = config.validateFields ? reservedFieldReasons(candidate, earlier.at(-1)) : []
+  if (misused.length > 0 || level === 'NONE') return misused
+  const related = earlier.filter(
+    one => group === undefined || propertyOf(one, group) === propertyOf(content, group),
+  )
+  for (const stored of related.toReversed()) {
+    const previous = parseStored(facts, stored)
+    if (previous instanceof RegistryError) {
+      facts.warn(
+        `Version ${stored.version} of ${subject} is left out of the compatibility check: ${previous.message}`,
+      )
+      continue
+    }
+    const found = differences(
+      schema,
+      previous,
+      stored.version,
+      level,
+      config.compatibilityPolicy === 'LENIENT',
+    )
     if (found.length > 0)
       return [...found, `{oldSchemaVersion: ${stored.version}}`, `{compatibility: '${level}'}`]
+    if (!level.endsWith('_TRANSITIVE')) break
   }
   return []
 }
 
-function differences(schema: ParsedSchema, { stored, parsed }: Earlier, level: Level): string[] {
-  const { version } = stored
-  if (schema.type !== parsed.type)
+function differences(
+  schema: Schema,
+  previous: Schema,
+  version: number,
+  level: Level,
+  isLenient: boolean,
+): string[] {
+  if (schema.type !== previous.type)
     return [
       asText(
         'SCHEMA_TYPE_CHANGED',
-        `version ${version} is of the type ${parsed.type}, the new schema of ${schema.type}`,
+        `version ${version} is of the type ${previous.type}, the new schema of ${schema.type}`,
       ),
     ]
-  const isBackward = /^(BACKWARD|FULL)/.test(level)
-  const isForward = /^(FORWARD|FULL)/.test(level)
+  const check = (direction: string, reader: Schema, writer: Schema, head: string) =>
+    level.startsWith(direction) || level.startsWith('FULL')
+      ? unreadable(reader, writer, isLenient).map(({ type, description }) =>
+          asText(type, `${head}: ${description}`),
+        )
+      : []
   return [
-    ...(isBackward ? unreadable(schema, parsed) : []).map(({ type, description }) =>
-      asText(type, `the new schema cannot read data of version ${version}: ${description}`),
-    ),
-    ...(isForward ? unreadable(parsed, schema) : []).map(({ type, description }) =>
-      asText(type, `version ${version} cannot read data of the new schema: ${description}`),
-    ),
+    ...check('BACKWARD', schema, previous, `the new schema cannot read data of version ${version}`),
+    ...check('FORWARD', previous, schema, `version ${version} cannot read data of the new schema`),
   ]
 }
 
-function unreadable(reader: ParsedSchema, writer: ParsedSchema): readonly Incompatibility[] {
+function unreadable(reader: Schema, writer: Schema, isLenient: boolean): readonly Incompatibility[] {
   try {
-    return reader.whyUnreadable(writer)
+    return reader.whyUnreadable(writer, isLenient)
   } catch (error) {
-    // Either the schema is nested too deep, or the comparison gave up.
-    if (error instanceof RangeError) throw errors.invalidSchema(`it cannot be compared: ${error.message}`)
+    // The call stack overflowed.
+    if (error instanceof RangeError) throw errors.invalidSchema('it is nested too deeply to be compared')
     throw error
   }
+}
+
+/** The property `confluent:reserved` lists the names that fields may never have again. */
+function reservedFieldReasons({ content, schema }: Candidate, previous: Contract = {}): string[] {
+  const namesIn = (contract: Contract) =>
+    new Set(propertyOf(contract, 'confluent:reserved')?.match(/[^\s,]+/g))
+  const reserved = namesIn(content)
+  return [
+    ...[...namesIn(previous).difference(reserved)].map(name =>
+      asText('RESERVED_FIELD_REMOVED', `${name} is no longer reserved`),
+    ),
+    ...[...reserved]
+      .filter(name => schema.hasField(name))
+      .map(name => asText('FIELD_CONFLICTS_WITH_RESERVED_FIELD', `the field ${name} has a reserved name`)),
+  ]
 }
 
 function asText(type: string, description: string): string {

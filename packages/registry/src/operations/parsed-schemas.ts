@@ -1,59 +1,76 @@
+import { createHash } from 'node:crypto'
 import { errors } from '../errors.ts'
-import { parseSchema } from '../schemas/parse.ts'
-import { InvalidSchemaError, type ParsedSchema, type Reference } from '../schemas/schema.ts'
+import { parseLeniently } from '../schemas/parse.ts'
+import { InvalidSchemaError, type Reference, type Schema } from '../schemas/schema.ts'
 import type { SchemaContent, SchemaState } from '../store/state.ts'
 import { referredFrom } from '../subjects.ts'
 
-/** Most parsed schemas that are kept. */
-const maxKept = 2_000
+/** Limits of the cache. A parsed schema takes about twenty times the memory of its text. */
+const [maxCached, maxCachedCharacters] = [2_000, 8_000_000]
 /** Most schemas that one schema may use, directly or not. */
 const maxReferences = 500
 
-/** Parses schemas together with those that they use, and keeps the results. */
+/** Parses schemas together with those that they use, and caches the results. */
 export class ParsedSchemas {
   readonly #state: SchemaState
-  readonly #kept = new Map<string, ParsedSchema>()
+  readonly #cache = new Map<string, { readonly schema: Schema; readonly characters: number }>()
+  #cachedCharacters = 0
 
   constructor(state: SchemaState) {
     this.#state = state
   }
 
-  /** Throws a RegistryError if the schema is invalid. `subject` is the one for which it is written. */
-  parse(subject: string, { schema, schemaType = 'AVRO', references = [] }: SchemaContent): ParsedSchema {
-    const texts = this.#textsOf(subject, references)
-    const key = JSON.stringify([schemaType, schema, ...texts])
-    const known = this.#kept.get(key)
-    if (known !== undefined) return known
+  /** Throws a RegistryError if the schema cannot even be compared. `subject` is the one for which it is written. */
+  parse(subject: string, { schema: text, schemaType = 'AVRO', references = [] }: SchemaContent): Schema {
+    const used = this.#textsOf(subject, references)
+    const texts = [schemaType, text, ...[...used].flat()]
+    // V8 hashes a long string by its length alone, so the texts themselves would be slow keys.
+    const key = texts
+      .reduce((hash, one) => hash.update(`${one.length}:`).update(one), createHash('sha256'))
+      .digest('base64')
+    const cached = this.#cache.get(key)
+    if (cached !== undefined) return cached.schema
     try {
-      const parsed = parseSchema(schemaType, schema, texts)
-      if (this.#kept.size >= maxKept) this.#kept.delete(this.#kept.keys().next().value!)
-      this.#kept.set(key, parsed)
-      return parsed
+      const schema = parseLeniently(schemaType, text, used)
+      this.#add(
+        key,
+        schema,
+        texts.reduce((sum, one) => sum + one.length, 0),
+      )
+      return schema
     } catch (error) {
       if (!(error instanceof InvalidSchemaError)) throw error
       throw errors.invalidSchema(error.message)
     }
   }
 
-  /** The texts of all schemas that are used, by name. Each follows those that it needs. */
-  #textsOf(
-    subject: string,
-    references: readonly Reference[],
-    found = new Map<string, string>(),
-  ): Map<string, string> {
-    for (const reference of references) {
-      if (found.has(reference.name)) continue
-      if (found.size >= maxReferences)
-        throw errors.invalidSchema(`it uses more than ${maxReferences} other schemas`)
-      const place = referredFrom(subject, reference.subject)
-      const used = this.#state.version(place, reference.version)
-      if (used === null)
-        throw errors.invalidSchema(
-          `the reference ${reference.name} leads to version ${reference.version} of ${reference.subject}, which does not exist`,
-        )
-      this.#textsOf(place, used.references ?? [], found)
-      found.set(reference.name, used.schema)
+  #add(key: string, schema: Schema, characters: number): void {
+    this.#cachedCharacters += characters
+    for (const [oldest, entry] of this.#cache) {
+      if (this.#cache.size < maxCached && this.#cachedCharacters <= maxCachedCharacters) break
+      this.#cache.delete(oldest)
+      this.#cachedCharacters -= entry.characters
     }
-    return found
+    this.#cache.set(key, { schema, characters })
+  }
+
+  /** The texts of all schemas that are used and exist, by name. Each follows those that it needs. */
+  #textsOf(subject: string, references: readonly Reference[]): Map<string, string> {
+    const texts = new Map<string, string>()
+    const seen = new Set<string>()
+    const add = (user: string, list: readonly Reference[], isDirect: boolean) => {
+      for (const { name, subject: target, version } of list) {
+        // A schema's own reference wins over one of the same name in a schema that it uses.
+        if (seen.has(name) && !isDirect) continue
+        if (seen.add(name).size > maxReferences)
+          throw errors.invalidSchema(`it uses more than ${maxReferences} other schemas`)
+        const used = this.#state.version(referredFrom(user, target), version)
+        if (used === null) continue
+        add(used.subject, used.references ?? [], false)
+        texts.set(name, used.schema)
+      }
+    }
+    add(subject, references, true)
+    return texts
   }
 }

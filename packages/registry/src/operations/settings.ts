@@ -1,63 +1,88 @@
 import { errors } from '../errors.ts'
-import type { Mode, SchemaRecord, StoredConfig } from '../store/records.ts'
+import type { Level, Mode, SchemaRecord, StoredConfig } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
-import { type Change, unchanged } from './change.ts'
+import { isValidOwner, placeOf } from '../subjects.ts'
+import type { Change } from './change.ts'
 import { checkWritable } from './delete.ts'
 
-/** Changes settings of a subject or a context; null: of the registry. Settings that are not given stay. */
+/** Settings that are not given stay; null removes one. */
+export type ConfigChange = { readonly [Key in keyof StoredConfig]?: StoredConfig[Key] | null | undefined }
+
+/** Changes the configuration of a subject or a context; null: of the default context. Returns the whole configuration. */
 export function changeConfig(
   state: SchemaState,
   subject: string | null,
-  change: StoredConfig,
+  change: ConfigChange,
 ): Change<StoredConfig> {
+  checkOwner(subject)
   checkWritable(state, subject)
-  const value = { ...(subject !== null && { subject }), ...state.config(subject), ...change }
-  return { records: [{ key: keyOf('CONFIG', subject), value }], answer: change }
+  const entries = Object.entries({ ...state.config(subject), ...change })
+  const config: StoredConfig = Object.fromEntries(entries.filter(([, value]) => value !== null))
+  return { records: [recordOf('CONFIG', subject, config)], answer: config }
 }
 
-/** Removes the settings of a subject, so that those of its context hold. Returns the removed ones. */
-export function removeConfig(state: SchemaState, subject: string | null): Change<StoredConfig> {
+/** Removes the configuration of a subject, so that its context's applies. Returns the removed one. */
+export function removeConfig(
+  state: SchemaState,
+  subject: string | null,
+  defaultLevel: Level,
+): Change<StoredConfig> {
   const config = state.config(subject)
-  if (config === null) {
-    if (subject !== null) throw errors.subjectNotFound(subject)
-    return unchanged({})
-  }
+  if (config === null && subject !== null) throw errors.subjectNotFound(subject)
   checkWritable(state, subject)
-  return { records: [{ key: keyOf('CONFIG', subject), value: null }], answer: config }
+  const { compatibilityLevel } = state.configFor(subject, defaultLevel)
+  return {
+    records: config === null ? [] : [recordOf('CONFIG', subject, null)],
+    answer: { ...config, compatibilityLevel },
+  }
 }
 
 /**
  * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a place without schemas, unless `isForced`.
- * Deleted ones are removed for good.
+ * Soft-deleted ones are deleted permanently.
  */
 export function changeMode(
   state: SchemaState,
   subject: string | null,
-  mode: Mode,
+  mode: Mode | null,
   isForced: boolean,
-): Change<Mode> {
-  const records: SchemaRecord[] = [
-    { key: keyOf('MODE', subject), value: { ...(subject !== null && { subject }), mode } },
-  ]
-  if (mode === 'IMPORT' && state.modeFor(subject) !== 'IMPORT' && !isForced) {
-    const versions = state.subjectsWithin(subject ?? '').flatMap(one => state.versions(one))
-    if (versions.some(({ deleted }) => !deleted))
-      throw errors.notPermitted('Cannot import since found existing subjects')
-    for (const { subject: name, version } of versions)
-      records.unshift({ key: { keytype: 'SCHEMA', subject: name, version }, value: null })
-  }
-  return { records, answer: mode }
+): Change<{ mode: Mode | null }> {
+  checkOwner(subject)
+  const isEntering = mode === 'IMPORT' && state.modeFor(subject) !== 'IMPORT' && !isForced
+  const cleared = new Set(isEntering ? state.subjectsWithin(subject ?? '') : [])
+  const removals = [...cleared]
+    .flatMap(name => state.versions(name))
+    .map(({ subject: name, version, deleted }): SchemaRecord => {
+      if (!deleted) throw errors.notPermitted('Cannot import since found existing subjects')
+      if (state.usersOf(name, version).some(user => !cleared.has(user.subject)))
+        throw errors.isReferenced(name, version)
+      return { key: { keytype: 'SCHEMA', subject: name, version }, value: null }
+    })
+  return { records: [...removals, recordOf('MODE', subject, mode && { mode })], answer: { mode } }
 }
 
-export function removeMode(state: SchemaState, subject: string | null): Change<Mode> {
+/** `isRecursive`: for a context, also removes the modes of its subjects. */
+export function removeMode(
+  state: SchemaState,
+  subject: string | null,
+  isRecursive: boolean,
+): Change<{ mode: Mode | null }> {
   const mode = state.mode(subject)
-  if (mode === null) {
-    if (subject !== null) throw errors.subjectNotFound(subject)
-    return unchanged('READWRITE')
+  if (mode === null && subject !== null && !isRecursive) throw errors.subjectNotFound(subject)
+  const { context, subject: name } = placeOf(subject ?? '')
+  const isAffected = (owner: string) =>
+    owner === (subject ?? '') || (isRecursive && name === '' && placeOf(owner).context === context)
+  return {
+    records: state.modeOwners.filter(isAffected).map(owner => recordOf('MODE', owner || null, null)),
+    answer: { mode: mode ?? (subject === null ? 'READWRITE' : null) },
   }
-  return { records: [{ key: keyOf('MODE', subject), value: null }], answer: mode }
 }
 
-function keyOf(keytype: 'CONFIG' | 'MODE', subject: string | null) {
-  return subject === null ? { keytype } : { keytype, subject }
+function checkOwner(subject: string | null): void {
+  if (subject !== null && !isValidOwner(subject)) throw errors.invalidSubject(subject)
+}
+
+function recordOf(keytype: 'CONFIG' | 'MODE', subject: string | null, value: object | null): SchemaRecord {
+  const owner = subject === null ? {} : { subject }
+  return { key: { keytype, ...owner }, value: value && { ...owner, ...value } }
 }

@@ -1,19 +1,38 @@
 /** Prints a number as it was written. TypeScript has no type for it yet. */
 const { rawJSON, isRawJSON } = JSON as unknown as {
   rawJSON(text: string): unknown
-  isRawJSON(value: unknown): boolean
+  isRawJSON(value: unknown): value is { rawJSON: string }
 }
 
-/** Whether a value of `parseLossless` is a number that JavaScript would write otherwise. */
-export function isRaw(value: unknown): boolean {
-  return isRawJSON(value)
-}
+export type JsonObject = Readonly<Record<string, unknown>>
+
+/** Matches wherever a number may be written otherwise than JavaScript would. */
+const unusualNumber = /\d[.eE]|\d{16}|-0/
 
 /** Parses JSON so that `JSON.stringify` writes each number as it was: 1.0 and integers beyond 2⁵³ stay. */
 export function parseLossless(text: string): unknown {
+  if (!unusualNumber.test(text)) return JSON.parse(text)
   return JSON.parse(text, (_name, value, context?: { source?: string }) =>
     typeof value === 'number' && context?.source !== undefined && String(value) !== context.source
       ? rawJSON(context.source)
       : value,
   )
+}
+
+/** Returns a number of `parseLossless` as it was written; null for other values. */
+export function numberText(value: unknown): string | null {
+  if (typeof value === 'number') return String(value)
+  return isRawJSON(value) ? value.rawJSON : null
+}
+
+export function isJsonObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawJSON(value)
+}
+
+/** Copies a value with the keys of all objects in order. */
+export function sortedKeys(value: unknown): unknown {
+  if (Array.isArray(value)) return value.map(sortedKeys)
+  if (!isJsonObject(value)) return value
+  const keys = Object.keys(value).sort()
+  return Object.fromEntries(keys.map(key => [key, sortedKeys(value[key])]))
 }

@@ -15,7 +15,10 @@ export interface Incompatibility {
   readonly description: string
 }
 
-/** A schema that has been understood. */
+/** Most reasons that a comparison reports. */
+export const maxReasons = 50
+
+/** A parsed schema. */
 export interface ParsedSchema {
   readonly type: SchemaType
   /** The text to store. */
@@ -28,7 +31,21 @@ export interface ParsedSchema {
   whyUnreadable(writer: ParsedSchema): readonly Incompatibility[]
 }
 
-/** A schema cannot be understood. The message says why. */
+/** What the registry itself needs to know of a schema. */
+export interface Schema extends ParsedSchema {
+  /** Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored schemas may have defects. */
+  readonly defects: readonly string[]
+  /** The same for all texts that differ only in layout. Unlike `meaning`, it keeps the order of everything. */
+  readonly identity: string
+  /** The text to store for a client that asks for normalization. */
+  readonly normalizedForClient: string
+  /** Whether a top-level type has a field of this name. */
+  hasField(name: string): boolean
+  /** `isLenient` is the compatibility policy LENIENT, which only JSON Schema has. */
+  whyUnreadable(writer: ParsedSchema, isLenient?: boolean): readonly Incompatibility[]
+}
+
+/** A schema is invalid. The message says why. */
 export class InvalidSchemaError extends Error {
   override name = 'InvalidSchemaError'
 }

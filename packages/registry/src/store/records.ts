@@ -1,17 +1,21 @@
+import type { JsonObject } from '../schemas/lossless-json.ts'
 import type { Reference, SchemaType } from '../schemas/schema.ts'
+import type { Contract } from './contracts.ts'
 
 /** A version of a subject, as the topic holds it. Other fields of Confluent's registry stay as they are. */
-export interface StoredSchema {
+export interface StoredSchema extends Contract {
   readonly subject: string
   readonly version: number
   readonly id: number
   /** Missing for Avro in older records. */
   readonly schemaType?: SchemaType
   readonly references?: readonly Reference[]
-  readonly metadata?: unknown
-  readonly ruleSet?: unknown
   readonly schema: string
   readonly deleted: boolean
+  /** When it was registered, in milliseconds since 1970. */
+  readonly ts?: number | undefined
+  /** The guid, if Confluent's registry has encrypted the metadata from which it follows. */
+  readonly md5?: string
 }
 
 export const levels = [
@@ -30,6 +34,20 @@ export interface StoredConfig {
   readonly compatibilityLevel?: Level
   /** Whether schemas that mean the same get the same text. */
   readonly normalize?: boolean
+  /** `LENIENT` lets JSON Schemas add properties to open objects and remove them from closed ones. */
+  readonly compatibilityPolicy?: string
+  /** A metadata property. Only versions with the same value of it are compared. */
+  readonly compatibilityGroup?: string
+  /** The subject that this name stands for. */
+  readonly alias?: string
+  /** Whether the metadata property `confluent:reserved` is enforced. */
+  readonly validateFields?: boolean
+  /** False: new schemas may have defects. */
+  readonly validateNewSchemas?: boolean
+  readonly defaultMetadata?: JsonObject
+  readonly overrideMetadata?: JsonObject
+  readonly defaultRuleSet?: JsonObject
+  readonly overrideRuleSet?: JsonObject
 }
 
 export const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const

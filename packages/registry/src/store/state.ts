@@ -1,5 +1,6 @@
-import type { Reference } from '../schemas/schema.ts'
 import { globalContext, nameOf, type Place, placeOf, referredFrom } from '../subjects.ts'
+import { canonicalContract } from './contracts.ts'
+import { guidOf } from './guid.ts'
 import type { Level, Mode, SchemaRecord, StoredConfig, StoredSchema } from './records.ts'
 
 /** The part of a schema that decides whether it gets an id of its own. */
@@ -12,7 +13,8 @@ export type SchemaContent = Pick<
 interface Context {
   /** The versions that have an id, the newest last. */
   readonly byId: Map<number, StoredSchema[]>
-  readonly idByContent: Map<string, number>
+  /** Schemas that differ only in their type share a guid, and an import can give one schema several ids. */
+  readonly idsByGuid: Map<string, Set<number>>
   highestId: number
 }
 
@@ -26,14 +28,15 @@ export class SchemaState {
   readonly #configs = new Map<string, StoredConfig>()
   readonly #modes = new Map<string, Mode>()
 
-  apply({ key, value }: SchemaRecord): void {
+  /** `timestampMs` is that of the record in the topic. */
+  apply({ key, value }: SchemaRecord, timestampMs?: number): void {
     switch (key.keytype) {
       case 'SCHEMA':
         if (value === null) this.#remove(key.subject, key.version)
-        else this.#set(value as StoredSchema)
+        else this.#set({ ts: timestampMs, ...withoutNulls(value) } as StoredSchema)
         return
       case 'CONFIG':
-        return set(this.#configs, key.subject ?? '', value as StoredConfig | null)
+        return set(this.#configs, key.subject ?? '', value && configIn(value))
       case 'MODE':
         return set(this.#modes, key.subject ?? '', (value as { mode: Mode } | null)?.mode ?? null)
       case 'CONTEXT':
@@ -64,7 +67,8 @@ export class SchemaState {
     if (others.some(one => one.schema !== schema.schema)) return
     this.#remove(subject, version)
     context.byId.set(id, [...others, schema])
-    context.idByContent.set(contentOf(schema), id)
+    const guid = guidOf(schema)
+    context.idsByGuid.set(guid, (context.idsByGuid.get(guid) ?? new Set<number>()).add(id))
     context.highestId = Math.max(context.highestId, id)
     const versions = this.#subjects.get(subject) ?? new Map<number, StoredSchema>()
     this.#subjects.set(subject, versions.set(version, schema))
@@ -86,14 +90,16 @@ export class SchemaState {
     if (left.length > 0) context.byId.set(schema.id, left)
     else {
       context.byId.delete(schema.id)
-      context.idByContent.delete(contentOf(schema))
+      const guid = guidOf(schema)
+      context.idsByGuid.get(guid)?.delete(schema.id)
+      if (context.idsByGuid.get(guid)?.size === 0) context.idsByGuid.delete(guid)
     }
     for (const { subject: used, version: of } of schema.references ?? [])
       this.#users.get(`${referredFrom(subject, used)} ${of}`)?.delete(`${subject} ${version}`)
   }
 
   #context(name: string): Context {
-    const known = this.#contexts.get(name) ?? { byId: new Map(), idByContent: new Map(), highestId: 0 }
+    const known = this.#contexts.get(name) ?? { byId: new Map(), idsByGuid: new Map(), highestId: 0 }
     this.#contexts.set(name, known)
     return known
   }
@@ -120,7 +126,13 @@ export class SchemaState {
     return [...(this.#subjects.get(subject)?.values() ?? [])].sort((a, b) => a.version - b.version)
   }
 
+  activeVersions(subject: string): readonly StoredSchema[] {
+    return this.versions(subject).filter(({ deleted }) => !deleted)
+  }
+
+  /** The version −1 is the newest. */
   version(subject: string, version: number): StoredSchema | null {
+    if (version === -1) return this.latest(subject)
     return this.#subjects.get(subject)?.get(version) ?? null
   }
 
@@ -135,7 +147,18 @@ export class SchemaState {
   }
 
   idOf(context: string, content: SchemaContent): number | null {
-    return this.#contexts.get(context)?.idByContent.get(contentOf(content)) ?? null
+    return this.#withGuid(context, guidOf(content)).findLast(one => isSameContent(one, content))?.id ?? null
+  }
+
+  /** One version from each context that has a schema with this guid, the default context first. */
+  withGuid(guid: string): readonly StoredSchema[] {
+    return [...this.#contexts.keys()].sort().flatMap(context => this.#withGuid(context, guid).slice(-1))
+  }
+
+  #withGuid(context: string, guid: string): StoredSchema[] {
+    return [...(this.#contexts.get(context)?.idsByGuid.get(guid) ?? [])].flatMap(id =>
+      this.withId(context, id).slice(0, 1),
+    )
   }
 
   /** The id for the next new schema of a context. */
@@ -157,14 +180,28 @@ export class SchemaState {
     return this.#modes.get(name ?? '') ?? null
   }
 
+  /** The subjects and contexts that have a mode. The name of the default context is empty. */
+  get modeOwners(): readonly string[] {
+    return [...this.#modes.keys()]
+  }
+
+  /** The names that stand for other subjects. */
+  get aliases(): readonly string[] {
+    return [...this.#configs.keys()].filter(name => this.aliasOf(name) !== null).sort()
+  }
+
+  /** The subject that a name stands for; null if it is not an alias. */
+  aliasOf(name: string): string | null {
+    const qualified = placeOf(name)
+    const alias = qualified.subject === '' ? undefined : this.config(nameOf(qualified))?.alias
+    return alias ? referredFrom(name, alias) : null
+  }
+
   /** The settings that hold for a subject: its own, else those of its context, else those of all contexts. */
-  configFor(name: string | null, defaultLevel: Level): Required<StoredConfig> {
-    const found = settingNames(name).map(one => this.config(one))
-    return {
-      compatibilityLevel:
-        found.find(one => one?.compatibilityLevel !== undefined)?.compatibilityLevel ?? defaultLevel,
-      normalize: found.find(one => one?.normalize !== undefined)?.normalize ?? false,
-    }
+  configFor(name: string | null, defaultLevel: Level): StoredConfig & { readonly compatibilityLevel: Level } {
+    const [own, ...outer] = settingNames(name).map(one => this.config(one))
+    const { alias, ...inherited } = Object.assign({}, ...outer.reverse())
+    return { compatibilityLevel: defaultLevel, ...inherited, ...own }
   }
 
   modeFor(name: string | null): Mode {
@@ -187,13 +224,22 @@ function set<T>(map: Map<string, T>, key: string, value: T | null): void {
   else map.set(key, value)
 }
 
-function contentOf({
-  schema,
-  schemaType = 'AVRO',
-  references = [],
-  metadata,
-  ruleSet,
-}: SchemaContent): string {
-  const used = references.map(({ name, subject, version }: Reference) => [name, subject, version])
-  return JSON.stringify([schemaType, schema, used, metadata ?? null, ruleSet ?? null])
+/** Confluent's registry writes null for some fields that have no value. */
+function withoutNulls(value: object): object {
+  return Object.fromEntries(Object.entries(value).filter(([, one]) => one !== null))
+}
+
+function configIn(value: object): StoredConfig {
+  return withoutNulls({ ...value, subject: null, offset: null, ts: null })
+}
+
+/** Whether two schemas can share an id. */
+export function isSameContent(a: SchemaContent, b: SchemaContent): boolean {
+  const restOf = ({ schemaType = 'AVRO', references = [], ...contract }: SchemaContent) =>
+    JSON.stringify([
+      schemaType,
+      references.map(({ name, subject, version }) => [name, subject, version]),
+      canonicalContract(contract),
+    ])
+  return a.schema === b.schema && restOf(a) === restOf(b)
 }

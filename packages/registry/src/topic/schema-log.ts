@@ -17,12 +17,17 @@ const retryMs = 500
 export class SchemaLog {
   readonly #cluster: Cluster
   readonly #topic: string
-  readonly #apply: (record: SchemaRecord) => void
+  readonly #apply: (record: SchemaRecord, timestampMs: number) => void
   readonly #log: Log
   readonly #waiting = new Set<{ offset: number; resolve: () => void }>()
   #nextOffset = 0
 
-  constructor(cluster: Cluster, topic: string, apply: (record: SchemaRecord) => void, log: Log) {
+  constructor(
+    cluster: Cluster,
+    topic: string,
+    apply: (record: SchemaRecord, timestampMs: number) => void,
+    log: Log,
+  ) {
     this.#cluster = cluster
     this.#topic = topic
     this.#apply = apply
@@ -66,7 +71,7 @@ export class SchemaLog {
           for (const { records } of await reader.poll(pollMs)) {
             while (records.next()) {
               const record = decodeRecord(records.key, records.value)
-              if (record !== null) this.#apply(record)
+              if (record !== null) this.#apply(record, records.timestampMs)
             }
             this.#reach(records.nextOffset)
           }

@@ -1,29 +1,51 @@
 import { parseLossless } from '../lossless-json.ts'
-import { InvalidSchemaError, type ParsedSchema } from '../schema.ts'
+import { InvalidSchemaError, type ParsedSchema, type Schema } from '../schema.ts'
 import { avroIncompatibilities } from './compatibility.ts'
+import { invalidDefaults } from './defaults.ts'
 import { AvroReader, type AvroType, type NamedType } from './model.ts'
 import { avroText } from './text.ts'
 
 /** Parses an Avro schema. `references` are the texts of the schemas that it uses, each after those that it needs. */
-export function parseAvro(text: string, references: readonly string[]): ParsedSchema {
+export function parseAvro(text: string, references: readonly string[]): Schema {
   const reader = new AvroReader()
   for (const one of references) reader.read(jsonOf(one))
   const others = reader.types
-  return new AvroSchema(reader.read(jsonOf(text)), others)
+  const inherited = reader.defects.length
+  const root = reader.read(jsonOf(text))
+  const defects = [...reader.defects.slice(inherited), ...invalidDefaults(reader.types.slice(others.length))]
+  return new AvroSchema(root, others, defects)
 }
 
-class AvroSchema implements ParsedSchema {
+class AvroSchema implements Schema {
   readonly type = 'AVRO'
   readonly text: string
+  readonly defects: readonly string[]
   readonly #root: AvroType
+  readonly #others: readonly NamedType[]
+  #meaning: string | undefined
 
-  constructor(root: AvroType, others: readonly NamedType[]) {
+  constructor(root: AvroType, others: readonly NamedType[], defects: readonly string[]) {
+    this.defects = defects
+    this.#others = others
     this.#root = root
     this.text = avroText(root, others)
   }
 
-  get meaning(): string {
+  get identity(): string {
     return this.text
+  }
+
+  get meaning(): string {
+    this.#meaning ??= avroText(this.#root, this.#others, { sorted: true })
+    return this.#meaning
+  }
+
+  get normalizedForClient(): string {
+    return this.meaning
+  }
+
+  hasField(name: string): boolean {
+    return this.#root.kind === 'record' && this.#root.fields.some(field => field.name === name)
   }
 
   formatted(format: string): string {

@@ -1,4 +1,5 @@
-import type { Incompatibility } from '../schema.ts'
+import { type Incompatibility, maxReasons } from '../schema.ts'
+import { Defaults } from './defaults.ts'
 import { type AvroRecord, type AvroType, fullName, isNamed, type NamedType } from './model.ts'
 
 /** Types whose values a reader of another type converts. */
@@ -19,15 +20,18 @@ class Comparison {
   /** Pairs of named types that are being compared, or have been. A circular type meets itself again. */
   readonly #known = new Map<NamedType, Map<NamedType, Incompatibility[]>>()
 
+  readonly #branches = new Map<AvroType, ReadonlyMap<string, readonly AvroType[]>>()
+  readonly #defaults = new Defaults()
+
   compare(reader: AvroType, writer: AvroType, path: string): Incompatibility[] {
-    if (!isNamed(reader) || !isNamed(writer)) return this.#decide(reader, writer, path)
+    if (!isNamed(reader) || !isNamed(writer)) return this.#decide(reader, writer, path).slice(0, maxReasons)
     const pairs = this.#known.get(reader) ?? new Map<NamedType, Incompatibility[]>()
     this.#known.set(reader, pairs)
     const before = pairs.get(writer)
     if (before !== undefined) return before
     // While the pair is compared, it counts as compatible within itself.
     pairs.set(writer, [])
-    const found = this.#decide(reader, writer, path)
+    const found = this.#decide(reader, writer, path).slice(0, maxReasons)
     pairs.set(writer, found)
     return found
   }
@@ -36,7 +40,8 @@ class Comparison {
     if (writer.kind === 'union')
       return writer.branches.flatMap((branch, index) => this.compare(reader, branch, `${path}/${index}`))
     if (reader.kind === 'union') {
-      if (reader.branches.some(branch => this.compare(branch, writer, path).length === 0)) return []
+      if (this.#candidates(reader, writer).some(branch => this.compare(branch, writer, path).length === 0))
+        return []
       const name = isNamed(writer) ? fullName(writer) : writer.kind
       const text = `the union ${at(path)} in the reader's schema lacks the writer's type ${name}`
       return [{ type: 'MISSING_UNION_BRANCH', description: text }]
@@ -55,6 +60,23 @@ class Comparison {
     return isNamed(reader) ? this.#compareNamed(reader, writer as NamedType, path) : []
   }
 
+  /** The branches of a union that could read a type, so that large unions are not compared each with each. */
+  #candidates(union: AvroType & { kind: 'union' }, writer: AvroType): readonly AvroType[] {
+    let byName = this.#branches.get(union)
+    if (byName === undefined) {
+      const entries = union.branches.flatMap(branch =>
+        (isNamed(branch) ? [branch.name, ...branch.aliases] : ['']).map(name => ({ name, branch })),
+      )
+      const groups = Map.groupBy(entries, ({ name }) => name)
+      byName = new Map(groups.entries().map(([name, group]) => [name, group.map(({ branch }) => branch)]))
+      this.#branches.set(union, byName)
+    }
+    if (!isNamed(writer)) return byName.get('') ?? []
+    const sameName = byName.get(writer.name) ?? []
+    const exact = sameName.filter(branch => (branch as NamedType).namespace === writer.namespace)
+    return [...exact, ...sameName, ...(byName.get(fullName(writer)) ?? [])]
+  }
+
   #compareNamed(reader: NamedType, writer: NamedType, path: string): Incompatibility[] {
     if (reader.name !== writer.name && !reader.aliases.includes(fullName(writer))) {
       const text = `the type ${at(path)} is called ${fullName(reader)} in the reader's schema, and ${fullName(writer)} in the writer's`
@@ -66,7 +88,8 @@ class Comparison {
       return size === reader.size ? [] : [{ type: 'FIXED_SIZE_MISMATCH', description: text }]
     }
     if (reader.kind === 'enum') {
-      const missing = (writer as typeof reader).symbols.filter(symbol => !reader.symbols.includes(symbol))
+      const known = new Set(reader.symbols)
+      const missing = (writer as typeof reader).symbols.filter(symbol => !known.has(symbol))
       const text = `the reader's enum ${fullName(reader)} lacks the symbols ${missing.join(', ')}, and has no default`
       return missing.length === 0 || reader.default !== undefined
         ? []
@@ -76,14 +99,13 @@ class Comparison {
   }
 
   #compareFields(reader: AvroRecord, writer: AvroRecord, path: string): Incompatibility[] {
+    const byName = new Map(writer.fields.map(field => [field.name, field]))
     return reader.fields.flatMap((field, index) => {
       const place = `${path}/fields/${index}`
-      const written =
-        writer.fields.find(({ name }) => name === field.name) ??
-        writer.fields.find(({ name }) => field.aliases.includes(name))
+      const written = byName.get(field.name) ?? byName.get(field.aliases.find(name => byName.has(name))!)
       if (written !== undefined) return this.compare(field.type, written.type, `${place}/type`)
-      if (field.default !== undefined) return []
-      const text = `the field ${field.name} of ${fullName(reader)} is missing in the writer's schema, and has no default in the reader's`
+      if (field.default !== undefined && this.#defaults.fits(field.type, field.default)) return []
+      const text = `the field ${field.name} of ${fullName(reader)} is missing in the writer's schema, and has no valid default in the reader's`
       return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', description: text }]
     })
   }

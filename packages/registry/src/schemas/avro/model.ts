@@ -64,6 +64,8 @@ export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>)
 
 /** Deepest nesting of types. */
 const maxDepth = 200
+/** Longest full name. Each type repeats its namespace, so without a limit memory would grow faster than the text. */
+const maxNameLength = 2_000
 const word = /^[\p{L}_][\p{L}\p{N}_]*$/u
 
 type Json = Readonly<Record<string, unknown>>
@@ -71,6 +73,8 @@ type Json = Readonly<Record<string, unknown>>
 /** Reads schemas as parsed JSON. Types of earlier calls are known in later ones. */
 export class AvroReader {
   readonly #types = new Map<string, NamedType>()
+  /** Problems that do not keep the schema from being compared. */
+  readonly defects: string[] = []
   #depth = 0
 
   /** All named types that have been read. */
@@ -84,7 +88,7 @@ export class AvroReader {
       if (typeof node === 'string') return this.#named(node, namespace)
       if (Array.isArray(node)) return this.#union(node, namespace)
       if (typeof node !== 'object' || node === null)
-        throw new InvalidSchemaError(`${JSON.stringify(node) ?? 'nothing'} is no type`)
+        throw new InvalidSchemaError(`${JSON.stringify(node) ?? 'nothing'} is not a type`)
       return this.#object(node as Json, namespace)
     } finally {
       this.#depth--
@@ -142,11 +146,12 @@ export class AvroReader {
     this.#define(record)
     if (!Array.isArray(node.fields))
       throw new InvalidSchemaError(`the record ${fullName(record)} has no fields`)
+    const names = new Set<string>()
     for (const one of node.fields as Json[]) {
       const name = nameIn(one, `a field of ${fullName(record)}`)
       const place = `${fullName(record)}.${name}`
-      if (!word.test(name)) throw new InvalidSchemaError(`${place} is no valid name`)
-      if (fields.some(other => other.name === name)) throw new InvalidSchemaError(`${place} is there twice`)
+      if (!word.test(name)) this.defects.push(`${place} is not a valid name`)
+      if (names.size === names.add(name).size) throw new InvalidSchemaError(`${place} is defined twice`)
       if (one.type === undefined) throw new InvalidSchemaError(`${place} has no type`)
       fields.push({
         name,
@@ -164,9 +169,10 @@ export class AvroReader {
     const symbols = textsIn(node, 'symbols', fullName(heading))
     if (node.symbols === undefined)
       throw new InvalidSchemaError(`the enum ${fullName(heading)} has no symbols`)
-    const odd = symbols.find((symbol, at) => !word.test(symbol) || symbols.indexOf(symbol) !== at)
+    const seen = new Set<string>()
+    const odd = symbols.find(symbol => !word.test(symbol) || seen.size === seen.add(symbol).size)
     if (odd !== undefined)
-      throw new InvalidSchemaError(`the symbol ${odd} of ${fullName(heading)} is invalid or there twice`)
+      this.defects.push(`the symbol ${odd} of ${fullName(heading)} is invalid or repeated`)
     if (node.default !== undefined && !symbols.includes(node.default as string))
       throw new InvalidSchemaError(`the default of the enum ${fullName(heading)} is none of its symbols`)
     return this.#define({ kind: 'enum', ...heading, symbols, ...picked(node, ['default']) })
@@ -189,8 +195,10 @@ export class AvroReader {
     const namespace =
       dot >= 0 ? given.slice(0, dot) : typeof node.namespace === 'string' ? node.namespace : around
     const name = given.slice(dot + 1)
+    if (name.length + namespace.length > maxNameLength)
+      throw new InvalidSchemaError(`the name ${shown(given)} is longer than ${maxNameLength} characters`)
     if (!word.test(name) || !namespace.split('.').every(part => namespace === '' || word.test(part)))
-      throw new InvalidSchemaError(`${shown(fullName({ name, namespace }))} is no valid name`)
+      this.defects.push(`${shown(fullName({ name, namespace }))} is not a valid name`)
     return {
       name,
       namespace,
@@ -221,7 +229,7 @@ function nameIn(node: Json, what: string): string {
 function textsIn(node: Json, key: string, place: string): string[] {
   const list = node[key] ?? []
   if (!Array.isArray(list) || list.some(one => typeof one !== 'string'))
-    throw new InvalidSchemaError(`the ${key} of ${place} are no list of names`)
+    throw new InvalidSchemaError(`the ${key} of ${place} are not a list of names`)
   return list
 }
 
@@ -233,7 +241,7 @@ function rest(node: Json, known: readonly string[]): Attributes {
   return Object.entries(node).filter(([key]) => !known.includes(key))
 }
 
-function shown(value: unknown): string {
+export function shown(value: unknown): string {
   const text = JSON.stringify(value) ?? 'nothing'
   return text.length > 100 ? `${text.slice(0, 100)}…` : text
 }

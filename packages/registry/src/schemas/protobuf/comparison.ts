@@ -1,189 +1,232 @@
-import type { Incompatibility } from '../schema.ts'
-import type { ProtoField, ProtoFile, ProtoMessage } from './file.ts'
+import { FeatureSet_FieldPresence, FeatureSet_MessageEncoding } from '@bufbuild/protobuf/wkt'
+import { type Incompatibility, maxReasons } from '../schema.ts'
+import {
+  type Field,
+  type File,
+  isMapEntry,
+  keywordOf,
+  Label,
+  type Message,
+  oneofIndexOf,
+  scopeOf,
+  Type,
+} from './descriptors.ts'
+import type { Linked } from './linker.ts'
 
-/** A file, and the messages of all files that it imports. */
-export interface ProtoSide {
-  readonly file: ProtoFile
-  /** By complete name. */
-  readonly messages: ReadonlyMap<string, Placed>
-}
-
-interface Placed {
-  readonly message: ProtoMessage
-  /** Its name without the package. */
-  readonly name: string
-}
-
-/** Collects the messages of files by complete name. */
-export function messagesOf(files: readonly ProtoFile[]): Map<string, Placed> {
-  const found = new Map<string, Placed>()
-  const collect = (list: readonly ProtoMessage[], space: string, around: string) => {
-    for (const message of list) {
-      const name = `${around}${message.name}`
-      found.set(`${space}${name}`, { message, name })
-      collect(message.nestedType ?? [], space, `${name}.`)
-    }
-  }
-  for (const file of files) collect(file.messageType ?? [], file.package ? `.${file.package}.` : '.', '')
-  return found
-}
-
-/** Types whose values look the same in the data. A reader may replace one by another of its line. */
-const alike = [
-  ['INT32', 'INT64', 'UINT32', 'UINT64', 'BOOL', 'ENUM'],
-  ['SINT32', 'SINT64'],
-  ['STRING', 'BYTES'],
-  ['FIXED32', 'SFIXED32'],
-  ['FIXED64', 'SFIXED64'],
+/** Types whose values have the same encoding. A reader may replace one by another of its row. */
+const sameEncoding = [
+  [Type.INT32, Type.INT64, Type.UINT32, Type.UINT64, Type.BOOL, Type.ENUM],
+  [Type.SINT32, Type.SINT64],
+  [Type.STRING, Type.BYTES],
+  [Type.FIXED32, Type.SFIXED32],
+  [Type.FIXED64, Type.SFIXED64],
 ]
 
 /** Finds what keeps a reader from understanding the writer's data, by the rules that Confluent documents for Protocol Buffers. */
-export function protoIncompatibilities(reader: ProtoSide, writer: ProtoSide): Incompatibility[] {
-  const comparison = new Comparison(reader, writer)
-  const found = comparison.types(writer.file.messageType, reader.file.messageType, '#')
-  const [before, after] = [writer.file.package ?? '', reader.file.package ?? '']
-  if (before !== after)
-    found.unshift(
-      problem('PACKAGE_CHANGED', '#', `the package changed from ${before || 'none'} to ${after || 'none'}`),
-    )
-  return found
+export function protoIncompatibilities(reader: Linked, writer: Linked): Incompatibility[] {
+  return new Comparison(new Side(writer), new Side(reader)).run()
+}
+
+/** A message with its fields and extensions by number. */
+interface Indexed {
+  readonly message: Message
+  readonly file: File
+  readonly fullName: string
+  readonly fields: ReadonlyMap<number, Field>
+}
+
+class Side {
+  readonly linked: Linked
+  readonly #extensions: ReadonlyMap<string, readonly Field[]>
+
+  constructor(linked: Linked) {
+    this.linked = linked
+    const fields = linked.symbols.extensions.values().map(({ field }) => field)
+    this.#extensions = Map.groupBy(fields, ({ extendee }) => extendee)
+  }
+
+  find(fullName: string) {
+    return this.linked.symbols.messages.get(fullName)
+  }
+
+  indexed(fullName: string): Indexed {
+    const found = this.find(fullName)!
+    const fields = [...found.message.field, ...(this.#extensions.get(fullName) ?? [])]
+    return { ...found, fullName, fields: new Map(fields.map(field => [field.number, field])) }
+  }
+
+  /** The message with key and value, if the field is a map. */
+  entryOf({ typeName }: Field): Message | undefined {
+    const message = this.find(typeName)?.message
+    return message !== undefined && isMapEntry(message) ? message : undefined
+  }
+
+  /** The name of a message without its package. */
+  localName(fullName: string): string {
+    const found = this.find(fullName)
+    return found === undefined ? fullName : fullName.slice(scopeOf(found.file).length + 1)
+  }
 }
 
 class Comparison {
-  readonly #reader: ProtoSide
-  readonly #writer: ProtoSide
-  /** Messages that are being compared, or have been. A message may contain itself. */
-  readonly #known = new Set<ProtoMessage>()
+  readonly #writer: Side
+  readonly #reader: Side
+  readonly #found: Incompatibility[] = []
+  /** Full names of messages to compare. The map grows while it is read, so that chains of messages need no recursion. */
+  readonly #pairs = new Map<string, readonly [writer: string, reader: string]>()
 
-  constructor(reader: ProtoSide, writer: ProtoSide) {
-    this.#reader = reader
+  constructor(writer: Side, reader: Side) {
     this.#writer = writer
+    this.#reader = reader
   }
 
-  types(
-    writer: readonly ProtoMessage[] = [],
-    reader: readonly ProtoMessage[] = [],
-    path: string,
-  ): Incompatibility[] {
-    const isReal = (message: ProtoMessage) => message.options?.mapEntry !== true
-    return writer.filter(isReal).flatMap(message => {
-      const place = `${path}/${message.name}`
-      const now = reader.find(({ name }) => name === message.name)
-      return now === undefined
-        ? [problem('MESSAGE_REMOVED', place, 'the message is missing')]
-        : this.#messages(message, now, place)
-    })
+  run(): Incompatibility[] {
+    const [before, after] = [this.#writer.linked.file, this.#reader.linked.file]
+    if (before.package !== after.package)
+      this.#report(
+        'PACKAGE_CHANGED',
+        '#',
+        `the package changed from ${before.package || 'none'} to ${after.package || 'none'}`,
+      )
+    this.#declared(before.messageType, scopeOf(before), scopeOf(after))
+    // A file without messages stands for the file that it imports publicly.
+    if (before.messageType.length === 0)
+      for (const at of before.publicDependency) {
+        const file = this.#writer.linked.imports.get(before.dependency[at]!)
+        if (file !== undefined) this.#declared(file.messageType, scopeOf(file), scopeOf(file))
+      }
+    for (const [writer, reader] of this.#pairs.values())
+      this.#messages(this.#writer.indexed(writer), this.#reader.indexed(reader))
+    return this.#found
   }
 
-  #messages(writer: ProtoMessage, reader: ProtoMessage, path: string): Incompatibility[] {
-    if (this.#known.has(writer)) return []
-    this.#known.add(writer)
-    const [before, after] = [fieldsOf(writer), fieldsOf(reader)]
-    const found = movedIntoOneofs(writer, reader, path)
-    for (const [number, field] of before) {
-      const now = after.get(number)
-      const place = `${path}/${number}`
-      if (now !== undefined) found.push(...this.#fields(field, now, [writer, reader], place))
-      else if (field.label === 'LABEL_REQUIRED')
-        found.push(problem('REQUIRED_FIELD_REMOVED', place, `the required field ${field.name} is missing`))
-      else if (isShrunken(writer, reader, field))
-        found.push(problem('ONEOF_FIELD_REMOVED', place, `${field.name} was removed from its oneof`))
+  #declared(messages: readonly Message[], writerScope: string, readerScope: string): void {
+    for (const message of messages) {
+      if (isMapEntry(message)) continue
+      const [writer, reader] = [`${writerScope}.${message.name}`, `${readerScope}.${message.name}`]
+      if (this.#reader.find(reader) === undefined)
+        this.#report('MESSAGE_REMOVED', this.#path(writer), 'the message is missing')
+      else this.#pairs.set(`${writer} ${reader}`, [writer, reader])
     }
-    for (const [number, field] of after)
-      if (field.label === 'LABEL_REQUIRED' && !before.has(number))
-        found.push(problem('REQUIRED_FIELD_ADDED', `${path}/${number}`, `${field.name} is new and required`))
-    return [...found, ...this.types(writer.nestedType, reader.nestedType, path)]
   }
 
-  #fields(
-    writer: ProtoField,
-    reader: ProtoField,
-    [oldMessage, newMessage]: readonly [ProtoMessage, ProtoMessage],
-    path: string,
-  ): Incompatibility[] {
-    const [before, after] = [kindOf(writer, oldMessage), kindOf(reader, newMessage)]
-    const name = `${writer.name} changed from ${before.text} to ${after.text}`
-    if (before.kind !== after.kind) return [problem('FIELD_KIND_CHANGED', path, name)]
-    if (before.entry !== undefined && after.entry !== undefined) {
-      const [old, now] = [before.entry, after.entry]
-      return [0, 1].flatMap(at => this.#fields(old.field![at]!, now.field![at]!, [old, now], path))
+  #messages(writer: Indexed, reader: Indexed): void {
+    const path = this.#path(writer.fullName)
+    this.#oneofs(writer, reader, path)
+    for (const [number, field] of writer.fields) {
+      const now = reader.fields.get(number)
+      if (now !== undefined) this.#fields(field, now, [writer.file, reader.file], `${path}/${number}`)
+      else if (isRequired(field))
+        this.#report(
+          'REQUIRED_FIELD_REMOVED',
+          `${path}/${number}`,
+          `the required field ${field.name} is missing`,
+        )
     }
-    if (before.kind === 'message') return this.#named(writer.typeName!, reader.typeName!, name, path)
-    if (before.line !== after.line) return [problem('FIELD_SCALAR_KIND_CHANGED', path, name)]
-    const isText = before.line === alike.findIndex(line => line.includes('STRING'))
-    const isRepeated = (field: ProtoField) => field.label === 'LABEL_REPEATED'
-    if (isText || isRepeated(writer) === isRepeated(reader)) return []
-    return [problem('FIELD_NUMERIC_LABEL_CHANGED', path, `${writer.name} is repeated in one schema only`)]
+    for (const [number, field] of reader.fields) {
+      const old = writer.fields.get(number)
+      if (!isRequired(field) || (old !== undefined && isRequired(old))) continue
+      const change = old === undefined ? 'is new and required' : 'became required'
+      this.#report('REQUIRED_FIELD_ADDED', `${path}/${number}`, `${field.name} ${change}`)
+    }
+    if (writer.file === this.#writer.linked.file)
+      this.#declared(writer.message.nestedType, writer.fullName, reader.fullName)
   }
 
-  /** Compares the messages of two fields. They may lie in other packages, but must have the same name there. */
-  #named(writer: string, reader: string, name: string, path: string): Incompatibility[] {
-    const [before, after] = [this.#writer.messages.get(writer), this.#reader.messages.get(reader)]
-    const changed = problem('FIELD_NAMED_TYPE_CHANGED', path, name)
-    if (before === undefined || after === undefined) return writer === reader ? [] : [changed]
-    if (before.name !== after.name) return [changed]
-    const found = this.#messages(before.message, after.message, path)
-    return found.length === 0 ? [] : [...found, changed]
-  }
-}
-
-function fieldsOf({ field = [] }: ProtoMessage): Map<number, ProtoField> {
-  return new Map(field.map(one => [one.number, one]))
-}
-
-interface Kind {
-  readonly kind: 'scalar' | 'message' | 'map'
-  readonly text: string
-  /** Position in `alike`, or the type itself. */
-  readonly line?: number | string
-  /** The message that holds key and value of a map. */
-  readonly entry?: ProtoMessage
-}
-
-function kindOf({ type, typeName }: ProtoField, { nestedType = [] }: ProtoMessage): Kind {
-  const word = type.replace('TYPE_', '')
-  const text = typeName ?? word.toLowerCase()
-  if (word !== 'MESSAGE' && word !== 'GROUP') {
-    const line = alike.findIndex(list => list.includes(word))
-    return { kind: 'scalar', text, line: line < 0 ? word : line }
-  }
-  const entry = nestedType.find(
-    one => one.options?.mapEntry === true && typeName?.endsWith(`.${one.name}`) === true,
-  )
-  return entry === undefined ? { kind: 'message', text } : { kind: 'map', text: 'a map', entry }
-}
-
-/** The oneof of a field, or undefined. */
-function oneofOf({ oneofDecl = [] }: ProtoMessage, field: ProtoField | undefined): string | undefined {
-  if (field?.oneofIndex === undefined || field.proto3Optional === true) return undefined
-  return oneofDecl[field.oneofIndex]?.name
-}
-
-/** Whether a field has left a oneof that still has others. */
-function isShrunken(writer: ProtoMessage, reader: ProtoMessage, field: ProtoField): boolean {
-  const oneof = oneofOf(writer, field)
-  if (oneof === undefined) return false
-  const left = fieldsOf(reader)
-  const hasStayed = (writer.field ?? []).some(one => oneofOf(writer, one) === oneof && left.has(one.number))
-  return hasStayed || (reader.field ?? []).some(one => oneofOf(reader, one) === oneof)
-}
-
-/** Finds oneofs that bring together fields that could be set at the same time before. */
-function movedIntoOneofs(writer: ProtoMessage, reader: ProtoMessage, path: string): Incompatibility[] {
-  const before = fieldsOf(writer)
-  return (reader.oneofDecl ?? []).flatMap(({ name }) => {
-    const members = (reader.field ?? []).filter(
-      one => oneofOf(reader, one) === name && before.has(one.number),
+  #fields(writer: Field, reader: Field, files: readonly [File, File], path: string): void {
+    const [oldEntry, newEntry] = [this.#writer.entryOf(writer), this.#reader.entryOf(reader)]
+    const [before, after] = [kindOf(writer, oldEntry, files[0]), kindOf(reader, newEntry, files[1])]
+    const changed = (type: string) =>
+      this.#report(
+        type,
+        path,
+        `${writer.name} changed from ${describe(writer, before)} to ${describe(reader, after)}`,
+      )
+    if (before !== after) changed('FIELD_KIND_CHANGED')
+    else if (before === 'map') this.#pair(writer, reader)
+    else if (before !== 'scalar') {
+      // The messages may be in other packages, but must have the same name there.
+      if (this.#writer.localName(writer.typeName) === this.#reader.localName(reader.typeName))
+        this.#pair(writer, reader)
+      else changed('FIELD_NAMED_TYPE_CHANGED')
+    } else if (encodingOf(writer) !== encodingOf(reader)) changed('FIELD_SCALAR_KIND_CHANGED')
+    else if (
+      encodingOf(writer) !== Type.STRING &&
+      (writer.label === Label.REPEATED) !== (reader.label === Label.REPEATED)
     )
-    const origins = members.map(one => oneofOf(writer, before.get(one.number)) ?? one.number)
-    if (new Set(origins).size <= 1) return []
-    const single = origins.filter(origin => typeof origin === 'number').length
-    return single > 1
-      ? [problem('MULTIPLE_FIELDS_MOVED_TO_ONEOF', `${path}/${name}`, 'several fields moved into the oneof')]
-      : [problem('FIELD_MOVED_TO_EXISTING_ONEOF', `${path}/${name}`, 'a field moved into an existing oneof')]
-  })
+      this.#report('FIELD_NUMERIC_LABEL_CHANGED', path, `${writer.name} is repeated in one schema only`)
+  }
+
+  #pair({ typeName: writer }: Field, { typeName: reader }: Field): void {
+    if (this.#writer.find(writer) !== undefined && this.#reader.find(reader) !== undefined)
+      this.#pairs.set(`${writer} ${reader}`, [writer, reader])
+  }
+
+  /** Finds oneofs that join fields that could be set together before, and oneofs that lose some of their fields. */
+  #oneofs(writer: Indexed, reader: Indexed, path: string): void {
+    const [before, after] = [oneofsOf(writer.message), oneofsOf(reader.message)]
+    for (const [name, members] of after) {
+      const moved = members.flatMap(({ number }) => writer.fields.get(number) ?? [])
+      if (new Set(moved.map(field => oneofIndexOf(field) ?? field)).size <= 1) continue
+      if (moved.filter(field => oneofIndexOf(field) === undefined).length > 1)
+        this.#report(
+          'MULTIPLE_FIELDS_MOVED_TO_ONEOF',
+          `${path}/${name}`,
+          'several fields moved into the oneof',
+        )
+      else
+        this.#report(
+          'FIELD_MOVED_TO_EXISTING_ONEOF',
+          `${path}/${name}`,
+          'a field moved into an existing oneof',
+        )
+    }
+    for (const [name, members] of before) {
+      const removed = members.filter(({ number }) => !reader.fields.has(number))
+      if (removed.length < members.length || after.has(name))
+        for (const field of removed)
+          this.#report(
+            'ONEOF_FIELD_REMOVED',
+            `${path}/${field.number}`,
+            `${field.name} was removed from its oneof`,
+          )
+    }
+  }
+
+  #path(fullName: string): string {
+    return `#/${this.#writer.localName(fullName).replaceAll('.', '/')}`
+  }
+
+  #report(type: string, path: string, problem: string): void {
+    if (this.#found.length < maxReasons) this.#found.push({ type, description: `${path}: ${problem}` })
+  }
 }
 
-function problem(type: string, path: string, text: string): Incompatibility {
-  return { type, description: `${path}: ${text}` }
+type Kind = 'scalar' | 'message' | 'group' | 'map'
+
+function kindOf({ type, options }: Field, entry: Message | undefined, file: File): Kind {
+  if (entry !== undefined) return 'map'
+  if (type !== Type.MESSAGE) return type === Type.GROUP ? 'group' : 'scalar'
+  const encoding = options?.features?.messageEncoding || file.options?.features?.messageEncoding
+  return encoding === FeatureSet_MessageEncoding.DELIMITED ? 'group' : 'message'
+}
+
+function describe({ type, typeName }: Field, kind: Kind): string {
+  if (kind === 'map') return 'a map'
+  return `${kind === 'group' ? 'the group ' : ''}${typeName || keywordOf(type)}`
+}
+
+function encodingOf({ type }: Field): Type {
+  return sameEncoding.find(row => row.includes(type))?.[0] ?? type
+}
+
+function isRequired({ label, options }: Field): boolean {
+  return (
+    label === Label.REQUIRED || options?.features?.fieldPresence === FeatureSet_FieldPresence.LEGACY_REQUIRED
+  )
+}
+
+function oneofsOf({ field, oneofDecl }: Message): Map<string | undefined, Field[]> {
+  const members = field.filter(one => oneofIndexOf(one) !== undefined)
+  return Map.groupBy(members, ({ oneofIndex }) => oneofDecl[oneofIndex]?.name)
 }

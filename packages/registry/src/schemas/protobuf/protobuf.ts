@@ -1,39 +1,85 @@
-import type { ParsedSchema } from '../schema.ts'
-import { messagesOf, type ProtoSide, protoIncompatibilities } from './comparison.ts'
-import { fileFromBase64, fileFromText, fileToBase64 } from './reading.ts'
-import { protoText } from './text.ts'
+import { create, toBinary } from '@bufbuild/protobuf'
+import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
+import { InvalidSchemaError, type ParsedSchema, type Schema } from '../schema.ts'
+import { protoIncompatibilities } from './comparison.ts'
+import type { File } from './descriptors.ts'
+import { isDescriptor, type Linked, link } from './linker.ts'
+import { parseFile } from './parser.ts'
+import { keptEntryComment, printFile } from './printer.ts'
+import { defectsOf } from './validation.ts'
 
-/**
- * Parses a `.proto` file, or its descriptor in base64. `references` are the texts of the files that it imports, by the names that it
- * imports.
- */
-export function parseProtobuf(text: string, references: ReadonlyMap<string, string>): ParsedSchema {
-  const described = fileFromBase64(text)
-  const file = described ?? fileFromText(text, references)
-  const others = [...references.values()].map(one => fileFromText(one, references))
-  const side = { file, messages: messagesOf([...others, file]) }
-  return new ProtobufSchema(side, described === null ? text : protoText(file))
-}
-
-class ProtobufSchema implements ParsedSchema {
+/** A `.proto` file, given as text or as its descriptor in base64. */
+export class ProtobufSchema implements Schema {
   readonly type = 'PROTOBUF'
   readonly text: string
-  readonly #side: ProtoSide
+  readonly defects: readonly string[]
+  readonly #linked: Linked
+  #identity: string | undefined
+  #meaning: string | undefined
 
-  constructor(side: ProtoSide, text: string) {
-    this.#side = side
-    this.text = text
+  /** `references` are the schemas that it may import, by file name. */
+  constructor(source: string, references: ReadonlyMap<string, string>) {
+    this.#linked = link(source, references)
+    this.defects = [...this.#linked.defects, ...defectsOf(this.#linked.file)]
+    this.text = isDescriptor(source) ? checked(printFile(this.#linked) ?? this.#serialized()) : source
+  }
+
+  /** Clients write the same file in several ways: as text, with or without comments, or as a descriptor. */
+  get identity(): string {
+    this.#identity ??= printFile(this.#linked, { order: 'oneofs last' }) ?? this.#serialized()
+    return this.#identity
   }
 
   get meaning(): string {
-    return protoText(this.#side.file)
+    this.#meaning ??= printFile(this.#linked, { order: 'sorted' }) ?? this.#serialized()
+    return this.#meaning
+  }
+
+  /**
+   * With `normalize.schemas`, Java's serializer sends text that declares the entry types of maps, but does not count them in the
+   * message indexes of its records. Other clients send descriptors, and count them.
+   */
+  get normalizedForClient(): string {
+    if (this.text.includes(keptEntryComment)) return this.meaning
+    return printFile(this.#linked, { order: 'sorted', foldsMaps: true }) ?? this.meaning
   }
 
   formatted(format: string): string {
-    return format === 'serialized' ? fileToBase64({ name: 'default', ...this.#side.file }) : this.text
+    return format === 'serialized' ? this.#serialized() : this.text
+  }
+
+  hasField(name: string): boolean {
+    return this.#linked.file.messageType.some(({ field }) => field.some(one => one.name === name))
   }
 
   whyUnreadable(writer: ParsedSchema) {
-    return protoIncompatibilities(this.#side, (writer as ProtobufSchema).#side)
+    return protoIncompatibilities(this.#linked, (writer as ProtobufSchema).#linked)
+  }
+
+  #serialized(): string {
+    const file = named(this.#linked.file, 'default')
+    return Buffer.from(toBinary(FileDescriptorProtoSchema, file)).toString('base64')
+  }
+}
+
+/** Returns a FileDescriptorSet with the imports of a schema, and the schema's own file last. */
+export function descriptorSetOf(source: string, references: ReadonlyMap<string, string>): Uint8Array {
+  const { file, imports } = link(source, references)
+  const files = [...imports, ['default', file] as const].map(([name, one]) => named(one, name))
+  return toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: files }))
+}
+
+function named(file: File, name: string): File {
+  return Object.assign(create(FileDescriptorProtoSchema), file, { name })
+}
+
+/** A descriptor can hold what the language forbids, such as a name with a space. Such text must never be stored. */
+function checked(text: string): string {
+  try {
+    if (!isDescriptor(text)) parseFile(text)
+    return text
+  } catch (error) {
+    if (!(error instanceof InvalidSchemaError)) throw error
+    throw new InvalidSchemaError(`the descriptor does not describe a valid .proto file: ${error.message}`)
   }
 }

@@ -1,0 +1,134 @@
+import { errors, RegistryError } from '../errors.ts'
+import type { Reference, Schema } from '../schemas/schema.ts'
+import { hasVersion, isSameContract, merged, withVersion } from '../store/contracts.ts'
+import type { StoredSchema } from '../store/records.ts'
+import type { SchemaContent } from '../store/state.ts'
+import { referredFrom } from '../subjects.ts'
+import { type Facts, parseStored } from './facts.ts'
+
+/** A schema that a client sends. */
+export interface GivenSchema extends SchemaContent {
+  /** Only for copies from another registry, in the mode IMPORT. */
+  readonly id?: number | undefined
+  /** `latest`: the schema must become the newest version, even if an older one has it. */
+  readonly version?: number | 'latest' | undefined
+  /** Whether schemas that mean the same count as one. */
+  readonly normalize?: boolean | undefined
+  /** Whether to skip the compatibility check. */
+  readonly force?: boolean | undefined
+}
+
+/** A client's schema, parsed and in the form in which it would be stored. */
+export interface Candidate {
+  readonly subject: string
+  readonly content: SchemaContent
+  readonly schema: Schema
+  readonly isNormalized: boolean
+}
+
+export function candidateOf(
+  { state, parsed, defaultLevel }: Facts,
+  subject: string,
+  given: GivenSchema,
+): Candidate {
+  // Without a text, a client changes only the metadata or rules of the newest version.
+  const source = given.schema.trim() === '' ? state.latest(subject) : given
+  if (source === null) throw errors.invalidSchema('it is empty')
+  const references = (source.references ?? []).map(reference => {
+    const used = state.version(referredFrom(subject, reference.subject), reference.version)
+    if (used === null)
+      throw errors.invalidSchema(
+        `the reference ${reference.name} leads to version ${reference.version} of ${reference.subject}, which does not exist`,
+      )
+    // Version -1 is pinned now, so that the schema keeps its meaning when the other subject changes.
+    return { ...reference, version: used.version }
+  })
+  const schema = parsed.parse(subject, { ...source, references })
+  const isNormalized =
+    state.modeFor(subject) !== 'IMPORT' &&
+    (given.normalize || state.configFor(subject, defaultLevel).normalize === true)
+  const normalized = () => (given.normalize ? schema.normalizedForClient : schema.meaning)
+  const content = {
+    schemaType: schema.type,
+    // Avro needs its references in the order of their dependencies.
+    ...(references.length > 0 && {
+      references: isNormalized && schema.type !== 'AVRO' ? sorted(references) : references,
+    }),
+    ...merged(given),
+    schema: isNormalized ? normalized() : schema.text,
+  }
+  return { subject, content, schema, isNormalized }
+}
+
+/** Adds the metadata and rules that a new version takes over from the previous one and from the subject's configuration. */
+export function withInherited({ state, defaultLevel }: Facts, candidate: Candidate): Candidate {
+  const { subject, content } = candidate
+  const config = state.configFor(subject, defaultLevel)
+  const previous = state.latest(subject)
+  const contract = merged(
+    { metadata: config.defaultMetadata, ruleSet: config.defaultRuleSet },
+    { metadata: content.metadata ?? previous?.metadata, ruleSet: content.ruleSet ?? previous?.ruleSet },
+    { metadata: config.overrideMetadata, ruleSet: config.overrideRuleSet },
+  )
+  const { schema, ...head } = content
+  return { ...candidate, content: { ...head, ...contract, schema } }
+}
+
+/** Records the version in the metadata, if the client names one or the subject's metadata already has one. */
+export function numbered(content: SchemaContent, given: GivenSchema, version: number): SchemaContent {
+  return given.version !== undefined || hasVersion(content) ? withVersion(content, version) : content
+}
+
+/** Returns the newest of these versions that has the candidate's schema, references, metadata and rules. */
+export function findAmong(
+  facts: Facts,
+  candidate: Candidate,
+  versions: readonly StoredSchema[],
+): StoredSchema | null {
+  const { subject, content, schema, isNormalized } = candidate
+  const referencesOf = ({ references = [] }: SchemaContent) =>
+    JSON.stringify(sorted(references).map(one => [one.name, referredFrom(subject, one.subject), one.version]))
+  const references = referencesOf(content)
+  const related = versions.filter(
+    one => (one.schemaType ?? 'AVRO') === schema.type && isSameContract(content, one),
+  )
+  const exact = related.findLast(one => one.schema === content.schema && referencesOf(one) === references)
+  if (exact !== undefined) return exact
+  const isEquivalent = (one: StoredSchema) => {
+    const hasSameReferences = referencesOf(one) === references
+    // An Avro client may spell out the types that the stored schema refers to.
+    const mayBeResolved = schema.type === 'AVRO' && content.references === undefined && !hasSameReferences
+    if (!mayBeResolved && !(hasSameReferences && (isNormalized || schema.type === 'PROTOBUF'))) return false
+    const stored = parseStored(facts, one)
+    if (stored instanceof RegistryError) return false
+    if (mayBeResolved) return stored.formatted('resolved') === schema.text
+    return isNormalized ? stored.meaning === content.schema : stored.identity === schema.identity
+  }
+  return related.findLast(isEquivalent) ?? null
+}
+
+/** Throws if a new schema has a defect that the subject's newest version does not have as well. */
+export function checkValid(facts: Facts, { subject, content, schema }: Candidate): void {
+  const { state, defaultLevel } = facts
+  if (state.configFor(subject, defaultLevel).validateNewSchemas === false) return
+  const deleted = content.references?.find(
+    one => state.version(referredFrom(subject, one.subject), one.version)?.deleted,
+  )
+  if (deleted !== undefined)
+    throw errors.invalidSchema(
+      `the reference ${deleted.name} leads to version ${deleted.version} of ${deleted.subject}, which is deleted`,
+    )
+  if (schema.defects.length === 0) return
+  const latest = state.latest(subject)
+  const previous = latest === null ? null : parseStored(facts, latest)
+  const tolerated = new Set(previous === null || previous instanceof RegistryError ? [] : previous.defects)
+  const defect = schema.defects.find(one => !tolerated.has(one))
+  if (defect !== undefined) throw errors.invalidSchema(defect)
+}
+
+function sorted(references: readonly Reference[]): Reference[] {
+  const order = (a: string, b: string) => Number(a > b) - Number(a < b)
+  return references.toSorted(
+    (a, b) => order(a.subject, b.subject) || a.version - b.version || order(a.name, b.name),
+  )
+}

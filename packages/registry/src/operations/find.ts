@@ -1,0 +1,67 @@
+// Finds stored versions. As in Confluent's registry, a subject that names no context is also looked for in the other contexts.
+import { errors, RegistryError } from '../errors.ts'
+import type { StoredSchema } from '../store/records.ts'
+import type { SchemaState } from '../store/state.ts'
+import { defaultContext, nameOf, placeOf } from '../subjects.ts'
+import type { GivenSchema } from './candidate.ts'
+import type { Facts } from './facts.ts'
+import { lookUp } from './register.ts'
+
+export function findVersion(
+  state: SchemaState,
+  subject: string,
+  version: number | 'latest',
+  withDeleted: boolean,
+): StoredSchema {
+  const found = namesakes(state, subject)
+    .map(name => (version === 'latest' ? state.latest(name) : state.version(name, version)))
+    .find(one => one !== null && (withDeleted || !one.deleted))
+  if (found != null) return found
+  checkExists(state, subject, withDeleted)
+  throw errors.versionNotFound(version)
+}
+
+/** Finds the version that has a schema. */
+export function findSchema(
+  facts: Facts,
+  subject: string,
+  given: GivenSchema,
+  withDeleted: boolean,
+): StoredSchema {
+  for (const name of namesakes(facts.state, subject))
+    try {
+      const found = facts.state.versions(name).length === 0 ? null : lookUp(facts, name, given, withDeleted)
+      if (found !== null) return found
+    } catch (error) {
+      // Another context may lack the schema's references.
+      if (name === subject || !(error instanceof RegistryError)) throw error
+    }
+  checkExists(facts.state, subject, withDeleted)
+  throw errors.schemaNotFound()
+}
+
+/** Finds a version with an id. Each context has its own ids, so `subject` names the subject or the context that the id is from. */
+export function findId(state: SchemaState, id: number, subject = ''): StoredSchema {
+  const { context, subject: name } = placeOf(subject)
+  const best = (versions: readonly StoredSchema[]) =>
+    versions.findLast(({ deleted }) => !deleted) ?? versions.at(-1)
+  const inSubject = (name === '' ? [] : namesakes(state, nameOf({ context, subject: name })))
+    .map(one => best(state.withId(placeOf(one).context, id).filter(stored => stored.subject === one)))
+    .find(one => one !== undefined)
+  const found =
+    inSubject ?? (name === '' || context === defaultContext ? best(state.withId(context, id)) : undefined)
+  if (found === undefined) throw errors.schemaNotFound(id)
+  return found
+}
+
+export function checkExists(state: SchemaState, subject: string, withDeleted: boolean): void {
+  if (!state.versions(subject).some(({ deleted }) => withDeleted || !deleted))
+    throw errors.subjectNotFound(subject)
+}
+
+function namesakes(state: SchemaState, name: string): string[] {
+  const { context, subject } = placeOf(name)
+  return context === defaultContext
+    ? [name, ...state.contexts.map(other => nameOf({ context: other, subject }))]
+    : [name]
+}

@@ -1,0 +1,41 @@
+/**
+ * A schema without its annotations, with references resolved, and in the terms of draft 2020-12 whichever draft it was written in.
+ * Schemas can refer to themselves, so subschemas form a graph.
+ */
+export class Subschema {
+  /** The keywords whose values are not schemas. */
+  readonly values = new Map<string, unknown>()
+  /** The keywords that the comparison does not understand. */
+  unknown: Map<string, unknown> | undefined
+  /** The schemas of each keyword, by property name or index. A single schema has the empty key. */
+  children: Map<string, ReadonlyMap<string, Subschema>> | undefined
+  hasDefault = false
+
+  set(keyword: string, children: Iterable<readonly [string, Subschema]>): this {
+    this.children ??= new Map()
+    this.children.set(keyword, new Map(children))
+    return this
+  }
+
+  has(keyword: string): boolean {
+    return this.values.has(keyword) || this.children?.has(keyword) === true
+  }
+
+  one(keyword: string): Subschema | undefined {
+    return this.children?.get(keyword)?.get('')
+  }
+
+  list(keyword: string): Subschema[] {
+    return [...this.map(keyword).values()]
+  }
+
+  map(keyword: string): ReadonlyMap<string, Subschema> {
+    return this.children?.get(keyword) ?? none
+  }
+}
+
+const none: ReadonlyMap<string, Subschema> = new Map()
+
+/** The schemas `true` and `false`. */
+export const [anything, nothing] = [new Subschema(), new Subschema()]
+nothing.values.set('enum', [])

@@ -1,0 +1,83 @@
+import { InvalidSchemaError } from '../schema.ts'
+import { type Enum, eachMessage, type Field, type File, type Message, scopeOf } from './descriptors.ts'
+
+/** Longest full name. Each name repeats its scope, so without a limit memory would grow faster than the text. */
+const maxNameLength = 2_000
+
+export interface Extension {
+  readonly field: Field
+  readonly fullName: string
+}
+
+/** The names that a file and its imports define. Full names begin with a dot. */
+export class Symbols {
+  readonly messages = new Map<string, { readonly message: Message; readonly file: File }>()
+  readonly enums = new Map<string, Enum>()
+  readonly extensions = new Map<string, Extension>()
+  #extensionsByNumber: Map<string, Extension> | undefined
+
+  /** Of two definitions of a name, the later file wins. */
+  constructor(files: Iterable<File>) {
+    for (const file of files) {
+      this.#add(file, scopeOf(file))
+      eachMessage(file, (message, fullName) => {
+        this.messages.set(fullName, { message, file })
+        this.#add(message, fullName)
+      })
+    }
+  }
+
+  #add({ enumType, extension }: File | Message, scope: string): void {
+    if (scope.length > maxNameLength)
+      throw new InvalidSchemaError(
+        `the name ${scope.slice(1, 60)}… is longer than ${maxNameLength} characters`,
+      )
+    for (const type of enumType) this.enums.set(`${scope}.${type.name}`, type)
+    for (const field of extension) {
+      const fullName = `${scope}.${field.name}`
+      this.extensions.set(fullName, { field, fullName })
+    }
+  }
+
+  /** Returns the full name of a message or enum. As in protoc, the innermost scope that has the first part of the name decides. */
+  resolveType(name: string, scope: string): string | undefined {
+    const isType = (fullName: string) => this.messages.has(fullName) || this.enums.has(fullName)
+    if (name.startsWith('.')) return isType(name) ? name : undefined
+    const [first] = name.split('.', 1)
+    for (let at = scope; ; at = outer(at)) {
+      if (isType(`${at}.${name}`)) return `${at}.${name}`
+      if (at === '' || (first !== name && this.messages.has(`${at}.${first}`))) return undefined
+    }
+  }
+
+  resolveExtension(name: string, scope: string): Extension | undefined {
+    if (name.startsWith('.')) return this.extensions.get(name)
+    for (let at = scope; ; at = outer(at)) {
+      const found = this.extensions.get(`${at}.${name}`)
+      if (found !== undefined || at === '') return found
+    }
+  }
+
+  /** Finds an extension of a message. All files must be linked by then. */
+  extensionOf(extendee: string, number: number): Extension | undefined {
+    this.#extensionsByNumber ??= new Map(
+      this.extensions.values().map(one => [`${one.field.extendee} ${one.field.number}`, one]),
+    )
+    return this.#extensionsByNumber.get(`${extendee} ${number}`)
+  }
+
+  /** Returns a type's name relative to its package, unless that could mean another type in `scope`. */
+  shortName(fullName: string, scope: string, packageScope: string): string {
+    if (!fullName.startsWith(`${packageScope}.`)) return fullName
+    const short = fullName.slice(packageScope.length + 1)
+    return this.resolveType(short, scope) === fullName && !keywords.test(short) ? short : fullName
+  }
+}
+
+/** A type with one of these names needs its full name, or the parser takes it for a keyword. */
+const keywords =
+  /^(message|enum|extend|extensions|option|oneof|reserved|optional|required|repeated|group|stream|double|float|bool|string|bytes|(u?int|sint|s?fixed)(32|64))\b/
+
+function outer(scope: string): string {
+  return scope.slice(0, Math.max(0, scope.lastIndexOf('.')))
+}
