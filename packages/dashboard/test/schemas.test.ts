@@ -37,6 +37,15 @@ const parcel = `syntax = "proto3";
   message Loss { string reason = 1; }`
 const place = 'syntax = "proto3"; package shop; message Place { string town = 1; }'
 const moment = 'syntax = "proto3"; message Moment { int64 seconds = 1; int32 nanos = 2; }'
+/** As a registry stores the descriptor that Python's serializer sends. */
+const event = `syntax = "proto3"; import "google/type/money.proto"; import "google/protobuf/descriptor.proto";
+  extend google.protobuf.FieldOptions { bool personal = 50001; }
+  message Event {
+    repeated TagsEntry tags = 1;
+    message TagsEntry { option map_entry = true; string key = 1; string value = 2; }
+    message Paid { string order = 1 [(personal) = true]; optional google.type.Money total = 2; }
+    message Refunded { string reason = 1; }
+  }`
 
 let registry: Awaited<ReturnType<typeof registryWith>>
 let schemas: Schemas
@@ -58,6 +67,8 @@ before(async () => {
     },
     { subject: 'moments-value', schemaType: 'PROTOBUF', schema: moment },
     { subject: 'notes-value', schemaType: 'JSON', schema: '{"type":"object"}' },
+    { subject: 'events-value', schemaType: 'PROTOBUF', schema: event },
+    { subject: 'nanos-value', schema: '{"type":"long","logicalType":"timestamp-nanos"}' },
   ])
   schemas = new Schemas(new RegistryClient(registry.url))
 })
@@ -90,11 +101,28 @@ test('Protocol Buffers are written from JSON and read as JSON', async () => {
   assert.equal((await read(item))!.text, '{"name":"x"}', 'a message within the first one')
 })
 
+test('the entry type of a map counts in message indexes, and built-in imports need no reference', async () => {
+  const paid = Buffer.from([0, 0, 0, 0, 7, 4, 0, 2, 10, 1, 0x78])
+  assert.equal((await read(paid))!.text, '{"order":"x"}')
+  assert.equal(
+    (await read(await schemas.write('events-value', '{"tags":{"a":"b"}}')))!.text,
+    '{"tags":{"a":"b"}}',
+  )
+})
+
+test('an Avro long with a logical type keeps all its digits', async () => {
+  assert.equal(
+    (await read(await schemas.write('nanos-value', '1790000000123456789')))!.text,
+    '1790000000123456789',
+  )
+})
+
 test('records of stream applications are decoded', async () => {
   const own = schemasInMemory()
   const bytes = avro<{ cents: number }>(own, 'money', money as never).serialize({ cents: 5 })
   assert.equal((await read(Buffer.from(bytes)))!.text, '{"cents":5}')
-  for (let id = 2; id <= 5; id++) own.register('moments', `version ${id}`)
+  // The writer's file gets the next id, which is that of Moment in the other registry.
+  for (let id = 2; id <= 4; id++) own.register('others', `version ${id}`)
   const moments = protobuf<typeof TimestampSchema>(own, 'moments', TimestampSchema)
   const value: Timestamp = create(TimestampSchema, { seconds: 7n })
   // Timestamp is the first message of its file, and has the fields of Moment.

@@ -40,7 +40,7 @@ test('the type of values follows from the schema', () => {
   assert.deepEqual(both, ['hi', 0])
 })
 
-test('a file of Protocol Buffers is registered with the first record, if the subject has no schema', () => {
+test('a file of Protocol Buffers is registered once, with the first record', () => {
   const registered: string[] = []
   const memory = schemasInMemory()
   const registry = {

@@ -14,13 +14,14 @@ interface RegisteredSchema {
 export async function registryWith(schemas: readonly RegisteredSchema[]) {
   const asked: string[] = []
   const server = createServer((request, response) => {
-    asked.push(request.url!)
-    const [, kind, name, , version] = request.url!.split('/').map(decodeURIComponent)
+    const [path] = request.url!.split('?') as [string]
+    asked.push(path)
+    const [, kind, name, id, version] = path.split('/').map(decodeURIComponent)
     const all = schemas.map((schema, index) => ({ ...schema, id: index + 1 }))
     const versions = all.filter(({ subject }) => subject === name)
     const found =
       kind === 'schemas'
-        ? all[Number(request.url!.split('/')[3]) - 1]
+        ? all[Number(id) - 1]
         : version === 'latest'
           ? versions.at(-1)
           : versions[Number(version) - 1]

@@ -57,7 +57,7 @@ export class EmbeddedRegistry {
     const isWelcome =
       this.#protection === null || headers.authorization === `Basic ${Buffer.from(login).toString('base64')}`
     if (!isWelcome) return { status: 401, body: 'Unauthorized: log in as the user of `cluster.access`' }
-    return this.#server.answerDirectly({ method, path: new URL(url).pathname, body })
+    return this.#server.answerDirectly({ method, path: url.slice(new URL(url).origin.length), body })
   }
 
   async stop(): Promise<void> {

@@ -2,7 +2,7 @@ import { DamagedRecordsError, type Fetched, type RecordCursor } from '@vivarium/
 import type { MessageEvent, MessageQuery, MessageView } from '../api/messages.ts'
 import { contentOf } from './content.ts'
 import type { Mask } from './people/masks.ts'
-import type { Schemas } from './schemas/schemas.ts'
+import { type Schemas, subjectsOf, type TopicSubjects } from './schemas/schemas.ts'
 import { WordFinder } from './word-finder.ts'
 
 /** Longer keys and values are shown in full when the user opens them. */
@@ -52,6 +52,7 @@ export class Search {
   async *look({ topic, partition, records }: Fetched, end: number): AsyncGenerator<MessageEvent> {
     const messages: MessageView[] = []
     const mask = this.#maskOf(topic)
+    const subjects = subjectsOf(topic)
     while (!this.isFull) {
       try {
         if (!records.next() || records.offset >= end) break
@@ -65,11 +66,14 @@ export class Search {
       this.#bytes += records.valueEnd - records.valueStart
       if (!this.#finder.mayMatch(records) && !this.#mayHaveSchema(records)) continue
       // Waits only for schemas that are new, so that a search stays as fast as without them.
-      for (const part of [records.key, records.value])
-        if (this.#schemas?.isNew(part) && this.#unknownSchemas < maxUnknownSchemas)
-          if (!(await this.#schemas.learn(part))) this.#unknownSchemas++
+      for (const [part, subject] of [
+        [records.key, subjects.key],
+        [records.value, subjects.value],
+      ] as const)
+        if (this.#schemas?.isNew(part, subject) && this.#unknownSchemas < maxUnknownSchemas)
+          if (!(await this.#schemas.learn(part, subject))) this.#unknownSchemas++
       // Masked before the search, which could otherwise find out what is hidden.
-      const record = decoded(records, this.#schemas, mask)
+      const record = decoded(records, this.#schemas, subjects, mask)
       if (!this.#matches(record)) continue
       this.#found++
       messages.push(view(partition, records, record, this.#valueBytes))
@@ -117,10 +121,15 @@ export interface Searched {
 }
 
 /** The record with key and value decoded to JSON, if their schemas are known, and without hidden fields. */
-export function decoded(record: RecordCursor, schemas: Schemas | null, mask: Mask | null): Searched {
+export function decoded(
+  record: RecordCursor,
+  schemas: Schemas | null,
+  subjects: TopicSubjects,
+  mask: Mask | null,
+): Searched {
   const { key, value } = record
-  const readKey = key === null ? null : schemas?.read(key)
-  const readValue = value === null ? null : schemas?.read(value)
+  const readKey = key === null ? null : schemas?.read(key, subjects.key)
+  const readValue = value === null ? null : schemas?.read(value, subjects.value)
   if (readKey == null && readValue == null && mask === null) return record
   const found = {
     key: readKey?.bytes ?? key,

@@ -18,7 +18,7 @@ import { readable } from './broker-pings.ts'
 import { RequestError } from './http.ts'
 import { decoded, type MaskedQuery, Search, view, wholeBytes } from './message-search.ts'
 import { readAt } from './read-at.ts'
-import type { Schemas } from './schemas/schemas.ts'
+import { type Schemas, subjectsOf } from './schemas/schemas.ts'
 import { readStretches, type Stretch } from './stretches.ts'
 
 /** A backward search reads this many records of each partition first, then four times as many. */
@@ -102,12 +102,13 @@ export class Messages {
     for await (const fetched of readStretches(this.#cluster, [place], new AbortController().signal))
       while (fetched.records.next())
         if (fetched.records.offset === offset) {
-          await this.#schemas?.learn(fetched.records.key)
-          await this.#schemas?.learn(fetched.records.value)
+          const subjects = subjectsOf(topic)
+          await this.#schemas?.learn(fetched.records.key, subjects.key)
+          await this.#schemas?.learn(fetched.records.value, subjects.value)
           return view(
             partition,
             fetched.records,
-            decoded(fetched.records, this.#schemas, maskOf(topic)),
+            decoded(fetched.records, this.#schemas, subjects, maskOf(topic)),
             wholeBytes,
           )
         }

@@ -1,9 +1,6 @@
-import avsc, { type Resolver, type Schema, type Type } from 'avsc'
+import avsc, { type ForSchemaOptions, type Resolver, type Schema, type Type } from 'avsc'
 
-/**
- * Reads longs that exceed a number's precision as bigints. This takes twice as long as the library's own type, which refuses
- * them.
- */
+/** Reads longs that exceed a number's precision as bigints. This takes twice as long as `SmallLong`. */
 const largeLong = avsc.types.LongType.__with({
   fromBuffer: (bytes: Buffer) => {
     const value = bytes.readBigInt64LE()
@@ -20,26 +17,79 @@ const largeLong = avsc.types.LongType.__with({
   compare: (a: bigint, b: bigint) => (a < b ? -1 : a > b ? 1 : 0),
 })
 
+interface Tap {
+  readLong(): number
+  writeLong(value: number): void
+}
+
+/** avsc doubles a long to encode it, which rounds those beyond ±2⁵² although it accepts them. This type leaves them to `largeLong`. */
+class SmallLong extends avsc.types.LongType {
+  _read(tap: Tap): number {
+    return small(tap.readLong())
+  }
+
+  _write(tap: Tap, value: number): void {
+    tap.writeLong(small(value))
+  }
+}
+
+function small(value: number): number {
+  if (Number.isInteger(value) && Math.abs(value) < 2 ** 52) return value
+  throw new RangeError('not a small long')
+}
+
+const smallLong = new SmallLong()
+
+function typeNameOf(schema: unknown): unknown {
+  return typeof schema === 'string' ? schema : (schema as { type?: unknown } | null)?.type
+}
+
+/** Builds a type in which every long is `long`, also one with a logical type or other attributes. */
+function typeOf(schema: Schema, long: Type): Type {
+  const typeHook = (part: Schema, options: Partial<ForSchemaOptions>) => {
+    if (!Array.isArray(part)) return typeNameOf(part) === 'long' ? long : undefined
+    // avsc wraps the values of unions with several kinds of numbers, but does not count a custom long as one.
+    const numbers = part.filter(branch =>
+      ['int', 'long', 'float', 'double'].includes(typeNameOf(branch) as string),
+    )
+    if (numbers.length <= 1) return undefined
+    return avsc.Type.forSchema(part.map(branch => avsc.Type.forSchema(branch, options)) as never, {
+      wrapUnions: true,
+    })
+  }
+  return avsc.Type.forSchema(schema, { typeHook })
+}
+
 /** Writes and reads values of one schema. */
 export class AvroCodec {
   readonly #type: Type
   readonly #schema: Schema
   #largeType: Type | null = null
   /** Resolvers for values that were written with other schemas. */
-  readonly #resolvers = new Map<Type, Resolver>()
+  readonly #resolvers = new WeakMap<Type, Resolver | undefined>()
 
   constructor(schema: Schema) {
     this.#schema = schema
-    this.#type = avsc.Type.forSchema(schema)
+    try {
+      this.#type = typeOf(schema, smallLong)
+    } catch {
+      // Either a default is a large long, or the schema is invalid, and then this throws an error that explains it.
+      this.#type = this.#large
+    }
   }
 
-  /** Confluent's serialisers write a value of type `bytes` without its length. */
+  /** A writer's defaults play no part in reading, and avsc refuses some that registries accept. */
+  static ofWriter(schema: unknown): AvroCodec {
+    return new AvroCodec(withoutDefaults(schema) as Schema)
+  }
+
+  /** Confluent's serializers write a value of type `bytes` without its length. */
   get #isPlain(): boolean {
     return this.#type.typeName === 'bytes'
   }
 
   get #large(): Type {
-    this.#largeType ??= avsc.Type.forSchema(this.#schema, { registry: { long: largeLong } })
+    this.#largeType ??= typeOf(this.#schema, largeLong)
     return this.#largeType
   }
 
@@ -55,7 +105,12 @@ export class AvroCodec {
 
   /** Reads a value that `writer` has written, and converts it to this schema. */
   read(bytes: Buffer, writer: AvroCodec): unknown {
-    if (writer.#isPlain) return bytes
+    // With its length, the value is converted or refused like any other.
+    if (writer.#isPlain) return this.#isPlain ? bytes : this.#read(writer.#type.toBuffer(bytes), writer)
+    return this.#read(bytes, writer)
+  }
+
+  #read(bytes: Buffer, writer: AvroCodec): unknown {
     try {
       return this.#type.fromBuffer(bytes, this.#resolver(this.#type, writer.#type))
     } catch {
@@ -64,12 +119,15 @@ export class AvroCodec {
   }
 
   #resolver(reader: Type, writer: Type): Resolver | undefined {
-    if (reader === writer) return undefined
-    let resolver = this.#resolvers.get(writer)
-    if (resolver === undefined) {
-      resolver = reader.createResolver(writer)
-      this.#resolvers.set(writer, resolver)
-    }
-    return resolver
+    if (!this.#resolvers.has(writer))
+      this.#resolvers.set(writer, reader.equals(writer) ? undefined : reader.createResolver(writer))
+    return this.#resolvers.get(writer)
   }
+}
+
+function withoutDefaults(schema: unknown): unknown {
+  if (Array.isArray(schema)) return schema.map(withoutDefaults)
+  if (typeof schema !== 'object' || schema === null) return schema
+  const entries = Object.entries(schema).filter(([key]) => key !== 'default')
+  return Object.fromEntries(entries.map(([key, value]) => [key, withoutDefaults(value)]))
 }

@@ -1,15 +1,19 @@
 import type { Schema } from 'avsc'
 import { AvroCodec } from './avro-codec.ts'
+import { parseExact, stringifyExact } from './exact-json.ts'
 import type { Format } from './formats.ts'
-import { readId, type SchemaRegistry, withId } from './registry.ts'
+import { type SchemaRegistry, sessionOf } from './registry.ts'
 import type { AvroValue } from './schema-values.ts'
+import { Lazy, remember } from './steps.ts'
+import { hasId, headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Avro with a schema registry, as Confluent's serialisers write it. `subject` is `<topic>-value` or `<topic>-key`. Without a
- * schema, the newest one of the subject is used. Records with older and newer schemas are converted to the one in use. A long
- * beyond ±2⁵³ is a bigint. The type of the values follows from the schema, or is given: `avro<Order>(…)`.
+ * Avro with a schema registry, as Confluent's serializers write it. `subject` is `<topic>-value` or `<topic>-key`. Writing registers
+ * `schema`; reading never does. Without a schema, the newest one of the subject is used. Records with older and newer schemas are
+ * converted to the one in use. A long beyond ±2⁵³ is a bigint. The type of the values follows from the schema, or is given:
+ * `avro<Order>(…)`.
  *
  * @example topic('orders', { value: avro<Order>(schemaRegistry('http://localhost:8081'), 'orders-value') })
  */
@@ -22,30 +26,39 @@ export function avro<T = never, const S extends Schema | undefined = Schema | un
 }
 
 function formatOf(registry: SchemaRegistry, subject: string, schema: Schema | undefined): Format<unknown> {
-  let own: { id: number; codec: AvroCodec } | null = null
-  const writers = new Map<number, AvroCodec>()
-  const learn = () => {
-    if (schema === undefined) {
-      const latest = registry.latest(subject)
-      return { id: latest.id, codec: new AvroCodec(JSON.parse(latest.schema)) }
-    }
-    return { id: registry.register(subject, JSON.stringify(schema)), codec: new AvroCodec(schema) }
-  }
+  const session = sessionOf(registry)
+  let given: AvroCodec | undefined
+  const givenCodec = () => (given ??= new AvroCodec(schema!))
+  const written = new Lazy(function* () {
+    // The schema is checked first, so that one that this client cannot use is never registered.
+    if (schema !== undefined)
+      return { codec: givenCodec(), id: yield* session.register(subject, stringifyExact(schema)) }
+    const latest = yield* session.latest(subject)
+    return { id: latest.id, codec: new AvroCodec(parseExact(latest.schema) as Schema) }
+  })
+  const writers = new Map<number, Lazy<AvroCodec>>()
+  const writerOf = (id: number) => writers.get(id) ?? remember(writers, id, loadWriter(id))
+  const loadWriter = (id: number) =>
+    new Lazy(function* () {
+      return AvroCodec.ofWriter(parseExact(yield* session.find(id, subject)))
+    })
   return {
     name: `avro ${subject}`,
+    prepareSerialize: () => written.prepare(),
     serialize: value => {
-      own ??= learn()
-      return withId(own.id, own.codec.write(value))
+      const { id, codec } = written.get()
+      return withId(id, codec.write(value))
+    },
+    prepareDeserialize: (bytes, start, end) => {
+      if (!hasId(bytes, start, end)) return undefined
+      const writer = writerOf(readId(bytes, start, end))
+      const loading = schema === undefined ? written.prepare() : undefined
+      return loading?.then(() => writer.prepare()) ?? writer.prepare()
     },
     deserialize: (bytes, start, end) => {
-      own ??= learn()
-      const { id, at } = readId(bytes, start, end)
-      let writer = id === own.id ? own.codec : writers.get(id)
-      if (writer === undefined) {
-        writer = new AvroCodec(JSON.parse(registry.find(id)))
-        writers.set(id, writer)
-      }
-      return own.codec.read(bytes.subarray(at, end), writer)
+      const id = readId(bytes, start, end)
+      const reader = schema === undefined ? written.get().codec : givenCodec()
+      return reader.read(bytes.subarray(start + headBytes, end), writerOf(id).get())
     },
   }
 }

@@ -1,6 +1,5 @@
 import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
 import type { FetchAnswer, FetchRequest } from './fetch-answer.ts'
-import { localRegistry } from './local-registries.ts'
 
 /** The request that fetch-worker.ts sends. */
 export interface FetchOrder {
@@ -10,19 +9,16 @@ export interface FetchOrder {
   readonly isDone: Int32Array<SharedArrayBuffer>
 }
 
-const timeoutMs = 10_000
 const script = new URL(
   import.meta.url.endsWith('.ts') ? './fetch-worker.ts' : './fetch-worker.js',
   import.meta.url,
 )
 
 /**
- * Fetches in another thread while this one waits. Reading and writing records is synchronous, which makes it fast, and an unknown
- * schema is rare enough to stop for.
+ * Fetches in another thread while this one waits. Only a format that is used without `prepareSerialize` or `prepareDeserialize`
+ * comes here.
  */
-export function fetchNow(request: FetchRequest): FetchAnswer {
-  const local = localRegistry(request.url)
-  if (local !== undefined) return local(request)
+export function fetchNow(request: FetchRequest, timeoutMs: number): FetchAnswer {
   const { port1, port2 } = new MessageChannel()
   const isDone = new Int32Array(new SharedArrayBuffer(4))
   const workerData: FetchOrder = { request, timeoutMs, port: port2, isDone }

@@ -1,4 +1,5 @@
 import { inspect } from 'node:util'
+import { refuseHidden } from './exact-json.ts'
 
 /** Defines how values of a type are written to a topic. */
 export interface Format<T> extends WriteFormat<T> {
@@ -122,17 +123,6 @@ export function json<T>(schema?: Schema<T>): Format<T> {
     deserialize:
       schema === undefined ? parse : (buffer, start, end) => validated(schema, parse(buffer, start, end)),
   }
-}
-
-/** Refuses promises, Maps and Sets, which JSON writes as `{}` without their content. */
-function refuseHidden(name: string, part: unknown): unknown {
-  const place = name === '' ? '' : ` in '${name}'`
-  if (part instanceof Promise) throw new TypeError(`the promise${place} is no JSON; await it first`)
-  if ((part instanceof Map || part instanceof Set) && part.size > 0)
-    throw new TypeError(
-      `JSON would lose the entries of the ${part.constructor.name}${place}; use an array or a plain object, or a format of your own`,
-    )
-  return part
 }
 
 function validated<T>(schema: Schema<T>, value: unknown): T {

@@ -1,12 +1,16 @@
+import { parseExact, stringifyExact } from './exact-json.ts'
 import type { Format } from './formats.ts'
-import { readId, type SchemaRegistry, withId } from './registry.ts'
+import { type SchemaRegistry, sessionOf } from './registry.ts'
 import type { JsonSchemaValue } from './schema-values.ts'
+import { Lazy } from './steps.ts'
+import { headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * JSON with a schema registry, as Confluent's serialisers write it. The type of the values follows from the schema, or is given:
- * `jsonSchema<Order>(…)`. Like these, it does not validate values: use `json(validator)` for that.
+ * JSON with a schema registry, as Confluent's serializers write it. The type of the values follows from the schema, or is given:
+ * `jsonSchema<Order>(…)`. An integer beyond ±2⁵³ is a bigint; give the type if yours can be that large. Values are not validated: use
+ * `json(validator)` for that.
  *
  * @example topic('notes', { value: jsonSchema(registry, 'notes-value', { type: 'object', properties: { text: { type: 'string' } } }) })
  */
@@ -15,13 +19,16 @@ export function jsonSchema<T = never, const S extends object = object>(
   subject: string,
   schema: S,
 ): Format<[T] extends [never] ? JsonSchemaValue<S> : T> {
-  let id: number | null = null
+  const id = new Lazy(function* () {
+    return yield* sessionOf(registry).register(subject, stringifyExact(schema), { schemaType: 'JSON' })
+  })
   return {
     name: `json schema ${subject}`,
-    serialize: value => {
-      id ??= registry.register(subject, JSON.stringify(schema), { schemaType: 'JSON' })
-      return withId(id, Buffer.from(JSON.stringify(value)))
+    prepareSerialize: () => id.prepare(),
+    serialize: value => withId(id.get(), Buffer.from(stringifyExact(value))),
+    deserialize: (bytes, start, end) => {
+      readId(bytes, start, end)
+      return parseExact(bytes.toString('utf8', start + headBytes, end)) as never
     },
-    deserialize: (bytes, start, end) => JSON.parse(bytes.toString('utf8', readId(bytes, start, end).at, end)),
   }
 }

@@ -1,15 +1,19 @@
 import { type DescFile, type DescMessage, fromBinary, type MessageShape, toBinary } from '@bufbuild/protobuf'
-import { FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
+import { type DescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import type { Format } from './formats.ts'
-import { readId, type SchemaRegistry, withId } from './registry.ts'
-import { UnknownSchemaError } from './registry-requests.ts'
+import { decodeIndexes, encodeIndexes, indexesOf } from './message-indexes.ts'
+import { type SchemaRegistry, sessionOf } from './registry.ts'
+import { inContextOf } from './registry-requests.ts'
+import type { RegistrySession, SchemaDetails } from './registry-session.ts'
+import { Lazy, remember, type Steps } from './steps.ts'
+import { hasId, headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'
 
 /**
- * Protocol Buffers with a schema registry, as Confluent's serialisers write them. `message` comes from the code that
- * `protoc-gen-es` generates. Records are written with the newest schema of the subject; if it has none, the file of the message is
- * registered, with those that it imports.
+ * Protocol Buffers with a schema registry, as Confluent's serializers write them. `message` comes from the code that
+ * `protoc-gen-es` generates. Writing registers the file of the message, with those that it imports. Reading refuses a record whose
+ * message indexes name another type.
  *
  * @example topic('orders', { value: protobuf(schemaRegistry('http://localhost:8081'), 'orders-value', OrderSchema) })
  */
@@ -18,69 +22,85 @@ export function protobuf<D extends DescMessage>(
   subject: string,
   message: D,
 ): Format<MessageShape<D>> {
-  const path = pathOf(message)
-  let id: number | null = null
+  const session = sessionOf(registry)
+  const ownIndexes = encodeIndexes(indexesOf(message))
+  const ownId = new Lazy(function* () {
+    const { schema, details } = yield* withReferences(session, subject, message.file, new Map())
+    return yield* session.register(subject, schema, details)
+  })
+  const writers = new Map<number, Lazy<readonly DescriptorProto[]>>()
+  const writerOf = (id: number) =>
+    writers.get(id) ?? remember(writers, id, new Lazy(() => messagesOf(session, id, subject)))
+  // Fields have numbers, so a record with the indexes of this message needs no schema.
+  const isOwn = (bytes: Buffer, start: number, end: number) =>
+    end - start >= headBytes + ownIndexes.length &&
+    ownIndexes.every((byte, at) => bytes[start + headBytes + at] === byte)
   return {
     name: `protobuf ${message.typeName}`,
+    prepareSerialize: () => ownId.prepare(),
     serialize: value => {
-      id ??= idFor(registry, subject, message.file)
-      return withId(id, path, toBinary(message, value))
+      // toBinary would write the fields of another message that happen to have the same names.
+      if ((value.$typeName ?? message.typeName) !== message.typeName)
+        throw new TypeError(`the value is a ${value.$typeName}, not a ${message.typeName}`)
+      return withId(ownId.get(), ownIndexes, toBinary(message, value))
     },
-    // Fields have numbers, so records can be read without the schema that they were written with.
-    deserialize: (bytes, start, end) =>
-      fromBinary(message, bytes.subarray(endOfPath(bytes, readId(bytes, start, end).at, end), end)),
+    prepareDeserialize: (bytes, start, end) =>
+      !hasId(bytes, start, end) || isOwn(bytes, start, end)
+        ? undefined
+        : writerOf(readId(bytes, start, end)).prepare(),
+    deserialize: (bytes, start, end) => {
+      const id = readId(bytes, start, end)
+      if (isOwn(bytes, start, end))
+        return fromBinary(message, bytes.subarray(start + headBytes + ownIndexes.length, end))
+      const found = decodeIndexes(bytes, start + headBytes, end)
+      if (found === null) throw new TypeError('it has no message indexes after the id of its schema')
+      const name = nameAt(writerOf(id).get(), found.indexes) ?? message.name
+      if (name !== message.name)
+        throw new TypeError(`it holds the message ${name} of schema ${id}, not ${message.name}`)
+      return fromBinary(message, bytes.subarray(found.at, end))
+    },
   }
 }
 
-function idFor(registry: SchemaRegistry, subject: string, file: DescFile): number {
-  try {
-    return registry.latest(subject).id
-  } catch (error) {
-    if (!(error instanceof UnknownSchemaError)) throw error
-    return registerFile(registry, subject, file)
-  }
-}
+/** The files that every registry knows. */
+const builtIn = /^(google\/protobuf\/|confluent\/(meta|type\/decimal)$)/
 
-/** Registers a file after those that it imports, whose subjects have their names. Every registry knows the files of Google's types. */
-function registerFile(registry: SchemaRegistry, subject: string, file: DescFile): number {
-  const imported = file.dependencies.filter(({ name }) => !name.startsWith('google/protobuf/'))
-  const references = imported.map(other => {
-    const name = `${other.name}.proto`
-    registerFile(registry, name, other)
-    return { name, subject: name, version: registry.latest(name).version ?? 1 }
-  })
-  const text = Buffer.from(toBinary(FileDescriptorProtoSchema, file.proto)).toString('base64')
-  return registry.register(subject, text, { schemaType: 'PROTOBUF', references })
-}
-
-/**
- * Identifies the message type of a record: its index in the file, then in each enclosing message. A single zero means the first
- * one.
- */
-function pathOf(message: DescMessage): Buffer {
-  const places: number[] = []
-  for (let at: DescMessage | undefined = message; at !== undefined; at = at.parent)
-    places.unshift((at.parent?.nestedMessages ?? at.file.messages).indexOf(at))
-  if (places.length === 1 && places[0] === 0) return Buffer.from([0])
-  return Buffer.from([places.length, ...places].flatMap(zigzag))
-}
-
-function zigzag(value: number): number[] {
-  const raw = value * 2
-  return raw < 0x80 ? [raw] : [(raw & 0x7f) | 0x80, raw >>> 7]
-}
-
-function endOfPath(bytes: Buffer, start: number, end: number): number {
-  let at = start
-  const next = () => {
-    let value = 0
-    for (let scale = 1; at < end; scale *= 128) {
-      const byte = bytes[at++]!
-      value += (byte & 0x7f) * scale
-      if (byte < 0x80) return value / 2
+/** Registers the imports of a file under their own names, and returns the file as it is registered. `versions` holds those done. */
+function* withReferences(
+  session: RegistrySession,
+  subject: string,
+  file: DescFile,
+  versions: Map<string, number>,
+): Steps<{ schema: string; details: SchemaDetails }> {
+  const references = []
+  for (const imported of file.dependencies.filter(({ name }) => !builtIn.test(name))) {
+    const name = `${imported.name}.proto`
+    if (!versions.has(name)) {
+      const { schema, details } = yield* withReferences(session, subject, imported, versions)
+      yield* session.register(inContextOf(subject, name), schema, details)
+      versions.set(name, yield* session.versionOf(inContextOf(subject, name), schema, details))
     }
-    throw new TypeError('it ends before the message begins')
+    references.push({ name, subject: name, version: versions.get(name)! })
   }
-  for (let left = next(); left > 0; left--) next()
-  return at
+  const schema = Buffer.from(toBinary(FileDescriptorProtoSchema, file.proto)).toString('base64')
+  return { schema, details: { schemaType: 'PROTOBUF', references } }
+}
+
+/** The messages of a writer's file; none if the registry does not return descriptors. */
+function* messagesOf(
+  session: RegistrySession,
+  id: number,
+  subject: string,
+): Steps<readonly DescriptorProto[]> {
+  const schema = yield* session.find(id, subject, 'serialized')
+  if (!/^[A-Za-z0-9+/]+=*$/.test(schema)) return []
+  return fromBinary(FileDescriptorProtoSchema, Buffer.from(schema, 'base64')).messageType
+}
+
+function nameAt(
+  messages: readonly DescriptorProto[],
+  [first, ...rest]: readonly number[],
+): string | undefined {
+  const found = messages[first!]
+  return found === undefined || rest.length === 0 ? found?.name : nameAt(found.nestedType, rest)
 }

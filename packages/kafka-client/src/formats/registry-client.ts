@@ -1,24 +1,26 @@
 import { fetchAnswer } from './fetch-answer.ts'
 import type { SchemaReference, SchemaWithReferences } from './references.ts'
 import {
+  inContextOf,
   type RegistryOptions,
   RegistryRequests,
   UnknownSchemaError,
   versionsOf,
 } from './registry-requests.ts'
+import { runAsync, type Steps } from './steps.ts'
 
 /** A schema as a registry returns it. */
 export interface StoredSchema extends SchemaWithReferences {
   readonly id: number
-  /** Missing for a schema that was found by its id. */
+  /** May be missing for a schema that was found by its id. */
   readonly version?: number
   /** Other schemas that this one uses, and the names by which it refers to them. */
   readonly references?: readonly (SchemaReference & { readonly name: string })[]
 }
 
-const patienceMs = 5_000
+const timeoutMs = 5_000
 
-/** Asks a registry asynchronously. Formats need `schemaRegistry` instead, which is synchronous. */
+/** Asks a registry asynchronously. Formats take `schemaRegistry` instead. */
 export class RegistryClient {
   readonly #requests: RegistryRequests
 
@@ -27,15 +29,16 @@ export class RegistryClient {
     this.#requests = new RegistryRequests(url, options)
   }
 
-  /** Returns the schema with this id, or null if there is none. */
-  async find(id: number): Promise<StoredSchema | null> {
-    const found = await this.#find<StoredSchema>(`/schemas/ids/${id}`)
-    return found === null ? null : { ...found, id }
+  /** Returns the schema with this id, or null. Each context has its own ids, so give the `subject` that the record was written for. */
+  async find(id: number, subject = ''): Promise<StoredSchema | null> {
+    const found = await this.#find(this.#requests.byId<StoredSchema>(id, subject))
+    return found && { ...withContext(found, subject), id }
   }
 
   /** Returns one version of a subject, or the newest; null if there is none. */
-  version(subject: string, version: number | 'latest'): Promise<StoredSchema | null> {
-    return this.#find(`${versionsOf(subject)}/${version}`)
+  async version(subject: string, version: number | 'latest'): Promise<StoredSchema | null> {
+    const found = await this.#find(this.#requests.ask<StoredSchema>(`${versionsOf(subject)}/${version}`))
+    return found && withContext(found, subject)
   }
 
   subjects(): Promise<readonly string[]> {
@@ -44,7 +47,7 @@ export class RegistryClient {
 
   /** Returns the numbers of a subject's versions, the oldest first; null if there is no such subject. */
   versions(subject: string): Promise<readonly number[] | null> {
-    return this.#find(versionsOf(subject))
+    return this.#find(this.#requests.ask(versionsOf(subject)))
   }
 
   /** Returns the level by which changes of a subject are checked, such as `BACKWARD`. */
@@ -65,19 +68,29 @@ export class RegistryClient {
     return (await this.#ask<{ id: number }>(versionsOf(subject), schema)).id
   }
 
-  async #find<T>(path: string): Promise<T | null> {
+  async #find<T>(steps: Steps<T>): Promise<T | null> {
     try {
-      return await this.#ask<T>(path)
+      return await run(steps)
     } catch (error) {
       if (error instanceof UnknownSchemaError) return null
       throw error
     }
   }
 
-  async #ask<T>(path: string, body?: object): Promise<T> {
-    let answer = await fetchAnswer(this.#requests.next(path, body), patienceMs)
-    for (let left = this.#requests.count - 1; left > 0 && this.#requests.shouldTryNext(answer); left--)
-      answer = await fetchAnswer(this.#requests.next(path, body), patienceMs)
-    return this.#requests.read(path, answer)
+  #ask<T>(path: string, body?: object): Promise<T> {
+    return run(this.#requests.ask(path, body))
   }
+}
+
+function run<T>(steps: Steps<T>): Promise<T> {
+  return runAsync(steps, request => fetchAnswer(request, timeoutMs))
+}
+
+/** Makes the references of a schema name its context, so that they can be followed as they are. */
+function withContext(found: StoredSchema & { readonly subject?: string }, asked: string): StoredSchema {
+  const references = found.references?.map(one => ({
+    ...one,
+    subject: inContextOf(found.subject ?? asked, one.subject),
+  }))
+  return references === undefined ? found : { ...found, references }
 }

@@ -1,5 +1,6 @@
 import { KafkaError } from '../common/errors.ts'
 import type { FetchAnswer, FetchRequest } from './fetch-answer.ts'
+import type { Steps } from './steps.ts'
 
 export interface RegistryOptions {
   readonly headers?: Readonly<Record<string, string>>
@@ -12,10 +13,22 @@ export class UnknownSchemaError extends Error {
   override name = 'UnknownSchemaError'
 }
 
+/** The registry refuses a request, and would do so again. */
+export class RefusedError extends Error {
+  readonly status: number
+
+  constructor(message: string, status: number) {
+    super(message)
+    this.status = status
+  }
+}
+
 /** Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda offer. */
 export class RegistryRequests {
   readonly #instances: { readonly base: string; readonly headers: Readonly<Record<string, string>> }[]
   readonly #ca: string | undefined
+  /** The instance that answered last. */
+  #current = 0
 
   /** `urls` are the addresses of all instances, separated by commas. They may contain a user and a password. */
   constructor(urls: string, { headers = {}, ca }: RegistryOptions = {}) {
@@ -27,6 +40,7 @@ export class RegistryRequests {
         base: `${origin}${pathname.replace(/\/$/, '')}`,
         headers: {
           'content-type': 'application/vnd.schemaregistry.v1+json',
+          'confluent-accept-unknown-properties': 'true',
           ...(username !== '' && { authorization: `Basic ${login.toString('base64')}` }),
           ...headers,
         },
@@ -34,13 +48,35 @@ export class RegistryRequests {
     })
   }
 
-  get count(): number {
-    return this.#instances.length
+  /**
+   * Asks one instance after the other until one answers. Throws a retriable KafkaError if a later attempt may succeed, an
+   * UnknownSchemaError, or a RefusedError.
+   */
+  *ask<T>(path: string, body?: object): Steps<T> {
+    const first = this.#current
+    for (let attempt = 0; ; attempt++) {
+      const at = (first + attempt) % this.#instances.length
+      const answer = yield this.#request(at, path, body)
+      if (!isTransient(answer)) this.#current = at
+      else if (attempt + 1 < this.#instances.length) continue
+      return this.#read(path, answer)
+    }
   }
 
-  /** The request to the instance that is tried now. */
-  next(path: string, body?: object): FetchRequest {
-    const { base, headers } = this.#instances[0]!
+  /** Finds a schema by its id, in the context of `subject`. */
+  *byId<T>(id: number, subject: string, format?: string): Steps<T> {
+    try {
+      return yield* this.ask<T>(idPath(id, subject, format))
+    } catch (error) {
+      // The record may have been written for another subject of the context, as in a repartition topic.
+      const context = inContextOf(subject, '')
+      if (!(error instanceof UnknownSchemaError) || context === '' || context === subject) throw error
+      return yield* this.ask<T>(idPath(id, context, format))
+    }
+  }
+
+  #request(instance: number, path: string, body?: object): FetchRequest {
+    const { base, headers } = this.#instances[instance]!
     const content =
       body === undefined
         ? { method: 'GET' as const }
@@ -48,26 +84,32 @@ export class RegistryRequests {
     return { url: `${base}${path}`, ...content, headers, ...(this.#ca !== undefined && { ca: this.#ca }) }
   }
 
-  /** Whether another instance may answer. It is then tried first from now on. */
-  shouldTryNext(answer: FetchAnswer): boolean {
-    if ('status' in answer && answer.status < 500) return false
-    this.#instances.push(this.#instances.shift()!)
-    return true
-  }
-
-  /**
-   * Returns the parsed answer. Throws a retriable KafkaError if a later attempt may succeed, an UnknownSchemaError, or another error if
-   * the registry refuses.
-   */
-  read<T>(path: string, answer: FetchAnswer): T {
+  #read<T>(path: string, answer: FetchAnswer): T {
     const registry = `the schema registry at ${this.#instances.map(({ base }) => base).join(' and ')}`
     if ('problem' in answer)
       throw new KafkaError(`${registry} does not answer: ${answer.problem}`, { isRetriable: true })
     if (answer.status === 200) return JSON.parse(answer.body)
-    const refusal = `${registry} refuses ${path}: ${answer.status} ${answer.body}`
-    if (answer.status >= 500) throw new KafkaError(refusal, { isRetriable: true })
-    throw answer.status === 404 ? new UnknownSchemaError(refusal) : new Error(refusal)
+    const refusal = `${registry} refuses ${path.split('?')[0]}: ${answer.status} ${answer.body}`
+    if (isTransient(answer)) throw new KafkaError(refusal, { isRetriable: true })
+    throw answer.status === 404 ? new UnknownSchemaError(refusal) : new RefusedError(refusal, answer.status)
   }
+}
+
+function isTransient(answer: FetchAnswer): boolean {
+  return 'problem' in answer || answer.status >= 500 || answer.status === 408 || answer.status === 429
+}
+
+/** Returns `name` in the context of `subject`, unless it names a context itself, as `:.staging:orders` does. */
+export function inContextOf(subject: string, name: string): string {
+  return name.startsWith(':.') ? name : `${/^:\.[^:]*:/.exec(subject)?.[0] ?? ''}${name}`
+}
+
+export function idPath(id: number, subject: string, format?: string): string {
+  const query = new URLSearchParams({
+    ...(subject !== '' && { subject }),
+    ...(format !== undefined && { format }),
+  })
+  return `/schemas/ids/${id}${query.size === 0 ? '' : `?${query}`}`
 }
 
 export function versionsOf(subject: string): string {

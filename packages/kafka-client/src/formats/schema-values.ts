@@ -10,30 +10,95 @@ interface Primitives {
   string: string
 }
 
-/** The type of the values that an Avro schema describes, as far as the schema is written in place. Types that it only names are unknown. */
-export type AvroValue<S> = S extends keyof Primitives
-  ? Primitives[S]
-  : S extends readonly (infer Branch)[]
-    ? AvroValue<Branch>
-    : S extends { type: 'array'; items: infer Item }
-      ? AvroValue<Item>[]
-      : S extends { type: 'map'; values: infer Value }
-        ? Record<string, AvroValue<Value>>
-        : S extends { type: 'enum'; symbols: readonly (infer Symbol)[] }
-          ? Symbol
-          : S extends { type: 'fixed' }
-            ? Buffer
-            : S extends { type: 'record'; fields: readonly (infer Field)[] }
-              ? {
-                  [F in Field as F extends { name: infer Name extends string }
-                    ? Name
-                    : never]: AvroFieldValue<F>
-                }
-              : S extends { type: infer Inner extends string }
-                ? AvroValue<Inner>
-                : unknown
+/**
+ * The type of the values that an Avro schema describes, as far as the schema is written in place. Types that it only names are unknown,
+ * and so is a schema whose type is as wide as avsc's `Schema`.
+ */
+export type AvroValue<S, Namespace extends string = ''> = string extends S
+  ? unknown
+  : S extends keyof Primitives
+    ? Primitives[S]
+    : S extends readonly unknown[]
+      ? UnionValue<S, Namespace>
+      : S extends { type: 'array'; items: infer Item }
+        ? AvroValue<Item, Namespace>[]
+        : S extends { type: 'map'; values: infer Value }
+          ? Record<string, AvroValue<Value, Namespace>>
+          : S extends { type: 'enum'; symbols: readonly (infer Symbol)[] }
+            ? Symbol
+            : S extends { type: 'fixed' }
+              ? Buffer
+              : S extends { type: 'record' | 'error'; fields: readonly (infer Field)[] }
+                ? {
+                    [F in Field as F extends { name: infer Name extends string } ? Name : never]: FieldValue<
+                      F,
+                      NamespaceOf<S, Namespace>
+                    >
+                  }
+                : S extends { type: infer Inner extends string }
+                  ? AvroValue<Inner>
+                  : unknown
 
-type AvroFieldValue<F> = F extends { type: infer Type } ? AvroValue<Type> : unknown
+type FieldValue<F, Namespace extends string> = F extends { type: infer Type }
+  ? AvroValue<Type, Namespace>
+  : unknown
+
+/** If two branches have values of the same JavaScript type, each value is wrapped in the name of its branch: `{ 'shop.Paid': … }`. */
+type UnionValue<
+  Branches extends readonly unknown[],
+  Namespace extends string,
+> = number extends Branches['length']
+  ? AvroValue<Branches[number], Namespace>
+  : IsAmbiguous<Branches> extends true
+    ? Wrapped<Branches[number], Namespace>
+    : AvroValue<Branches[number], Namespace>
+
+type IsAmbiguous<Branches, Seen = never> = Branches extends readonly [infer First, ...infer Rest]
+  ? [Extract<JavaScriptKind<TypeName<First>>, Seen>] extends [never]
+    ? IsAmbiguous<Rest, Seen | JavaScriptKind<TypeName<First>>>
+    : true
+  : false
+
+type TypeName<S> = S extends { type: infer Name } ? Name : S
+
+type JavaScriptKind<Name> = Name extends 'int' | 'long' | 'float' | 'double'
+  ? 'number'
+  : Name extends 'string' | 'enum'
+    ? 'string'
+    : Name extends 'bytes' | 'fixed'
+      ? 'buffer'
+      : Name extends 'record' | 'error' | 'map'
+        ? 'object'
+        : Name
+
+type Wrapped<Branch, Namespace extends string> = Branch extends unknown
+  ? TypeName<Branch> extends 'null'
+    ? null
+    : { [Name in BranchName<Branch, Namespace>]: AvroValue<Branch, Namespace> }
+  : never
+
+type BranchName<S, Namespace extends string> = S extends { name: infer Name extends string }
+  ? FullName<Name, NamespaceOf<S, Namespace>>
+  : TypeName<S> extends keyof Primitives | 'array' | 'map'
+    ? TypeName<S>
+    : FullName<TypeName<S> & string, Namespace>
+
+type FullName<Name extends string, Namespace extends string> = Name extends `${string}.${string}`
+  ? Name
+  : Namespace extends ''
+    ? Name
+    : `${Namespace}.${Name}`
+
+type NamespaceOf<S, Outer extends string> = S extends { name: `${infer First}.${infer Rest}` }
+  ? Qualifier<First, Rest>
+  : S extends { namespace: infer Own extends string }
+    ? Own
+    : Outer
+
+/** All parts of a dotted name but the last. */
+type Qualifier<Head extends string, Rest> = Rest extends `${infer Next}.${infer More}`
+  ? Qualifier<`${Head}.${Next}`, More>
+  : Head
 
 /** The type of the values that a JSON Schema describes, as far as the schema is written in place. */
 export type JsonSchemaValue<S> = S extends { const: infer Value }

@@ -23,19 +23,25 @@ const long = avsc.types.LongType.__with({
  * `references` are the schemas that this one uses, each after those that it needs.
  */
 export function avroCodec(schema: string, references: readonly string[]): Codec {
-  const registry = { long } as Record<string, avsc.Type>
-  const parse = (text: string) => avsc.Type.forSchema(JSON.parse(text), { registry, wrapUnions: true })
+  const registry: Record<string, avsc.Type> = {}
+  // Also a long with a logical type or other attributes.
+  const typeHook = (part: avsc.Schema) =>
+    ((part as { type?: unknown }).type ?? part) === 'long' ? long : undefined
+  const parse = (text: string) =>
+    avsc.Type.forSchema(parseExactly(text) as avsc.Schema, { registry, typeHook, wrapUnions: true })
   for (const reference of references) parse(reference)
   const type = parse(schema)
+  // Confluent's serializers write a value of type `bytes` without its length.
+  const isPlain = type.typeName === 'bytes'
   return {
     kind: 'Avro',
     name: type.name ?? '',
-    read: bytes => type.toString(type.fromBuffer(bytes)),
+    read: bytes => type.toString(isPlain ? bytes : type.fromBuffer(bytes)),
     write: json => {
       const typed = parseExactly(json)
       const value = understand(type, typed)
       checkUnderstood(typed, parseExactly(type.toString(value)))
-      return type.toBuffer(value)
+      return isPlain ? (value as Buffer) : type.toBuffer(value)
     },
   }
 }

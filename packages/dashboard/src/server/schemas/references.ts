@@ -7,13 +7,17 @@ export async function referencesOf(
   registry: RegistryClient,
   { references = [] }: Pick<StoredSchema, 'references'>,
   found = new Map<string, string>(),
+  seen = new Set<string>(),
 ): Promise<Map<string, string>> {
+  const isDirect = seen.size === 0
   for (const { name, subject, version } of references) {
-    if (found.has(name)) continue
-    if (found.size >= maxReferences) throw new Error(`it uses more than ${maxReferences} other schemas`)
+    // A schema's own reference wins over one of the same name in a schema that it uses.
+    if (seen.has(name) && !isDirect) continue
+    if (seen.add(name).size > maxReferences)
+      throw new Error(`it uses more than ${maxReferences} other schemas`)
     const used = await registry.version(subject, version)
     if (used === null) throw new Error(`it uses version ${version} of ${subject}, which does not exist`)
-    await referencesOf(registry, used, found)
+    await referencesOf(registry, used, found, seen)
     found.set(name, used.schema)
   }
   return found

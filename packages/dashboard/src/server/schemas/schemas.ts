@@ -17,32 +17,33 @@ type Known = Codec | { readonly problem: string } | null
 /** Reads and writes keys and values that begin with a zero and the id of a schema, as Confluent's serialisers write them. */
 export class Schemas {
   readonly #registry: RegistryClient
-  readonly #known = new Map<number, Known>()
+  readonly #known = new Map<string, Known>()
 
   constructor(registry: RegistryClient) {
     this.#registry = registry
   }
 
-  /** Whether `learn` has to be called before these bytes can be read. */
-  isNew(bytes: Buffer | null): boolean {
+  /** Whether `learn` has to be called before these bytes can be read. `subject` tells the context that their id is from. */
+  isNew(bytes: Buffer | null, subject = ''): boolean {
     const id = idOf(bytes)
-    return id !== null && !this.#known.has(id)
+    return id !== null && !this.#known.has(`${id} ${subject}`)
   }
 
   /** Fetches the schema of these bytes from the registry. Returns false if it has none with that id. */
-  async learn(bytes: Buffer | null): Promise<boolean> {
+  async learn(bytes: Buffer | null, subject = ''): Promise<boolean> {
     const id = idOf(bytes)
     if (id === null) return false
+    const key = `${id} ${subject}`
     let known: Known
     try {
-      const schema = await this.#registry.find(id)
+      const schema = await this.#registry.find(id, subject)
       known = schema === null ? null : await this.#codecOf(schema)
     } catch (error) {
       known = { problem: (error as Error).message }
-      setTimeout(() => this.#known.delete(id), retryMs).unref()
+      setTimeout(() => this.#known.delete(key), retryMs).unref()
     }
     if (this.#known.size >= maxKnown) this.#known.delete(this.#known.keys().next().value!)
-    this.#known.set(id, known)
+    this.#known.set(key, known)
     return known !== null
   }
 
@@ -50,9 +51,9 @@ export class Schemas {
    * Converts the bytes to JSON and describes their schema. Bytes that cannot be decoded are returned as they are, with the
    * reason. null: they have no schema.
    */
-  read(bytes: Buffer): { bytes: Buffer; schema: string } | null {
+  read(bytes: Buffer, subject = ''): { bytes: Buffer; schema: string } | null {
     const id = idOf(bytes)
-    const known = id === null ? undefined : this.#known.get(id)
+    const known = id === null ? undefined : this.#known.get(`${id} ${subject}`)
     if (known === undefined || known === null) return null
     if ('problem' in known) return { bytes, schema: `${id}: ${known.problem}` }
     try {
@@ -67,7 +68,7 @@ export class Schemas {
   async of(topic: string): Promise<TopicSchemas> {
     const [key, value] = await Promise.all(
       (['key', 'value'] as const).map(async (part): Promise<SchemaView | null> => {
-        const schema = await this.#registry.version(`${topic}-${part}`, 'latest')
+        const schema = await this.#registry.version(subjectsOf(topic)[part], 'latest')
         if (schema === null) return null
         const { kind, name } = await this.#codecOf(schema)
         return { id: schema.id, kind, name, text: schema.schema }
@@ -92,6 +93,15 @@ export class Schemas {
       ? protobufCodec(schema.schema, references)
       : avroCodec(schema.schema, [...references.values()])
   }
+}
+
+export interface TopicSubjects {
+  readonly key: string
+  readonly value: string
+}
+
+export function subjectsOf(topic: string): TopicSubjects {
+  return { key: `${topic}-key`, value: `${topic}-value` }
 }
 
 /** The schema id at the beginning of the bytes, or null. */

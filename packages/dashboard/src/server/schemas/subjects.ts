@@ -1,11 +1,7 @@
 import { type Cluster, committedOffsets, listGroups } from '@vivarium/kafka-client'
 import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/formats'
-import {
-  InvalidSchemaError,
-  type ParsedSchema,
-  parseSchema,
-  type SchemaType,
-} from '@vivarium/registry/compatibility'
+import { InvalidSchemaError, type ParsedSchema, type SchemaType } from '@vivarium/registry/compatibility'
+import { parseLeniently } from '@vivarium/registry/internal'
 import type { SchemaConflict, SchemaDraft, SchemaVerdict, SubjectDetails } from '../../api/schemas.ts'
 import { RequestError } from '../http.ts'
 import { referencesOf } from './references.ts'
@@ -101,7 +97,8 @@ export class Subjects {
   async #parse(schema: Pick<StoredSchema, 'schema' | 'schemaType' | 'references'>): Promise<ParsedSchema> {
     const references = await referencesOf(this.#client, schema)
     try {
-      return parseSchema((schema.schemaType ?? 'AVRO') as SchemaType, schema.schema, references)
+      // The registry judges the defects of a draft; stored versions may have some.
+      return parseLeniently((schema.schemaType ?? 'AVRO') as SchemaType, schema.schema, references)
     } catch (error) {
       if (error instanceof InvalidSchemaError)
         throw new RequestError(400, `This is no valid schema: ${error.message}`)

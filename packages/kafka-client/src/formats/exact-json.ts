@@ -1,0 +1,38 @@
+// JSON whose integers beyond ±2⁵³ are bigints.
+
+/** Prints a number with all its digits. TypeScript has no type for it yet. */
+const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown }
+
+export function parseExact(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text)
+  return JSON.parse(text, (_name, value, { source = '' }: { source?: string } = {}) =>
+    // The length is bounded, because converting digits to a bigint takes more than linear time.
+    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d{1,1000}$/.test(source)
+      ? BigInt(source)
+      : value,
+  )
+}
+
+/** Refuses what JSON would silently turn into null or `{}`. */
+export function stringifyExact(value: unknown): string {
+  const text: string | undefined = JSON.stringify(value, (name, part) => {
+    if (typeof part === 'bigint') return rawJSON(String(part))
+    if (typeof part === 'number' && !Number.isFinite(part))
+      throw new TypeError(`JSON cannot hold ${part}${name === '' ? '' : ` in '${name}'`}`)
+    return refuseHidden(name, part)
+  })
+  if (text === undefined) throw new TypeError(`JSON cannot hold a value of type ${typeof value}`)
+  return text
+}
+
+/** Refuses promises, Maps and Sets, which JSON writes as `{}` without their content. */
+export function refuseHidden(name: string, part: unknown): unknown {
+  if (typeof part !== 'object') return part
+  const place = name === '' ? '' : ` in '${name}'`
+  if (part instanceof Promise) throw new TypeError(`the promise${place} is no JSON; await it first`)
+  if ((part instanceof Map || part instanceof Set) && part.size > 0)
+    throw new TypeError(
+      `JSON would lose the entries of the ${part.constructor.name}${place}; use an array or a plain object, or a format of your own`,
+    )
+  return part
+}

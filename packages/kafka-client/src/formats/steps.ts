@@ -1,0 +1,68 @@
+// Work with a registry is written once, as a generator of requests, and runs either blocking or asynchronously.
+import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
+import { fetchNow } from './fetch-now.ts'
+import { localRegistry } from './local-registries.ts'
+
+/** Yields the requests that it needs, and gets their answers. */
+export type Steps<T> = Generator<FetchRequest, T, FetchAnswer>
+
+const timeoutMs = 10_000
+
+export function runBlocking<T>(steps: Steps<T>): T {
+  let step = steps.next()
+  while (!step.done)
+    step = steps.next(localRegistry(step.value.url)?.(step.value) ?? fetchNow(step.value, timeoutMs))
+  return step.value
+}
+
+export async function runAsync<T>(steps: Steps<T>, send = sendAsync): Promise<T> {
+  let step = steps.next()
+  while (!step.done) step = steps.next(await send(step.value))
+  return step.value
+}
+
+async function sendAsync(request: FetchRequest): Promise<FetchAnswer> {
+  return localRegistry(request.url)?.(request) ?? fetchAnswer(request, timeoutMs)
+}
+
+/** A value from a registry. It is loaded once; a failure is not remembered. */
+export class Lazy<T extends {}> {
+  readonly #load: () => Steps<T>
+  #value: T | undefined
+  #loading: Promise<void> | undefined
+
+  constructor(load: () => Steps<T>) {
+    this.#load = load
+  }
+
+  /** Returns the value, and blocks if it has to be loaded. */
+  get(): T {
+    this.#value ??= runBlocking(this.#load())
+    return this.#value
+  }
+
+  /** Loads the value without blocking. Concurrent callers share one promise. */
+  prepare(): Promise<void> | undefined {
+    if (this.#value !== undefined) return undefined
+    this.#loading ??= runAsync(this.#load()).then(
+      value => {
+        this.#value ??= value
+      },
+      error => {
+        this.#loading = undefined
+        throw error
+      },
+    )
+    return this.#loading
+  }
+}
+
+/** Most entries of a cache. Damaged records can bring any number of schema ids. */
+const maxCached = 10_000
+
+/** Adds an entry to a cache, and evicts the oldest if it is full. */
+export function remember<K, V>(cache: Map<K, V>, key: K, value: V): V {
+  if (cache.size >= maxCached) cache.delete(cache.keys().next().value!)
+  cache.set(key, value)
+  return value
+}
