@@ -10,13 +10,13 @@ import { Election, type ElectionOptions, type Identity } from './topic/election.
 import { SchemaLog } from './topic/schema-log.ts'
 import { ClaimLostError, SchemaWriter } from './topic/schema-writer.ts'
 
-const stopPatienceMs = 3_000
+const stopTimeoutMs = 3_000
 
 export interface NodeOptions extends ElectionOptions {
   readonly topic: string
   readonly replicationFactor: number
   readonly defaultLevel: Level
-  /** Time limit for writing a change. */
+  /** Timeout for writing a change. */
   readonly timeoutMs: number
 }
 
@@ -191,6 +191,6 @@ export class RegistryNode {
   /** Lets another instance write. Does not wait long for brokers that are down. */
   async stop(): Promise<void> {
     this.#election?.close()
-    await Promise.race([this.#electing, this.#cluster.pause(stopPatienceMs)])
+    await Promise.race([this.#electing, this.#cluster.pause(stopTimeoutMs)])
   }
 }

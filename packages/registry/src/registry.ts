@@ -19,7 +19,7 @@ export interface RegistryWorld {
 }
 
 /** Time beyond a session for which requests wait for the next writing instance. */
-const extraPatienceMs = 10_000
+const extraTimeoutMs = 10_000
 
 /** An instance of the schema registry: answers clients, and keeps the schemas in a topic. */
 export class SchemaRegistryServer implements AsyncDisposable {
@@ -53,7 +53,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
         'kafka-cluster': this.#cluster.clusterId ?? '',
         'schema-registry-cluster': groupId,
       }),
-      patienceMs: sessionTimeoutMs + extraPatienceMs,
+      electionTimeoutMs: sessionTimeoutMs + extraTimeoutMs,
       timeoutMs,
       trusted: listeners.find(({ tls }) => tls !== null)?.tls?.trusted ?? null,
       pause: ms => this.#cluster.pause(ms),
@@ -71,10 +71,10 @@ export class SchemaRegistryServer implements AsyncDisposable {
 
   /** Resolves when changes are possible. */
   async untilWritable(): Promise<void> {
-    await this.#node.writer(this.#settings.sessionTimeoutMs + extraPatienceMs)
+    await this.#node.writer(this.#settings.sessionTimeoutMs + extraTimeoutMs)
   }
 
-  /** Answers a serialiser in the same thread, which cannot wait for an answer over HTTP. Only for tests. */
+  /** Answers a serializer in the same thread, which cannot wait for an answer over HTTP. Only for tests. */
   answerDirectly(request: { method: string; path: string; body: string }): { status: number; body: string } {
     return answerDirectly(this.#node, request)
   }
@@ -117,7 +117,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
     await this.#cluster.close()
   }
 
-  /** Ends like a killed process: the others notice it only after the session timeout. */
+  /** Exits like a killed process: the others notice it only after the session timeout. */
   async kill(): Promise<void> {
     this.#close()
     await this.#cluster.close()

@@ -2,38 +2,40 @@
 export const defaultContext = '.'
 
 /** A subject in its context. `:.staging:orders` is the subject `orders` in the context `.staging`. */
-export interface Place {
+export interface QualifiedSubject {
   readonly context: string
   /** Empty: the context itself. */
   readonly subject: string
 }
 
 /** Splits a name as clients write it. */
-export function placeOf(name: string): Place {
+export function qualifiedSubjectOf(name: string): QualifiedSubject {
   const [, context, subject = ''] = /^:(\.[^:]*|\*)(?::(.*))?$/s.exec(name) ?? []
   return context === undefined ? { context: defaultContext, subject: name } : { context, subject }
 }
 
-/** Returns the only name that is stored for a place: without a prefix in the default context. */
-export function nameOf({ context, subject }: Place): string {
+/** Returns the only name that is stored for a subject: without a prefix in the default context. */
+export function nameOf({ context, subject }: QualifiedSubject): string {
   return context === defaultContext ? subject : `:${context}:${subject}`
 }
 
 /** Returns a subject to which a schema refers. Without a context, it is in that of the schema. */
 export function referredFrom(name: string, referred: string): string {
-  const { context, subject } = placeOf(referred)
-  return context === defaultContext ? nameOf({ context: placeOf(name).context, subject }) : referred
+  const { context, subject } = qualifiedSubjectOf(referred)
+  return context === defaultContext
+    ? nameOf({ context: qualifiedSubjectOf(name).context, subject })
+    : referred
 }
 
 /** Whether clients may give this name to a subject. */
 export function isValidSubject(name: string): boolean {
-  const { context, subject } = placeOf(name)
+  const { context, subject } = qualifiedSubjectOf(name)
   return isValidOwner(name) && subject !== '' && subject !== '*' && context !== globalContext
 }
 
 /** Whether a subject or context of this name may have settings. Confluent's registry reserves some names. */
 export function isValidOwner(name: string): boolean {
-  const { context, subject } = placeOf(name)
+  const { context, subject } = qualifiedSubjectOf(name)
   return (
     !/[\0-\x1f\x7f-\x9f]/.test(name) && context !== '*' && subject !== '__GLOBAL' && subject !== '__EMPTY'
   )

@@ -19,7 +19,7 @@ export interface RegisteredSchema {
 
 export type SchemaDetails = Omit<SchemaWithReferences, 'schema'>
 
-/** What formats ask of a registry. */
+/** The operations that formats need from a registry. */
 export interface RegistrySession {
   /** `subject` tells the context that the id is from. `serialized` asks for the descriptor of a `.proto` file. */
   find(id: number, subject?: string, format?: 'serialized'): Steps<string>

@@ -17,18 +17,18 @@ import { canonicalPath } from './rewrite.ts'
 import { offsetHeader, writes } from './writes.ts'
 
 const maxBodyBytes = 8 * 1024 * 1024
-const pauseMs = 200
+const retryBackoffMs = 200
 
 export interface AppOptions extends Forwarding {
   readonly node: RegistryNode
-  /** Checks logins and rights; null: everybody may do everything. */
+  /** Checks credentials and permissions; null: everybody may do everything. */
   readonly login: Login | null
   /** Whether only this machine can reach the registry. */
   readonly isLocal: boolean
   /** Identifies the registry: its Kafka cluster and its group. */
   clusterId(): { 'kafka-cluster': string; 'schema-registry-cluster': string }
   /** Time for which a request waits for an instance that may write. */
-  readonly patienceMs: number
+  readonly electionTimeoutMs: number
   pause(ms: number): Promise<void>
 }
 
@@ -95,7 +95,7 @@ async function knownVersion(facts: Facts, c: Context): Promise<StoredSchema | nu
 
 /** Carries a change out, here or on the instance that writes. During an election, waits for its end. */
 async function change(c: Context, options: AppOptions & { own: Hono }): Promise<Response> {
-  const { node, own, patienceMs, pause } = options
+  const { node, own, electionTimeoutMs, pause } = options
   const { method } = c.req
   const body = await c.req.text()
   const { pathname, search } = new URL(c.req.url)
@@ -110,24 +110,24 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
     return response
   }
   const isForwarded = c.req.header(forwardHeader) !== undefined
-  const deadlineMs = performance.now() + patienceMs
+  const deadlineMs = performance.now() + electionTimeoutMs
   for (;;) {
     const writer = await node.writer(Math.max(0, deadlineMs - performance.now()))
     if (writer === null || (isForwarded && writer !== 'self')) throw errors.noWriter()
     try {
       const response = await (writer === 'self' ? own.fetch(again()) : sendTo(writer))
-      if (performance.now() >= deadlineMs || !(await shouldRepeat(method, response))) return response
+      if (performance.now() >= deadlineMs || !(await shouldRetry(method, response))) return response
     } catch (error) {
       // A deletion that has succeeded would fail the second time.
-      const mayRepeat = method !== 'DELETE' || error instanceof UnreachableError
-      if (!mayRepeat || performance.now() >= deadlineMs) throw errors.forwarding((error as Error).message)
+      const mayRetry = method !== 'DELETE' || error instanceof UnreachableError
+      if (!mayRetry || performance.now() >= deadlineMs) throw errors.forwarding((error as Error).message)
     }
-    await pause(pauseMs)
+    await pause(retryBackoffMs)
   }
 }
 
 /** Whether the writer could not carry out a request, but the next one may. */
-async function shouldRepeat(method: string, response: Response): Promise<boolean> {
+async function shouldRetry(method: string, response: Response): Promise<boolean> {
   if (response.status < 500) return false
   const { error_code: code } = (await response.clone().json()) as { error_code?: number }
   return code === errors.noWriter().code || (method !== 'DELETE' && code !== 500)

@@ -2,7 +2,7 @@ import { RegistryError } from '../errors.ts'
 import type { RegistryNode } from '../node.ts'
 import { findId, findSchema, findVersion } from '../operations/find.ts'
 import { register } from '../operations/register.ts'
-import { nameOf, placeOf } from '../subjects.ts'
+import { nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import { contentOf, versionOf, viewOf } from './answers.ts'
 import { givenSchema } from './bodies.ts'
 import { canonicalPath } from './rewrite.ts'
@@ -32,7 +32,7 @@ function answerTo(node: RegistryNode, method: string, { pathname, searchParams }
     /^\/subjects\/([^/]+)(\/versions(?:\/(latest|\d+))?)?$/.exec(pathname) ?? []
   if (name === undefined || (method === 'POST') !== (version === undefined))
     throw new RegistryError(404, 'HTTP 404 Not Found')
-  const subject = nameOf(placeOf(decodeURIComponent(name)))
+  const subject = nameOf(qualifiedSubjectOf(decodeURIComponent(name)))
   if (version !== undefined)
     return versionOf(
       facts,

@@ -3,12 +3,12 @@ import { Cluster, type ClusterOptions, KafkaError, ServerError } from '@vivarium
 import { createTopics, describeCluster, errorCode, metadata } from '@vivarium/kafka-protocol'
 import type { Context, Next } from 'hono'
 import { errors, RegistryError } from '../errors.ts'
-import { placeOf } from '../subjects.ts'
+import { qualifiedSubjectOf } from '../subjects.ts'
 
-/** Time for which a login or a right is not asked for again. */
+/** Time for which credentials and permissions are cached. */
 const rememberedMs = 60_000
 const maxKnown = 100
-/** Numbers of operations in Kafka's lists of rights. */
+/** Numbers of operations in Kafka's authorized operations. */
 const [write, alter] = [4, 7]
 
 const mechanisms = ['PLAIN', 'SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
@@ -114,7 +114,9 @@ function changedBy(c: Context): string | null {
     (method === 'POST' && !/^\/subjects\/[^/]+\/versions\/?$/.test(path))
   if (isRead) return null
   const [, name] = /^\/(?:subjects|config|mode)\/([^/]+)/.exec(path) ?? []
-  return name === undefined ? '' : placeOf(decodeURIComponent(name)).subject.replace(/-(key|value)$/, '')
+  return name === undefined
+    ? ''
+    : qualifiedSubjectOf(decodeURIComponent(name)).subject.replace(/-(key|value)$/, '')
 }
 
 function includes(operations: number, operation: number): boolean {

@@ -8,7 +8,7 @@ import { schemaTypes } from '../schemas/schema.ts'
 import { propertyOf, rulesOf } from '../store/contracts.ts'
 import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
-import { globalContext, placeOf } from '../subjects.ts'
+import { globalContext, qualifiedSubjectOf } from '../subjects.ts'
 import { answer, contentOf, versionOf, viewIn } from './answers.ts'
 import { flag, idIn, ownerIn, paged, schemaIn, subjectIn, versionIn } from './requests.ts'
 
@@ -81,7 +81,7 @@ function schemaReads(facts: Facts): Hono {
   const { state } = facts
   const byId = (c: Context) => findId(state, idIn(c), c.req.query('subject'))
   const usesOfId = (c: Context) =>
-    state.withId(placeOf(byId(c).subject).context, idIn(c)).filter(visibleTo(c))
+    state.withId(qualifiedSubjectOf(byId(c).subject).context, idIn(c)).filter(visibleTo(c))
   const byGuid = (c: Context) => state.withGuid(c.req.param('guid')!.toLowerCase())
   return new Hono()
     .get('/', c => {
@@ -111,7 +111,9 @@ function schemaReads(facts: Facts): Hono {
     .get('/types', c => answer(c, schemaTypes))
     .get('/ids/:id', c => {
       const found = byId(c)
-      const maxId = flag(c, 'fetchMaxId') ? state.nextId(placeOf(found.subject).context) - 1 : undefined
+      const maxId = flag(c, 'fetchMaxId')
+        ? state.nextId(qualifiedSubjectOf(found.subject).context) - 1
+        : undefined
       return answer(c, { ...contentOf(facts, found, viewIn(c)), maxId })
     })
     .get('/ids/:id/schema', c => c.text(contentOf(facts, byId(c), viewIn(c)).schema))
@@ -135,7 +137,7 @@ function schemaReads(facts: Facts): Hono {
     .get('/guids/:guid/ids', c =>
       answer(
         c,
-        byGuid(c).map(({ subject, id }) => ({ context: placeOf(subject).context, id })),
+        byGuid(c).map(({ subject, id }) => ({ context: qualifiedSubjectOf(subject).context, id })),
       ),
     )
 }
@@ -169,7 +171,7 @@ function checks(facts: Facts): Hono {
 function settingReads({ state, defaultLevel }: Facts): Hono {
   /** Whether the request asks for a subject's or context's own setting, and not for the one that applies. */
   const needsOwn = (c: Context, owner: string | null): owner is string =>
-    owner !== null && placeOf(owner).context !== globalContext && !flag(c, 'defaultToGlobal')
+    owner !== null && qualifiedSubjectOf(owner).context !== globalContext && !flag(c, 'defaultToGlobal')
   return new Hono()
     .get('/config/:subject?', c => {
       const owner = ownerIn(c)
@@ -204,9 +206,9 @@ function visibleTo(c: Context): (schema: { readonly deleted: boolean }) => boole
 
 /** Whether a subject begins like this. `:*:` stands for all contexts. */
 function subjectFilter(prefix: string): (name: string) => boolean {
-  const wanted = placeOf(prefix)
+  const wanted = qualifiedSubjectOf(prefix)
   return name => {
-    const { context, subject } = placeOf(name)
+    const { context, subject } = qualifiedSubjectOf(name)
     return (wanted.context === '*' || wanted.context === context) && subject.startsWith(wanted.subject)
   }
 }

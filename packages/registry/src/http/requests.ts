@@ -1,7 +1,7 @@
 import type { Context } from 'hono'
 import { errors, RegistryError } from '../errors.ts'
 import type { GivenSchema } from '../operations/candidate.ts'
-import { nameOf, placeOf } from '../subjects.ts'
+import { nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import { givenSchema } from './bodies.ts'
 
 const highestVersion = 2 ** 31 - 1
@@ -21,13 +21,13 @@ export async function bodyOf(c: Context): Promise<unknown> {
 
 /** The subject or context that the path names, as it is stored. */
 export function subjectIn(c: Context): string {
-  return nameOf(placeOf(c.req.param('subject')!))
+  return nameOf(qualifiedSubjectOf(c.req.param('subject')!))
 }
 
 /** The same for settings, which may belong to the whole registry: null. */
 export function ownerIn(c: Context): string | null {
   const name = c.req.param('subject')
-  return name === undefined ? null : nameOf(placeOf(name)) || null
+  return name === undefined ? null : nameOf(qualifiedSubjectOf(name)) || null
 }
 
 export function versionIn(c: Context): number | 'latest' {

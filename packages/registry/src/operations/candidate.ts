@@ -102,7 +102,7 @@ export function findAmong(
     const stored = parseStored(facts, one)
     if (stored instanceof RegistryError) return false
     if (mayBeResolved) return stored.formatted('resolved') === schema.text
-    return isNormalized ? stored.meaning === content.schema : stored.identity === schema.identity
+    return isNormalized ? stored.meaning === content.schema : stored.isIdentical(schema)
   }
   return related.findLast(isEquivalent) ?? null
 }

@@ -1,10 +1,10 @@
 import { errors } from '../errors.ts'
 import type { SchemaRecord } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
-import { nameOf, placeOf } from '../subjects.ts'
+import { nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import type { Change } from './change.ts'
 
-/** Deletes a subject. Softly, its schemas can still be read by id; for good, their records are removed. Returns the versions. */
+/** Deletes a subject. After a soft delete its schemas can still be read by id; a permanent one removes their records. Returns the versions. */
 export function deleteSubject(state: SchemaState, subject: string, isPermanent: boolean): Change<number[]> {
   const all = state.versions(subject)
   if (all.length === 0) throw errors.subjectNotFound(subject)
@@ -47,7 +47,7 @@ export function deleteVersion(
 }
 
 export function deleteContext(state: SchemaState, name: string): Change<null> {
-  const { context } = placeOf(name)
+  const { context } = qualifiedSubjectOf(name)
   if (state.subjectsWithin(nameOf({ context, subject: '' })).length > 0) throw errors.contextNotEmpty(context)
   return { records: [{ key: { keytype: 'CONTEXT', tenant: 'default', context }, value: null }], answer: null }
 }

@@ -2,7 +2,7 @@
 import { errors, RegistryError } from '../errors.ts'
 import type { StoredSchema } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
-import { defaultContext, nameOf, placeOf } from '../subjects.ts'
+import { defaultContext, nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import type { GivenSchema } from './candidate.ts'
 import type { Facts } from './facts.ts'
 import { lookUp } from './register.ts'
@@ -42,11 +42,13 @@ export function findSchema(
 
 /** Finds a version with an id. Each context has its own ids, so `subject` names the subject or the context that the id is from. */
 export function findId(state: SchemaState, id: number, subject = ''): StoredSchema {
-  const { context, subject: name } = placeOf(subject)
+  const { context, subject: name } = qualifiedSubjectOf(subject)
   const best = (versions: readonly StoredSchema[]) =>
     versions.findLast(({ deleted }) => !deleted) ?? versions.at(-1)
   const inSubject = (name === '' ? [] : namesakes(state, nameOf({ context, subject: name })))
-    .map(one => best(state.withId(placeOf(one).context, id).filter(stored => stored.subject === one)))
+    .map(one =>
+      best(state.withId(qualifiedSubjectOf(one).context, id).filter(stored => stored.subject === one)),
+    )
     .find(one => one !== undefined)
   const found =
     inSubject ?? (name === '' || context === defaultContext ? best(state.withId(context, id)) : undefined)
@@ -60,7 +62,7 @@ export function checkExists(state: SchemaState, subject: string, withDeleted: bo
 }
 
 function namesakes(state: SchemaState, name: string): string[] {
-  const { context, subject } = placeOf(name)
+  const { context, subject } = qualifiedSubjectOf(name)
   return context === defaultContext
     ? [name, ...state.contexts.map(other => nameOf({ context: other, subject }))]
     : [name]

@@ -1,11 +1,10 @@
-import { createHash } from 'node:crypto'
 import { errors } from '../errors.ts'
 import { parseLeniently } from '../schemas/parse.ts'
 import { InvalidSchemaError, type Reference, type Schema } from '../schemas/schema.ts'
 import type { SchemaContent, SchemaState } from '../store/state.ts'
 import { referredFrom } from '../subjects.ts'
 
-/** Limits of the cache. A parsed schema takes about twenty times the memory of its text. */
+/** Limits of the cache. A parsed schema takes many times the memory of its text. */
 const [maxCached, maxCachedCharacters] = [2_000, 8_000_000]
 /** Most schemas that one schema may use, directly or not. */
 const maxReferences = 500
@@ -13,7 +12,7 @@ const maxReferences = 500
 /** Parses schemas together with those that they use, and caches the results. */
 export class ParsedSchemas {
   readonly #state: SchemaState
-  readonly #cache = new Map<string, { readonly schema: Schema; readonly characters: number }>()
+  readonly #cache = new Map<string, Schema>()
   #cachedCharacters = 0
 
   constructor(state: SchemaState) {
@@ -23,20 +22,12 @@ export class ParsedSchemas {
   /** Throws a RegistryError if the schema cannot even be compared. `subject` is the one for which it is written. */
   parse(subject: string, { schema: text, schemaType = 'AVRO', references = [] }: SchemaContent): Schema {
     const used = this.#textsOf(subject, references)
-    const texts = [schemaType, text, ...[...used].flat()]
-    // V8 hashes a long string by its length alone, so the texts themselves would be slow keys.
-    const key = texts
-      .reduce((hash, one) => hash.update(`${one.length}:`).update(one), createHash('sha256'))
-      .digest('base64')
+    const key = JSON.stringify([schemaType, text, ...used])
     const cached = this.#cache.get(key)
-    if (cached !== undefined) return cached.schema
+    if (cached !== undefined) return cached
     try {
       const schema = parseLeniently(schemaType, text, used)
-      this.#add(
-        key,
-        schema,
-        texts.reduce((sum, one) => sum + one.length, 0),
-      )
+      this.#add(key, schema)
       return schema
     } catch (error) {
       if (!(error instanceof InvalidSchemaError)) throw error
@@ -44,14 +35,14 @@ export class ParsedSchemas {
     }
   }
 
-  #add(key: string, schema: Schema, characters: number): void {
-    this.#cachedCharacters += characters
-    for (const [oldest, entry] of this.#cache) {
+  #add(key: string, schema: Schema): void {
+    this.#cachedCharacters += key.length
+    for (const oldest of this.#cache.keys()) {
       if (this.#cache.size < maxCached && this.#cachedCharacters <= maxCachedCharacters) break
       this.#cache.delete(oldest)
-      this.#cachedCharacters -= entry.characters
+      this.#cachedCharacters -= oldest.length
     }
-    this.#cache.set(key, { schema, characters })
+    this.#cache.set(key, schema)
   }
 
   /** The texts of all schemas that are used and exist, by name. Each follows those that it needs. */

@@ -1,7 +1,7 @@
 import { errors } from '../errors.ts'
 import type { SchemaRecord, StoredSchema } from '../store/records.ts'
 import { isSameContent, type SchemaContent, type SchemaState } from '../store/state.ts'
-import { defaultContext, isValidSubject, placeOf } from '../subjects.ts'
+import { defaultContext, isValidSubject, qualifiedSubjectOf } from '../subjects.ts'
 import {
   type Candidate,
   candidateOf,
@@ -112,7 +112,7 @@ function added(
   content: SchemaContent,
   givenId?: number,
 ): Change<StoredSchema> {
-  const { context } = placeOf(subject)
+  const { context } = qualifiedSubjectOf(subject)
   const id = givenId ?? state.idOf(context, content) ?? state.nextId(context)
   if (state.withId(context, id).some(other => !isSameContent(other, content)))
     throw errors.notPermitted(`Overwrite new schema with id ${id} in context ${context} is not permitted.`)

@@ -1,7 +1,7 @@
 import { errors } from '../errors.ts'
 import type { Level, Mode, SchemaRecord, StoredConfig } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
-import { isValidOwner, placeOf } from '../subjects.ts'
+import { isValidOwner, qualifiedSubjectOf } from '../subjects.ts'
 import type { Change } from './change.ts'
 import { checkWritable } from './delete.ts'
 
@@ -38,7 +38,7 @@ export function removeConfig(
 }
 
 /**
- * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a place without schemas, unless `isForced`.
+ * Changes the mode. IMPORT takes schemas with the ids of another registry, so it needs a subject or context without schemas, unless `isForced`.
  * Soft-deleted ones are deleted permanently.
  */
 export function changeMode(
@@ -69,9 +69,9 @@ export function removeMode(
 ): Change<{ mode: Mode | null }> {
   const mode = state.mode(subject)
   if (mode === null && subject !== null && !isRecursive) throw errors.subjectNotFound(subject)
-  const { context, subject: name } = placeOf(subject ?? '')
+  const { context, subject: name } = qualifiedSubjectOf(subject ?? '')
   const isAffected = (owner: string) =>
-    owner === (subject ?? '') || (isRecursive && name === '' && placeOf(owner).context === context)
+    owner === (subject ?? '') || (isRecursive && name === '' && qualifiedSubjectOf(owner).context === context)
   return {
     records: state.modeOwners.filter(isAffected).map(owner => recordOf('MODE', owner || null, null)),
     answer: { mode: mode ?? (subject === null ? 'READWRITE' : null) },

@@ -31,14 +31,14 @@ export interface ParsedSchema {
   whyUnreadable(writer: ParsedSchema): readonly Incompatibility[]
 }
 
-/** What the registry itself needs to know of a schema. */
+/** A parsed schema with the details that only the registry needs. */
 export interface Schema extends ParsedSchema {
   /** Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored schemas may have defects. */
   readonly defects: readonly string[]
-  /** The same for all texts that differ only in layout. Unlike `meaning`, it keeps the order of everything. */
-  readonly identity: string
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string
+  /** Whether another schema of the same type differs only in layout. Unlike for `meaning`, the order of fields counts. */
+  isIdentical(other: Schema): boolean
   /** Whether a top-level type has a field of this name. */
   hasField(name: string): boolean
   /** `isLenient` is the compatibility policy LENIENT, which only JSON Schema has. */

@@ -1,4 +1,4 @@
-import { createHash } from 'node:crypto'
+import { md5 } from '../md5.ts'
 import { canonicalContract, listIn, objectIn, rulesOf } from './contracts.ts'
 import type { StoredSchema } from './records.ts'
 
@@ -15,16 +15,16 @@ export function guidOf(stored: Hashed): string {
 }
 
 function digestOf(stored: Hashed): string {
-  const hash = createHash('md5').update(stored.schema)
+  const hashed: (string | Uint8Array)[] = [stored.schema]
   const add = (...parts: unknown[]) => {
-    for (const part of parts.flat(3)) if (part != null) hash.update(String(part))
+    for (const part of parts.flat(3)) if (part != null) hashed.push(String(part))
   }
   const entries = (value: unknown) => Object.entries(objectIn(value)).sort(([a], [b]) => (a < b ? -1 : 1))
   for (const { name, subject, version } of stored.references ?? []) {
     add(name, subject)
-    hash.update(Buffer.from(Int32Array.of(version).buffer).reverse())
+    hashed.push(Uint8Array.of(version >> 24, version >> 16, version >> 8, version))
   }
-  if (stored.metadata == null && stored.ruleSet == null) return hash.digest('hex')
+  if (stored.metadata == null && stored.ruleSet == null) return md5(hashed)
   const { metadata, ruleSet } = canonicalContract(stored)
   if (metadata !== undefined)
     add('\x01', entries(metadata.tags), entries(metadata.properties), listIn(metadata.sensitive))
@@ -36,5 +36,5 @@ function digestOf(stored: Hashed): string {
     }
     add(ruleSet.enableAt)
   }
-  return hash.digest('hex')
+  return md5(hashed)
 }

@@ -1,4 +1,4 @@
-import { globalContext, nameOf, type Place, placeOf, referredFrom } from '../subjects.ts'
+import { globalContext, nameOf, qualifiedSubjectOf, referredFrom } from '../subjects.ts'
 import { canonicalContract } from './contracts.ts'
 import { guidOf } from './guid.ts'
 import type { Level, Mode, SchemaRecord, StoredConfig, StoredSchema } from './records.ts'
@@ -59,7 +59,7 @@ export class SchemaState {
 
   #set(schema: StoredSchema): void {
     const { subject, version, id } = schema
-    const context = this.#context(placeOf(subject).context)
+    const context = this.#context(qualifiedSubjectOf(subject).context)
     const others = (context.byId.get(id) ?? []).filter(
       one => one.subject !== subject || one.version !== version,
     )
@@ -73,9 +73,9 @@ export class SchemaState {
     const versions = this.#subjects.get(subject) ?? new Map<number, StoredSchema>()
     this.#subjects.set(subject, versions.set(version, schema))
     for (const { subject: used, version: of } of schema.references ?? []) {
-      const place = `${referredFrom(subject, used)} ${of}`
-      const users = this.#users.get(place) ?? new Map<string, StoredSchema>()
-      this.#users.set(place, users.set(`${subject} ${version}`, schema))
+      const key = `${referredFrom(subject, used)} ${of}`
+      const users = this.#users.get(key) ?? new Map<string, StoredSchema>()
+      this.#users.set(key, users.set(`${subject} ${version}`, schema))
     }
   }
 
@@ -85,7 +85,7 @@ export class SchemaState {
     if (versions === undefined || schema === undefined) return
     versions.delete(version)
     if (versions.size === 0) this.#subjects.delete(subject)
-    const context = this.#context(placeOf(subject).context)
+    const context = this.#context(qualifiedSubjectOf(subject).context)
     const left = (context.byId.get(schema.id) ?? []).filter(one => one !== schema)
     if (left.length > 0) context.byId.set(schema.id, left)
     else {
@@ -111,9 +111,11 @@ export class SchemaState {
 
   /** The subject itself, or all subjects of a context. The whole registry has no name. */
   subjectsWithin(name: string): readonly string[] {
-    const { context, subject } = placeOf(name)
+    const { context, subject } = qualifiedSubjectOf(name)
     if (subject !== '') return this.#subjects.has(name) ? [name] : []
-    return this.subjects.filter(one => context === globalContext || placeOf(one).context === context)
+    return this.subjects.filter(
+      one => context === globalContext || qualifiedSubjectOf(one).context === context,
+    )
   }
 
   /** Names of the contexts that clients have made. */
@@ -192,7 +194,7 @@ export class SchemaState {
 
   /** The subject that a name stands for; null if it is not an alias. */
   aliasOf(name: string): string | null {
-    const qualified = placeOf(name)
+    const qualified = qualifiedSubjectOf(name)
     const alias = qualified.subject === '' ? undefined : this.config(nameOf(qualified))?.alias
     return alias ? referredFrom(name, alias) : null
   }
@@ -215,8 +217,8 @@ export class SchemaState {
 
 /** Names under which the settings for a subject may be, the closest first. The name of the default context is empty. */
 function settingNames(name: string | null): string[] {
-  const place: Place = placeOf(name ?? '')
-  return [...new Set([nameOf(place), nameOf({ ...place, subject: '' }), `:${globalContext}:`])]
+  const qualified = qualifiedSubjectOf(name ?? '')
+  return [...new Set([nameOf(qualified), nameOf({ ...qualified, subject: '' }), `:${globalContext}:`])]
 }
 
 function set<T>(map: Map<string, T>, key: string, value: T | null): void {

@@ -11,7 +11,7 @@ import { decodeRecord, type SchemaRecord } from '../store/records.ts'
 
 const partition = 0
 const pollMs = 1_000
-const retryMs = 500
+const retryBackoffMs = 500
 
 /** Reads the topic of the registry from its beginning, and goes on as others write. */
 export class SchemaLog {
@@ -63,9 +63,9 @@ export class SchemaLog {
   /** Reads until the client is closed. `reached` waits for a part of it. */
   async follow(): Promise<void> {
     const reader = new PartitionReader(this.#cluster, { outOfRange: 'earliest' })
-    const place = { topic: this.#topic, partition }
+    const topicPartition = { topic: this.#topic, partition }
     try {
-      reader.add(place, 0)
+      reader.add(topicPartition, 0)
       while (!this.#cluster.isClosed)
         try {
           for (const { records } of await reader.poll(pollMs)) {
@@ -78,8 +78,11 @@ export class SchemaLog {
         } catch (error) {
           if (this.#cluster.isClosed) return
           this.#log.warn(`${this.#topic} cannot be read, trying again: ${(error as Error).message}`)
-          reader.add(place, error instanceof DamagedRecordsError ? error.nextOffset : this.#nextOffset)
-          await this.#cluster.pause(retryMs)
+          reader.add(
+            topicPartition,
+            error instanceof DamagedRecordsError ? error.nextOffset : this.#nextOffset,
+          )
+          await this.#cluster.pause(retryBackoffMs)
         }
     } finally {
       reader.close()
@@ -110,7 +113,7 @@ export class SchemaLog {
 
   /** Returns the offset after the newest record. */
   async end(): Promise<number> {
-    const [place] = await offsetsOf(this.#cluster, [{ topic: this.#topic, partition }], 'latest')
-    return place!.offset
+    const [latest] = await offsetsOf(this.#cluster, [{ topic: this.#topic, partition }], 'latest')
+    return latest!.offset
   }
 }

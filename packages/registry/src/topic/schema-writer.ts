@@ -60,7 +60,7 @@ export class SchemaWriter {
     return baseOffset + changes.length
   }
 
-  /** Repeats a batch until its fate is known. The brokers recognise a repetition by its sequence number. */
+  /** Retries a batch until its fate is known. The brokers recognize a retry by its sequence number. */
   async #deliver(records: Buffer, timeoutMs: number): Promise<number> {
     try {
       return await this.#cluster.retry(async () => {

@@ -19,7 +19,7 @@ export async function readStoredIds(cluster: Cluster, topic = '_schemas'): Promi
       const record = decodeRecord(key, value)
       if (record === null) continue
       state.apply(record)
-      // Also those that were deleted for good later.
+      // Also those that were deleted permanently later.
       if (record.key.keytype === 'SCHEMA')
         highest = Math.max(highest, (record.value as StoredSchema | null)?.id ?? 0)
     }

@@ -31,8 +31,8 @@ class AvroSchema implements Schema {
     this.text = avroText(root, others)
   }
 
-  get identity(): string {
-    return this.text
+  isIdentical(other: Schema): boolean {
+    return this.text === other.text
   }
 
   get meaning(): string {

@@ -61,20 +61,20 @@ class Comparison {
   }
 
   /** The branches of a union that could read a type, so that large unions are not compared each with each. */
-  #candidates(union: AvroType & { kind: 'union' }, writer: AvroType): readonly AvroType[] {
+  *#candidates(union: AvroType & { kind: 'union' }, writer: AvroType): Generator<AvroType> {
     let byName = this.#branches.get(union)
     if (byName === undefined) {
       const entries = union.branches.flatMap(branch =>
-        (isNamed(branch) ? [branch.name, ...branch.aliases] : ['']).map(name => ({ name, branch })),
+        (isNamed(branch) ? [branch.name, fullName(branch), ...branch.aliases] : ['']).map(name => ({
+          name,
+          branch,
+        })),
       )
       const groups = Map.groupBy(entries, ({ name }) => name)
       byName = new Map(groups.entries().map(([name, group]) => [name, group.map(({ branch }) => branch)]))
       this.#branches.set(union, byName)
     }
-    if (!isNamed(writer)) return byName.get('') ?? []
-    const sameName = byName.get(writer.name) ?? []
-    const exact = sameName.filter(branch => (branch as NamedType).namespace === writer.namespace)
-    return [...exact, ...sameName, ...(byName.get(fullName(writer)) ?? [])]
+    for (const name of isNamed(writer) ? [fullName(writer), writer.name] : ['']) yield* byName.get(name) ?? []
   }
 
   #compareNamed(reader: NamedType, writer: NamedType, path: string): Incompatibility[] {

@@ -74,10 +74,13 @@ class Comparison implements Judge {
   #all(writer: Conjunction, reader: Subschema, path: string): Reasons {
     if (writer.types.size === 0) return fine
     const { constraints } = conjunctionOf(reader)
-    const found = constraints.flatMap((one, at) => {
-      const counterpart = writer.constraints[at]
-      const isUnchanged = counterpart !== undefined && this.isEqual(counterpart.schema, one.schema)
-      return isUnchanged ? fine : this.#implies(writer, one, path)
+    // Constraints mostly keep their order, so an unchanged one is near the last.
+    let next = 0
+    const found = constraints.flatMap(one => {
+      const nearby = writer.constraints.slice(next, next + 8)
+      const at = nearby.findIndex(({ schema }) => this.isEqual(schema, one.schema))
+      next += at + 1
+      return at >= 0 ? fine : this.#implies(writer, one, path)
     })
     return found.slice(0, maxReasons)
   }

@@ -25,8 +25,8 @@ export class JsonSchema implements Schema {
     this.#root = root
   }
 
-  get identity(): string {
-    return this.text
+  isIdentical(other: Schema): boolean {
+    return this.text === other.text
   }
 
   get meaning(): string {

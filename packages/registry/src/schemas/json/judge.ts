@@ -10,7 +10,7 @@ export function reason(type: string, path: string, problem: string): Reasons {
   return [{ type, description: `${path}: ${problem}` }]
 }
 
-/** What the rules for single keywords need from the comparison as a whole. */
+/** The comparison as the rules for single keywords see it. */
 export interface Judge {
   readonly effort: Effort
   /** Whether to assume that writers use only the properties that they declare, and that readers ignore the others. */

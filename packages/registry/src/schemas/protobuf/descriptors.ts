@@ -37,7 +37,7 @@ export function scopeOf(file: FileDescriptorProto): string {
 
 /** The name of a field in JSON, unless the schema chooses another. */
 export function defaultJsonName(name: string): string {
-  return name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase())
+  return name.includes('_') ? name.replace(/_+(.?)/g, (_, letter: string) => letter.toUpperCase()) : name
 }
 
 /** The name of the message that stands for the entries of a map field. */

@@ -61,7 +61,10 @@ export class Options {
   texts({ $typeName, options }: OptionOwner, scope: string): string[] {
     if (options === undefined) return []
     const schema = optionSchemas.get($typeName)!
-    const interpreted = Object.assign(create(schema), options, { uninterpretedOption: [] })
+    const interpreted =
+      options.uninterpretedOption.length === 0
+        ? options
+        : Object.assign(create(schema), options, { uninterpretedOption: [] })
     const entries = this.#values.decode(`.${schema.typeName}`, toBinary(schema, interpreted))
     return [
       ...entries.map(({ name, value }) => `${this.#nameIn(scope, name)} = ${valueText(value)}`),

@@ -2,7 +2,7 @@ import { create, toBinary } from '@bufbuild/protobuf'
 import { FileDescriptorProtoSchema, FileDescriptorSetSchema } from '@bufbuild/protobuf/wkt'
 import { InvalidSchemaError, type ParsedSchema, type Schema } from '../schema.ts'
 import { protoIncompatibilities } from './comparison.ts'
-import type { File } from './descriptors.ts'
+import { eachMessage, type File } from './descriptors.ts'
 import { isDescriptor, type Linked, link } from './linker.ts'
 import { parseFile } from './parser.ts'
 import { keptEntryComment, printFile } from './printer.ts'
@@ -25,7 +25,13 @@ export class ProtobufSchema implements Schema {
   }
 
   /** Clients write the same file in several ways: as text, with or without comments, or as a descriptor. */
-  get identity(): string {
+  isIdentical(other: Schema): boolean {
+    const that = other as ProtobufSchema
+    // Counting is much cheaper than printing, and tells most versions apart.
+    return sizeOf(this.#linked.file) === sizeOf(that.#linked.file) && this.#printed === that.#printed
+  }
+
+  get #printed(): string {
     this.#identity ??= printFile(this.#linked, { order: 'oneofs last' }) ?? this.#serialized()
     return this.#identity
   }
@@ -67,6 +73,15 @@ export function descriptorSetOf(source: string, references: ReadonlyMap<string, 
   const { file, imports } = link(source, references)
   const files = [...imports, ['default', file] as const].map(([name, one]) => named(one, name))
   return toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: files }))
+}
+
+/** The number of messages and fields. */
+function sizeOf(file: File): number {
+  let size = 0
+  eachMessage(file, ({ field }) => {
+    size += 1 + field.length
+  })
+  return size
 }
 
 function named(file: File, name: string): File {

@@ -16,7 +16,7 @@ export class Symbols {
   readonly extensions = new Map<string, Extension>()
   #extensionsByNumber: Map<string, Extension> | undefined
 
-  /** Of two definitions of a name, the later file wins. */
+  /** If two files define a name, the later one wins. */
   constructor(files: Iterable<File>) {
     for (const file of files) {
       this.#add(file, scopeOf(file))
