@@ -5,7 +5,7 @@ import { spawnSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import * as fs from 'node:fs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { buildPage, demandRuntime, run, runtime } from './runtime.mjs'
 
@@ -26,8 +26,13 @@ if (!isCurrent(installStamp, lock)) {
   // npm announces each script on standard output, and reports problems on the other one.
   const stdio = ['ignore', 'ignore', 2]
   run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error'], { stdio })
-  // `npm install` may rewrite the lock file, so its fingerprint is taken again.
   demandRuntime()
+  // On an older Node, npm silently skips the binary of RocksDB. So npm runs once more, on the pinned one.
+  if (major < 24) {
+    const env = { ...process.env, PATH: `${join(root, dirname(runtime))}${delimiter}${process.env.PATH}` }
+    run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error'], { stdio, env })
+  }
+  // `npm install` may rewrite the lock file, so its fingerprint is taken again.
   writeFileSync(installStamp, fingerprint(['package-lock.json']))
 } else demandRuntime()
 

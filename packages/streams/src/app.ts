@@ -1,5 +1,5 @@
-import type { ClusterOptions } from '@vivarium/kafka-client'
 import { Builder, erase } from './dsl/builder.ts'
+import { Grouped } from './dsl/grouped.ts'
 import { specOf } from './dsl/processor.ts'
 import { Stream } from './dsl/stream.ts'
 import { GlobalTable, Table, type TableOptions } from './dsl/table.ts'
@@ -8,9 +8,9 @@ import { type Format, type Topic, type TopicOptions, text } from './formats.ts'
 import type { AnyStores } from './operators/processor-stores.ts'
 import { source } from './operators/stateless.ts'
 import { tableStore } from './operators/table.ts'
-import type { StartOptions } from './runtime/options.ts'
+import type { ConnectOptions, StartOptions } from './runtime/options.ts'
+import type { Reading } from './start/reading.ts'
 import type { Running } from './start/running.ts'
-import type { Reading } from './start/start.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import { type SourceTopics, Topology } from './topology.ts'
 
@@ -21,7 +21,11 @@ export class App {
 
   constructor(id: string) {
     this.id = id
-    this.#builder = new Builder(id)
+    this.#builder = new Builder(id, {
+      stream: flow => new Stream(flow),
+      table: (flow, store) => new Table(flow, store),
+      grouped: flow => new Grouped(flow),
+    })
   }
 
   /** Reads topics as a stream. Several topics must have the same types. */
@@ -97,14 +101,18 @@ export class App {
 
   /** Runs the application on a cluster. Instances with the same id share the work. */
   async start(options: StartOptions): Promise<Running> {
+    if (options.workers !== undefined) {
+      const { Workers } = await import('./start/workers.ts')
+      return Workers.start(this.topology, options)
+    }
     const { start } = await import('./start/start.ts')
-    return start(this, options)
+    return start(this.topology, options)
   }
 
   /** Reads tables of the running application from another program. */
-  async connect(options: ClusterOptions): Promise<Reading> {
-    const { Reading } = await import('./start/start.ts')
-    return new Reading(this, options)
+  async connect(options: ConnectOptions): Promise<Reading> {
+    const { Reading } = await import('./start/reading.ts')
+    return new Reading(this.topology, options)
   }
 
   #readTable<K, V>(topic: Topic<K, V>, isGlobal: boolean) {

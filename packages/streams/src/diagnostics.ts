@@ -1,12 +1,12 @@
 import { channel } from 'node:diagnostics_channel'
-import type { StreamsEvent } from './runtime/options.ts'
+import type { StartOptions, StreamsEvent } from './runtime/options.ts'
 
 /** Progress of a task. Counts begin when an instance takes over the task. */
 export interface TaskProgress {
   /** Sub-topology and partition, such as `0_3`. */
   task: string
   processed: number
-  /** Records left out because they were late or lacked a key or value. */
+  /** Records dropped because they were late, from the future, or lacked a key or value. */
   dropped: number
   /** Records known to wait in its input topics. */
   lag: number
@@ -27,4 +27,14 @@ const prefix = 'vivarium:streams'
 export const diagnostics = {
   event: channel<{ applicationId: string; event: StreamsEvent }>(`${prefix}:event`),
   commit: channel<CommitReport>(`${prefix}:commit`),
+}
+
+/** Passes an event to the program. A warning that nobody listens for is logged. */
+export function report(applicationId: string, event: StreamsEvent, { onEvent, logger }: StartOptions): void {
+  onEvent?.(event)
+  diagnostics.event.publish({ applicationId, event })
+  if (event.type !== 'warning' || onEvent !== undefined || logger === false) return
+  const message = `stream application ${applicationId}: ${event.message}`
+  if (logger !== undefined) logger.warn(message)
+  else if (!diagnostics.event.hasSubscribers) process.emitWarning(message, 'StreamsWarning')
 }

@@ -6,12 +6,13 @@ const unitsMs: Readonly<Record<string, number>> = { ms: 1, s: 1_000, m: 60_000, 
 export function toMs(duration: Duration): number {
   if (typeof duration === 'number') return whole(duration, duration)
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(duration) ?? []
-  if (unit === undefined) throw new RangeError(`'${duration}' is no duration; write 250ms, 30s, 5m, 1h or 7d`)
+  if (unit === undefined)
+    throw new RangeError(`'${duration}' is not a duration; write 250ms, 30s, 5m, 1h or 7d`)
   return whole(Number(amount) * unitsMs[unit]!, duration)
 }
 
 function whole(ms: number, duration: Duration): number {
   if (!Number.isSafeInteger(ms) || ms < 0)
-    throw new RangeError(`'${duration}' is no duration of whole milliseconds`)
+    throw new RangeError(`'${duration}' is not a duration in whole milliseconds`)
   return ms
 }

@@ -1,8 +1,8 @@
 import { inspect } from 'node:util'
+import type { TimeOf } from '@vivarium/kafka-client/internal'
 import type { Format } from './formats.ts'
 
-/** Returns the time of an event from its record. `writtenMs` is the time at which the record was written. */
-export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number
+export type { TimeOf }
 
 // biome-ignore lint/suspicious/noExplicitAny: topics give this function its types.
 export type AnyTimeOf = TimeOf<any, any>
@@ -13,7 +13,7 @@ export function eventTime(timeOf: AnyTimeOf, value: unknown, key: unknown, writt
   const timeMs = timeOf(value, key, writtenMs)
   if (typeof timeMs === 'number' && timeMs >= 0 && timeMs < Number.POSITIVE_INFINITY)
     return Math.floor(timeMs)
-  throw new RangeError(`timeOf gives ${inspect(timeMs)}, which is no time in milliseconds since 1970`)
+  throw new RangeError(`timeOf gives ${inspect(timeMs)}, which is not a time in milliseconds since 1970`)
 }
 
 interface RawEntry {

@@ -1,5 +1,6 @@
 export { type App, app } from './app.ts'
-export type { CalledRecord } from './calls.ts'
+export type { CalledRecord } from './calls/calls.ts'
+export type { CallOptions } from './calls/limits.ts'
 export { asMermaid, asText, type DescribedStep, type DescribedTopology, describe } from './describe.ts'
 export type { CommitReport, TaskProgress } from './diagnostics.ts'
 export type { Cogrouped, CogroupedSessions, CogroupedWindows } from './dsl/cogrouped.ts'
@@ -13,7 +14,7 @@ export type {
   WindowGrouped,
 } from './dsl/grouped.ts'
 export { type ProcessorOptions, store, windowStore } from './dsl/processor.ts'
-export { type CallOptions, type Stream, type Within, within } from './dsl/stream.ts'
+export { type Stream, type Within, within } from './dsl/stream.ts'
 export type { GlobalTable, Table, TableOptions } from './dsl/table.ts'
 export type { Duration } from './duration.ts'
 export type { TimeOf } from './event-time.ts'
@@ -51,9 +52,16 @@ export { type ApplicationInstance, type ApplicationState, describeApplication } 
 export type { ReadRange, TableReader } from './queries/reader.ts'
 export type { Entry, RemoteTable } from './queries/remote.ts'
 export { RecordError } from './record-error.ts'
-export type { ErrorAction, StartOptions, StreamsEvent } from './runtime/options.ts'
+export type {
+  ConnectOptions,
+  ErrorAction,
+  QueryClientOptions,
+  QueryOptions,
+  StartOptions,
+  StreamsEvent,
+} from './runtime/options.ts'
+export type { Reading } from './start/reading.ts'
 export type { Running, TaskStatus } from './start/running.ts'
-export type { Reading } from './start/start.ts'
 export type { OriginalRecord, RecordInfo } from './task-context.ts'
 export { type DrivenRecord, type TestDriver, testDriver } from './test-driver.ts'
 export type { Node, SubTopology, Topology } from './topology.ts'

@@ -1,5 +1,6 @@
 import type { Header } from '@vivarium/kafka-client'
-import type { CallLimits, Calls } from './calls.ts'
+import type { Calls } from './calls/calls.ts'
+import type { CallLimits } from './calls/limits.ts'
 import type { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Node, View } from './topology.ts'
@@ -58,8 +59,6 @@ export interface TaskContext {
   readonly partition: number
   /** Whether to make additional checks, as in tests. */
   readonly isStrict: boolean
-  /** Number of windows or records that a store keeps as objects. */
-  readonly mostCachedItems: number
   store(spec: StoreSpec): StateStore
   view(node: Node): View
   /** Partition, time and headers follow by default from the key and the current record. */
@@ -74,8 +73,8 @@ export interface TaskContext {
   /** Returns a copy of the present values of `at`. */
   keep(): KeptRecord
   /** Creates a queue for asynchronous calls. */
-  calls(limits: CallLimits): Calls
-  /** Counts a record that is left out. */
+  calls(limits: CallLimits, step: string): Calls
+  /** Counts a record that is dropped, and warns of it. */
   drop(reason: 'late' | 'no-key' | 'no-value'): void
   /** Reports an error that the present record is not to blame for. The task goes on, and its host decides afterwards. */
   fail(error: unknown): void

@@ -1,5 +1,14 @@
 import type { Header } from '@vivarium/kafka-client'
-import { type CallHost, type CallLimits, Calls } from './calls.ts'
+import { type CallHost, Calls } from './calls/calls.ts'
+import type { CallLimits } from './calls/limits.ts'
+import {
+  type DropReason,
+  droppedNote,
+  dropReasons,
+  dropWarning,
+  futureWarning,
+  suspiciousAheadMs,
+} from './drops.ts'
 import { eventTime, rawEventTime } from './event-time.ts'
 import { RecordError } from './record-error.ts'
 import type { Engine, Mark } from './state/engine.ts'
@@ -32,8 +41,12 @@ export interface RawRecord {
 export interface TaskHost extends CallHost {
   readonly wallClockMs: number
   readonly isStrict: boolean
-  /** By default, a million. */
-  readonly mostCachedItems?: number
+  /** Memory in which each store may cache entries as objects. */
+  readonly maxCacheBytes: number
+  /** Records of streams from further in the future are dropped. */
+  readonly maxAheadMs: number
+  /** `message` continues a sentence whose subject is the task. */
+  warn(message: string): void
   send(
     topic: string,
     place: Place,
@@ -46,11 +59,14 @@ export interface TaskHost extends CallHost {
   globalView(node: Node): View
 }
 
-type DropReason = Parameters<TaskContext['drop']>[0]
+/** A warning of the same kind is not repeated within this time. */
+const warningIntervalMs = 600_000
 
 interface TopicReader {
   readonly source: SourceTopics
   readonly handler: Handler
+  /** Whether its records may be dropped for their time. A table's may not: restoring it from its topic would bring them back. */
+  readonly isLimited: boolean
 }
 
 interface Scheduled extends Timer {
@@ -91,11 +107,16 @@ export class Task implements TaskContext {
   /** Numbers that are committed together with offsets. */
   readonly notes = new Map<string, { value: number }>()
   readonly #committedNotes: Pick<ReadonlyMap<string, number>, 'get'>
-  readonly dropped: Record<DropReason, number> = { late: 0, 'no-key': 0, 'no-value': 0 }
+  readonly dropped: Record<DropReason, number> = { late: 0, future: 0, 'no-key': 0, 'no-value': 0 }
   processed = 0
   streamTimeMs = -1
   readUntilMs = Number.POSITIVE_INFINITY
   readonly #at = new Current()
+  /** The record that set the stream time. */
+  readonly #newest = { topic: '', partition: 0, offset: -1 }
+  /** Records up to this time are not from the future, so the clock need not be read for them. */
+  #harmlessUntilMs = 0
+  readonly #warnedAtMs = new Map<string, number>()
   readonly #host: TaskHost
   readonly #engine: Engine
   readonly stores = new Map<string, StateStore>()
@@ -123,6 +144,8 @@ export class Task implements TaskContext {
     this.#nodes = new Set(nodes)
     this.#committedNotes = notes
     this.#build(nodes)
+    // Notes that are not read would be missing from the next commit.
+    for (const reason of dropReasons) this.note(droppedNote(reason))
   }
 
   get wallClockMs(): number {
@@ -131,10 +154,6 @@ export class Task implements TaskContext {
 
   get isStrict(): boolean {
     return this.#host.isStrict
-  }
-
-  get mostCachedItems(): number {
-    return this.#host.mostCachedItems ?? 1_000_000
   }
 
   /** Builds later steps first, because each step needs the handlers of those after it. */
@@ -148,9 +167,11 @@ export class Task implements TaskContext {
       const built = node.operator.build(this, toAll(targets), node)
       handlers.set(node, hasHistory && !node.operator.takesOutdated ? built.map(onlyLatest) : built)
     }
+    const tables = new Set(nodes.flatMap(({ operator }) => operator.stores ?? []).map(spec => spec.changelog))
     for (const node of nodes) {
       if (node.source === null) continue
-      const reader = { source: node.source, handler: handlers.get(node)![0]! }
+      const isLimited = node.source.internal === null && !node.source.topics.some(topic => tables.has(topic))
+      const reader = { source: node.source, handler: handlers.get(node)![0]!, isLimited }
       if (node.source.pattern !== undefined) this.#patterns.push(reader)
       else for (const topic of node.source.topics) this.#sources.set(topic, reader)
     }
@@ -167,7 +188,7 @@ export class Task implements TaskContext {
 
   /** Processes a record of one of the task's topics. Throws RecordError. */
   take(topic: string, partition: number, record: RawRecord): void {
-    const { source, handler } = this.#readerOf(topic)
+    const { source, handler, isLimited } = this.#readerOf(topic)
     const at = this.#at
     at.topic = topic
     at.partition = partition
@@ -187,14 +208,58 @@ export class Task implements TaskContext {
       throw new RecordError('read', at.origin, error)
     }
     const { timestampMs } = at
+    if (timestampMs > this.#harmlessUntilMs && !this.#admitsTime(isLimited)) return
     try {
       handler(key, value, null)
-      if (timestampMs > this.streamTimeMs) this.streamTimeMs = timestampMs
+      if (timestampMs > this.streamTimeMs) {
+        this.streamTimeMs = timestampMs
+        this.#newest.topic = topic
+        this.#newest.partition = partition
+        this.#newest.offset = record.offset
+      }
       if (this.#timers.length > 0) this.#runTimers('stream-time', this.streamTimeMs)
     } catch (error) {
       at.record = record
       throw new RecordError('process', at.origin, error)
     }
+  }
+
+  /** Checks the time of the current record against the clock. */
+  #admitsTime(isLimited: boolean): boolean {
+    const { wallClockMs, maxAheadMs } = this.#host
+    this.#harmlessUntilMs = wallClockMs + Math.min(maxAheadMs, suspiciousAheadMs)
+    const aheadMs = this.#at.timestampMs - wallClockMs
+    if (isLimited && aheadMs > maxAheadMs) {
+      this.drop('future')
+      return false
+    }
+    const isAllowed = isLimited && Number.isFinite(maxAheadMs)
+    if (aheadMs > suspiciousAheadMs && !isAllowed && this.#mayWarn('ahead'))
+      this.#host.warn(futureWarning(this.#at))
+    return true
+  }
+
+  #mayWarn(kind: string): boolean {
+    const nowMs = this.wallClockMs
+    if (Math.abs(nowMs - (this.#warnedAtMs.get(kind) ?? Number.NEGATIVE_INFINITY)) < warningIntervalMs)
+      return false
+    this.#warnedAtMs.set(kind, nowMs)
+    return true
+  }
+
+  /** Whether a circuit breaker holds calls back, so that their end may be far off. */
+  get isPaused(): boolean {
+    return this.#calls.some(({ isPaused }) => isPaused)
+  }
+
+  /** Whether a circuit breaker wants another record, to learn whether its service is up. */
+  get wantsProbe(): boolean {
+    return this.#calls.some(({ wantsProbe }) => wantsProbe)
+  }
+
+  /** Call it when all input is processed. */
+  noInput(): void {
+    for (const calls of this.#calls) calls.noInput()
   }
 
   /** Whether the task must wait for answers before it accepts more records. */
@@ -212,7 +277,7 @@ export class Task implements TaskContext {
     return this.#calls.some(({ isReady }) => isReady)
   }
 
-  /** Resolves when another answer can be passed on. */
+  /** Resolves when another answer can be passed on, or a circuit breaker has changed its state. */
   async nextAnswer(): Promise<void> {
     await Promise.race(this.#calls.flatMap(({ count, next }) => (count > 0 ? [next] : [])))
   }
@@ -269,7 +334,7 @@ export class Task implements TaskContext {
   store(spec: StoreSpec): StateStore {
     let store = this.stores.get(spec.name)
     if (store === undefined) {
-      store = new StateStore(spec, this.#engine)
+      store = new StateStore(spec, this.#engine, this.#host)
       this.stores.set(spec.name, store)
     }
     return store
@@ -300,14 +365,24 @@ export class Task implements TaskContext {
     return { info: { topic, partition, offset, timestampMs, headers }, origin }
   }
 
-  calls(limits: CallLimits): Calls {
-    const calls = new Calls(limits, this.#host)
+  calls(limits: CallLimits, step: string): Calls {
+    const calls = new Calls(limits, this.#host, message => this.#host.warn(`at step ${step} ${message}`))
     this.#calls.push(calls)
     return calls
   }
 
   drop(reason: DropReason): void {
     this.dropped[reason]++
+    const total = this.note(droppedNote(reason))
+    total.value = Math.max(0, total.value) + 1
+    const { wallClockMs } = this
+    const isAhead = reason === 'late' && this.streamTimeMs > wallClockMs + suspiciousAheadMs
+    if (!this.#mayWarn(isAhead ? 'late since the future' : reason)) return
+    // Steps keep their own stream time, which outlives the task.
+    const noted = this.notes.entries().map(([name, { value }]) => (name.endsWith(' time') ? value : -1))
+    const streamTimeMs = Math.max(this.streamTimeMs, ...noted)
+    const newest = streamTimeMs === this.streamTimeMs ? this.#newest : null
+    this.#host.warn(dropWarning(reason, this.#at, { streamTimeMs, newest, wallClockMs }))
   }
 
   fail(error: unknown): void {

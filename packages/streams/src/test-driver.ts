@@ -58,6 +58,10 @@ export class TestDriver {
     const driver = this
     return {
       isStrict: true,
+      maxAheadMs: Number.POSITIVE_INFINITY,
+      // Tests read `dropped` instead.
+      warn: () => {},
+      maxCacheBytes: Number.POSITIVE_INFINITY,
       get wallClockMs() {
         return driver.#nowMs
       },
@@ -71,8 +75,8 @@ export class TestDriver {
       globalView: node => this.#globals.view(node),
       wake: () => {},
       // Virtual time stands still while answers are awaited.
-      pause: (_, task) => after(0, task),
-      timeLimit: after,
+      retryAfter: (_, task) => after(0, task),
+      timeoutAfter: after,
     }
   }
 
@@ -110,6 +114,7 @@ export class TestDriver {
   /** Waits for the outstanding answers of asynchronous steps, and processes them. */
   async settle(): Promise<void> {
     for (let task = this.#waiting; task !== undefined; task = this.#waiting) {
+      task.noInput()
       await task.nextAnswer()
       while (task.hasAnswers) task.takeAnswer()
       this.#drain()

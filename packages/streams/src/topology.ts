@@ -1,4 +1,4 @@
-import type { CallLimits } from './calls.ts'
+import type { CallLimits } from './calls/limits.ts'
 import type { AnyTimeOf } from './event-time.ts'
 import type { Format } from './formats.ts'
 import type { StoreSpec } from './state/store-spec.ts'

@@ -78,7 +78,7 @@ test('a call is tried three times, unless told otherwise, before its record coun
   driver.send(words, 'a', 'never')
   await assert.rejects(driver.settle(), { message: 'words-0 offset 1 cannot be processed: not now' })
   assert.equal(tries, 6)
-  const once = testDriver(asking(ask, { tries: 1 }))
+  const once = testDriver(asking(ask, { retries: 0 }))
   once.send(words, 'a', 'never')
   await assert.rejects(once.settle(), /not now/)
   assert.equal(tries, 7)
@@ -90,7 +90,7 @@ test('a call without an answer ends when its time is up, and is told so', async 
     signals.push(signal)
     return new Promise<string>(() => {})
   }
-  const driver = testDriver(asking(ask, { timeout: '1ms', tries: 2 }))
+  const driver = testDriver(asking(ask, { timeout: '1ms', retries: 1 }))
   driver.send(words, 'a', 'lost')
   await assert.rejects(driver.settle(), {
     message: 'words-0 offset 0 cannot be processed: no answer within 1 ms',
@@ -130,6 +130,8 @@ test('windows after an asynchronous step count what they would count without it'
 
 test('limits that no call could keep to are refused', () => {
   const ask = async (word: string) => word
+  assert.throws(() => asking(ask, { concurrency: 0 }), { message: 'concurrency must be 1 or more, not 0' })
+  assert.throws(() => asking(ask, { retries: -1 }), { message: 'retries must be 0 or more, not -1' })
   assert.throws(() => asking(ask, { atOnce: 0 }), { message: 'atOnce must be 1 or more, not 0' })
   assert.throws(() => asking(ask, { tries: 1.5 }), { message: 'tries must be 1 or more, not 1.5' })
   assert.throws(() => asking(ask, { timeout: 0 }), { message: 'timeout must be 1 ms or more' })

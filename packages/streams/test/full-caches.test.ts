@@ -1,4 +1,4 @@
-// A task drops items from its caches when it has a million of them. Its results must not change through that.
+// A task drops items from its caches when they take too much memory. Its results must not change through that.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemoryEngine } from '../src/state/engine.ts'
@@ -10,11 +10,18 @@ import { appOf } from './topologies.ts'
 const bytesOf = (text: string | null) => (text === null ? null : Buffer.from(text))
 
 /** Runs a topology of one task, and commits after each record. */
-function resultsOf(name: string, input: readonly Input[], mostCachedItems: number): string[] {
+function resultsOf(name: string, input: readonly Input[], maxCacheBytes: number): string[] {
   const results: string[] = []
   const send: TaskHost['send'] = (_topic, _place, key, value) => results.push(`${key} ${value}`)
   const { nodes } = appOf(name).topology
-  const task = new Task(nodes, 0, new MemoryEngine(), { send, mostCachedItems } as TaskHost)
+  const host = {
+    send,
+    maxCacheBytes,
+    wallClockMs: 0,
+    maxAheadMs: Infinity,
+    warn: (_: string) => {},
+  } as TaskHost
+  const task = new Task(nodes, 0, new MemoryEngine(), host)
   const topics = nodes.flatMap(({ source }) => source?.topics ?? [])
   for (const [offset, { topic, key, value, timestampMs }] of input.entries()) {
     const record = { key: bytesOf(key), value: bytesOf(value), timestampMs, headers: [] }
@@ -34,13 +41,14 @@ const names = [
   'streamLeftJoin',
   'streamOuterJoin',
   'historyLookup',
+  'count',
 ]
 
 for (const name of names)
   test(`${name} writes the same when its cache is always full`, () => {
     for (let seed = 1; seed <= 20; seed++) {
       const input = randomInput(seed, name)
-      const expected = resultsOf(name, input, 1_000)
+      const expected = resultsOf(name, input, Infinity)
       assert.ok(expected.length > 0, `seed ${seed} has results`)
       assert.deepEqual(resultsOf(name, input, 0), expected, `seed ${seed}`)
     }

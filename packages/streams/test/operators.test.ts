@@ -260,7 +260,7 @@ test('records count at the time that their values tell, also in tables and after
   driver.send(prices, 'tea', { at: 5_000 })
   assert.equal(driver.table(perMinute).get('a', { atMs: 60_000 }), 1)
   assert.deepEqual(driver.table(latest).get('tea'), { at: 5_000 })
-  assert.throws(() => driver.send(placed, 'a', { at: -1 }), /timeOf gives -1, which is no time/)
+  assert.throws(() => driver.send(placed, 'a', { at: -1 }), /timeOf gives -1, which is not a time/)
 })
 
 test('all topics that match a pattern are one stream, without those that are read by name', () => {

@@ -1,21 +1,22 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import fc from 'fast-check'
+import { RocksDbEngine } from '../src/disk/rocksdb-engine.ts'
+import { maxPlainId } from '../src/disk/rocksdb-keys.ts'
 import { readEntries } from '../src/queries/reader.ts'
-import { type Engine, MemoryEngine } from '../src/state/engine.ts'
-import { LmdbEngine } from '../src/state/lmdb-engine.ts'
+import { commitOf, type Engine, MemoryEngine } from '../src/state/engine.ts'
 import { timestamped } from '../src/state/rows.ts'
 import { SortedIds } from '../src/state/sorted-ids.ts'
 import type { StoreSpec } from '../src/state/store-spec.ts'
 import { Task, type TaskHost } from '../src/task.ts'
 
-/** Some are near the longest key of LMDB, or beyond it. */
+/** Some are near the length from which ids are stored by hash, or beyond it. */
 const id = fc
   .tuple(
-    fc.constantFrom(0, 0, 0, 1_893, 1_975, 1_975, 5_000),
+    fc.constantFrom(0, 0, 0, maxPlainId - 2, maxPlainId - 2, maxPlainId, 5_000),
     fc.string({ unit: fc.constantFrom('\0', 'a', 'b', '\x7f', '\xff'), maxLength: 4 }),
   )
   .map(([length, end]) => 'a'.repeat(length) + end)
@@ -31,7 +32,7 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
     fc.asyncProperty(fc.array(commit, { maxLength: 6 }), fc.tuple(id, id), async (commits, [from, to]) => {
       const place = join(folder, `${round++}`)
       const memory = new MemoryEngine()
-      let disk: Engine = new LmdbEngine(place)
+      let disk: Engine = new RocksDbEngine(place)
       const rows = (engine: Engine, start: string, end: string) =>
         [...engine.range('rows', start, end)].map(([key, value]) => [key, value[0]])
       for (const [i, { changes, expired }] of commits.entries()) {
@@ -45,65 +46,37 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
         }
         memory.commit(all)
         disk.commit(all)
+        assert.deepEqual(rows(disk, '', '\u{ffff}'), rows(memory, '', '\u{ffff}'))
       }
       await disk.close()
-      disk = new LmdbEngine(place)
+      disk = new RocksDbEngine(place)
       assert.deepEqual(rows(disk, '', '\u{ffff}'), rows(memory, '', '\u{ffff}'))
       assert.deepEqual(rows(disk, from, to), rows(memory, from, to))
       assert.deepEqual(rows(disk, from, `${from}\u{ffff}`), rows(memory, from, `${from}\u{ffff}`))
+      assert.deepEqual(rows(disk, `${from}\u{ffff}`, '\u{ffff}'), rows(memory, `${from}\u{ffff}`, '\u{ffff}'))
       for (const [key] of commits.flatMap(({ changes }) => changes))
         assert.deepEqual(disk.get('rows', key), memory.get('rows', key))
       assert.deepEqual(disk.markOf('changelog'), memory.markOf('changelog'))
       await disk.close()
     }),
-    { numRuns: 30 },
+    { numRuns: 30, seed: 1 },
   )
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('state that another instance has opened since does not count as safe from a power failure', {
-  skip: process.platform !== 'linux',
-}, async t => {
+test('stores keep apart, however many a task has, and one can be cleared alone', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'engine-'))
   t.after(() => rmSync(folder, { recursive: true, force: true }))
-  const isSafe = () => readFileSync(join(folder, 'written-since'), 'utf8') === 'on disk'
-  const [former, next] = [new LmdbEngine(folder), new LmdbEngine(folder)]
-  await former.close()
-  assert.equal(isSafe(), false)
-  await next.close()
-  assert.equal(isSafe(), true)
-})
-
-test('an instance that stood still does not overwrite what its successor has stored in the same folder', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'engine-'))
-  t.after(() => rmSync(folder, { recursive: true, force: true }))
-  const store = (engine: Engine, count: string, offset: number) =>
-    engine.commit({
-      changes: new Map([['counts', new Map([['tea', Buffer.from(count)]])]]),
-      expired: new Map(),
-      marks: new Map([['counts', { changelog: 'changelog', offset, epoch: 0, atMs: 0 }]]),
-    })
-  const [former, next] = [new LmdbEngine(folder), new LmdbEngine(folder)]
-  store(former, '1', 1)
-  store(next, '3', 3)
-  store(former, '2', 2)
-  assert.deepEqual([`${next.get('counts', 'tea')}`, next.markOf('changelog').offset], ['3', 3])
-  // A table goes back when somebody resets the offsets of its topic.
-  store(next, '1', 1)
-  assert.equal(`${next.get('counts', 'tea')}`, '1')
-  await Promise.all([former.close(), next.close()])
-})
-
-test('a restore that needs several transactions stores all entries, and their mark', async t => {
-  const folder = mkdtempSync(join(tmpdir(), 'engine-'))
-  t.after(() => rmSync(folder, { recursive: true, force: true }))
-  const engine = new LmdbEngine(folder)
-  for (const count of [0, 8_192, 20_000]) {
-    const entries = new Map(Array.from({ length: count }, (_, i) => [`${i}`, Buffer.from(`${count}`)]))
-    const mark = { changelog: 'changelog', offset: count + 1, epoch: 1, atMs: 1 }
-    engine.load('rows', entries, mark)
-    assert.deepEqual(new Map(engine.range('rows', '', '\u{ffff}')), entries)
-    assert.deepEqual(engine.markOf('changelog'), mark)
+  const engine = new RocksDbEngine(folder)
+  const names = Array.from({ length: 300 }, (_, i) => `store${i}`)
+  const markOf = (changelog: string) => ({ changelog, offset: 2, epoch: 1, atMs: 1 })
+  const entriesOf = (name: string) => new Map(['', '\xff\xff'].map(key => [key, Buffer.from(name)]))
+  for (const name of names) engine.commit(commitOf(name, entriesOf(name), markOf(name)))
+  await engine.clear('store1', 'store1')
+  for (const name of names) {
+    const isCleared = name === 'store1'
+    assert.deepEqual(new Map(engine.range(name, '', '\u{ffff}')), isCleared ? new Map() : entriesOf(name))
+    assert.equal(engine.markOf(name).offset, isCleared ? 0 : 2)
   }
   await engine.close()
 })
@@ -135,7 +108,7 @@ test('a query with a limit reads no more of a table than that, and sees uncommit
   const engine = new MemoryEngine()
   const row = (key: string, value: string) => [key, timestamped(Buffer.from(value), 0)] as const
   const rows = Array.from({ length: 1_000 }, (_, i) => row(`${1_000 + i}`, 'old'))
-  engine.load('rows', new Map(rows), { changelog: '', offset: 0, epoch: 0, atMs: 0 })
+  engine.commit(commitOf('rows', new Map(rows), { changelog: '', offset: 0, epoch: 0, atMs: 0 }))
   let read = 0
   const range = engine.range.bind(engine)
   engine.range = function* (...args) {

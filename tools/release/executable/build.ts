@@ -74,8 +74,8 @@ async function bundle(input: string, output: string, plugin: Plugin): Promise<vo
     input,
     platform: 'node',
     resolve: { conditionNames: ['source'] },
-    // Only stream applications need this database, and they are programs of their own.
-    treeshake: { moduleSideEffects: [{ test: /\/(lmdb|packages\/streams)\//, sideEffects: false }] },
+    // Only stream applications need these databases, and they are programs of their own.
+    treeshake: { moduleSideEffects: [{ test: /\/(lmdb|@harperfast|packages\/streams)\//, sideEffects: false }] },
     plugins: [plugin],
     logLevel: 'silent',
   })

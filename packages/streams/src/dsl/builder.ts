@@ -2,20 +2,33 @@ import type { Format, Topic } from '../formats.ts'
 import { json, text } from '../formats.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator, SourceTopics } from '../topology.ts'
+import type { Grouped } from './grouped.ts'
+import type { Stream } from './stream.ts'
+import type { Table } from './table.ts'
 
 const maxNameLength = 200
+
+/** Constructors of the classes that a step may return. They return each other, and get them here so that their imports form no cycle. */
+export interface Constructors {
+  stream<K, V>(flow: Flow): Stream<K, V>
+  table<K, V, R extends null = null>(flow: Flow, store: StoreSpec): Table<K, V, R>
+  grouped<K, V>(flow: Flow): Grouped<K, V>
+}
 
 /** Collects the steps of an application as they are described. */
 export class Builder {
   readonly applicationId: string
+  /** @internal */
+  readonly create: Constructors
   readonly nodes: Node[] = []
   /** Stores that several processors may use. */
   readonly sharedStores = new Set<StoreSpec>()
   readonly #names = new Set<string>()
 
-  constructor(applicationId: string) {
+  constructor(applicationId: string, create: Constructors) {
     checkName(applicationId)
     this.applicationId = applicationId
+    this.create = create
   }
 
   add(

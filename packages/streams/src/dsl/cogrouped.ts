@@ -2,7 +2,7 @@ import type { Format, Windowed } from '../formats.ts'
 import { mapValues, merge } from '../operators/stateless.ts'
 import type { FixedWindowSpec, SessionSpec } from '../windows.ts'
 import type { Flow } from './builder.ts'
-import { type Aggregation, Grouped } from './grouped.ts'
+import type { Aggregation, Grouped } from './grouped.ts'
 import { gather } from './repartition.ts'
 import type { Table } from './table.ts'
 
@@ -72,6 +72,6 @@ export class Cogrouped<K, R> {
     const nodes = flows.map(({ node }) => node)
     // Unlike merged streams, these must bring all records of a key into one partition.
     const operator = { ...merge(flows.length), type: 'cogroup' }
-    return new Grouped({ ...flows[0]!, node: flows[0]!.builder.add(operator, nodes) })
+    return flows[0]!.builder.create.grouped({ ...flows[0]!, node: flows[0]!.builder.add(operator, nodes) })
   }
 }

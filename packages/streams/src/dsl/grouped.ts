@@ -8,7 +8,7 @@ import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
 import { type Flow, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
 import { gather } from './repartition.ts'
-import { Table } from './table.ts'
+import type { Table } from './table.ts'
 
 export interface Aggregation<K, V, R> {
   start: () => R
@@ -75,7 +75,7 @@ export class Grouped<K, V> {
       valueFormat({ ...flow, value: (value ?? null) as never }),
     )
     const node = builder.add(aggregate(spec, how), [flow.node], { name })
-    return new Table({ builder, node, key: flow.key, value: spec.value, isScattered: false }, spec)
+    return builder.create.table({ builder, node, key: flow.key, value: spec.value, isScattered: false }, spec)
   }
 }
 
@@ -106,7 +106,7 @@ export class WindowGrouped<K, V> {
     const operator = type === 'sliding' ? aggregateSliding : aggregateWindows
     const { flow, spec } = windowStore(this.#flow, this.#windows, name, value)
     const node = flow.builder.add(operator(spec, this.#windows, how), [flow.node], { name })
-    return new Table(
+    return flow.builder.create.table(
       { ...flow, node, key: windowed(flow.key!, sizeMs) as Format<unknown>, value: spec.value },
       spec,
     )
@@ -140,7 +140,7 @@ export class SessionGrouped<K, V> {
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<Windowed<K>, R> {
     const { flow, spec } = windowStore(this.#flow, this.#windows, name, value)
     const node = flow.builder.add(aggregateSessions(spec, this.#windows, how), [flow.node], { name })
-    return new Table(
+    return flow.builder.create.table(
       { ...flow, node, key: sessionKey(flow.key!) as Format<unknown>, value: spec.value },
       spec,
     )
@@ -183,7 +183,7 @@ export class GroupedTable<K, V> {
       valueFormat({ ...flow, value: (value ?? null) as never }),
     )
     const node = builder.add(aggregateTable(spec, how), [flow.node], { name })
-    return new Table({ ...flow, node, value: spec.value }, spec)
+    return builder.create.table({ ...flow, node, value: spec.value }, spec)
   }
 }
 

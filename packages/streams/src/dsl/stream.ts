@@ -1,4 +1,5 @@
-import type { CalledRecord, CallLimits } from '../calls.ts'
+import type { CalledRecord } from '../calls/calls.ts'
+import { type CallOptions, limitsOf } from '../calls/limits.ts'
 import { type Duration, toMs } from '../duration.ts'
 import { type Format, json, type WritableTopic, type WriteFormat } from '../formats.ts'
 import { mapValuesAsync, peek } from '../operators/asynchronous.ts'
@@ -30,24 +31,6 @@ export function within(
 ): Within {
   const { before = difference, after = difference, grace = 0 } = options
   return { beforeMs: toMs(before), afterMs: toMs(after), graceMs: toMs(grace) }
-}
-
-/** Limits for calls that a step waits for. */
-export interface CallOptions {
-  /** Most calls that each task makes at the same time: 100 by default. */
-  atOnce?: number
-  /** Attempts before a record counts as failed: 3 by default. The pauses between them begin with 100 ms and double. */
-  tries?: number
-  /** Longest time of one attempt: 5s by default. */
-  timeout?: Duration
-}
-
-function limitsOf({ atOnce = 100, tries = 3, timeout = '5s' }: CallOptions): CallLimits {
-  for (const [name, count] of Object.entries({ atOnce, tries }))
-    if (!Number.isInteger(count) || count < 1) throw new RangeError(`${name} must be 1 or more, not ${count}`)
-  const timeoutMs = toMs(timeout)
-  if (timeoutMs < 1) throw new RangeError('timeout must be 1 ms or more')
-  return { atOnce, tries, timeoutMs }
 }
 
 type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean

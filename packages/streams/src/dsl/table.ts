@@ -12,7 +12,7 @@ import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator } from '../topology.ts'
 import { askForOld, type Builder, type Flow, plainText, valueFormat } from './builder.ts'
 import { GroupedTable } from './grouped.ts'
-import { Stream } from './stream.ts'
+import type { Stream } from './stream.ts'
 
 export interface TableOptions {
   /** Time for which the table keeps earlier rows. By default, it keeps only the latest. */
@@ -61,7 +61,10 @@ export class Table<K, V, Deleted extends null = null> {
 
   /** Returns the table's changes as a stream; null for a deleted row. */
   toStream(): Stream<K, V | Deleted> {
-    return new Stream({ ...this.flow, node: this.flow.builder.add(toStream, [this.flow.node]) })
+    return this.flow.builder.create.stream({
+      ...this.flow,
+      node: this.flow.builder.add(toStream, [this.flow.node]),
+    })
   }
 
   /**

@@ -61,7 +61,7 @@ class Versions {
   constructor(task: TaskContext, { latest, earlier }: Specs) {
     this.idOf = idMaker(latest.key)
     this.#rows = sharedRows(task, latest)
-    this.#earlier = new SeriesStore(task.store(earlier), task.mostCachedItems)
+    this.#earlier = new SeriesStore(task.store(earlier))
     this.#historyMs = earlier.retentionMs
     this.#time = task.note(`${latest.name} time`)
     task.onFlush(() => this.#earlier.flush(this.#time.value))

@@ -24,7 +24,7 @@ export function sharedSeries(task: TaskContext, spec: StoreSpec): SeriesStore {
   seriesOf.set(task, byName)
   const known = byName.get(spec.name)
   if (known !== undefined) return known
-  const series = new SeriesStore(task.store(spec), task.mostCachedItems)
+  const series = new SeriesStore(task.store(spec))
   const time = task.note(`${spec.name} time`)
   task.onFlush(() => series.flush(time.value))
   byName.set(spec.name, series)

@@ -73,7 +73,7 @@ class StreamJoin {
     this.#combine = combine
     this.#idOf = idMaker(specs[0].key)
     const side = (spec: StoreSpec, isOuter: boolean, before: number, after: number): Side => {
-      const series = new SeriesStore(task.store(spec), task.mostCachedItems)
+      const series = new SeriesStore(task.store(spec))
       const time = task.note(`${spec.name} time`)
       task.onFlush(() => series.flush(time.value))
       return { series, time, isOuter, beforeMs: before, afterMs: after }

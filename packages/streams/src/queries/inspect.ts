@@ -1,7 +1,11 @@
-import { type Cluster, committedOffsets, offsetsOf } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type PartitionOffset } from '@vivarium/kafka-client'
 import type { DescribedTopology } from '../describe.ts'
+import { type DropReason, droppedNote, dropReasons } from '../drops.ts'
+import { readNotes } from '../runtime/notes.ts'
+import type { QueryClientOptions } from '../runtime/options.ts'
 import type { RestoreProgress } from '../runtime/state-reader.ts'
-import { type ApplicationState, describeApplication } from './owners.ts'
+import { accessTo, askServer } from './http-client.ts'
+import { type ApplicationState, describeGroupOf } from './owners.ts'
 
 export interface ApplicationTask {
   readonly id: string
@@ -9,6 +13,8 @@ export interface ApplicationTask {
   readonly lag: number
   /** Records still to be restored before it can start. */
   readonly restoring: number
+  /** Records that it has dropped up to its last commit, by reason, over all its owners. */
+  readonly dropped?: Readonly<Record<DropReason, number>>
 }
 
 export interface ApplicationDetails extends ApplicationState {
@@ -21,25 +27,37 @@ export interface ApplicationDetails extends ApplicationState {
 const maxAnswerBytes = 4 * 1024 * 1024
 
 /**
- * Describes an application in detail. Brokers know its tasks, their owners and the lag; instances that were started with
+ * Describes an application in detail. Brokers know its tasks, their owners, the lag and the dropped records; instances that were started with
  * `queries` report the rest. Returns null for groups that do not belong to an application of this library.
  */
-export async function inspectApplication(cluster: Cluster, id: string): Promise<ApplicationDetails | null> {
-  const state = await describeApplication(cluster, id)
-  if (state === null) return null
+export async function inspectApplication(
+  cluster: Cluster,
+  id: string,
+  queries: QueryClientOptions = {},
+): Promise<ApplicationDetails | null> {
+  const group = await describeGroupOf(cluster, id)
+  if (group === null) return null
+  const { state, inputs } = group
+  const access = accessTo(state.instances, queries)
+  const committed = await new Admin(cluster).listConsumerGroupOffsets(id)
+  const offsetOf = new Map(committed.map(one => [`${one.topic} ${one.partition}`, one]))
   const addresses = state.instances.flatMap(({ address }) => (address === null ? [] : [address]))
   const [lagOf, topology, ...answers] = await Promise.all([
-    lags(cluster, id),
-    firstOf(addresses, 'topology') as Promise<DescribedTopology | null>,
-    ...addresses.map(address => ask(address, 'status') as Promise<{ restoring: RestoreProgress[] } | null>),
+    lags(cluster, committed),
+    firstOf(addresses, '/topology', access) as Promise<DescribedTopology | null>,
+    ...addresses.map(
+      address => ask(address, '/status', access) as Promise<{ restoring: RestoreProgress[] } | null>,
+    ),
   ])
   const restoring = answers.flatMap(answer => answer?.restoring ?? [])
   const tasks = Object.keys(state.owners).map(task => {
     const [sub, partition] = task.split('_').map(Number) as [number, number]
-    const { reads = [], keeps = [] } = state.parts[sub] ?? {}
+    const { keeps = [] } = state.parts[sub] ?? {}
+    const reads = (inputs[sub] ?? []).map(topic => `${topic} ${partition}`)
     return {
       id: task,
-      lag: sum(reads.map(topic => lagOf.get(`${topic} ${partition}`) ?? 0)),
+      lag: sum(reads.map(name => lagOf.get(name) ?? 0)),
+      dropped: droppedIn(reads.flatMap(name => offsetOf.get(name) ?? [])),
       restoring: sum(
         restoring
           .filter(one => one.partition === partition && keeps.includes(one.store))
@@ -51,12 +69,11 @@ export async function inspectApplication(cluster: Cluster, id: string): Promise<
 }
 
 /** Number of waiting records, by topic and partition. Committed offsets may outlive their topic, which then has no lag. */
-async function lags(cluster: Cluster, id: string): Promise<Map<string, number>> {
-  const committed = await committedOffsets(cluster, id, null, { awaitsTransactions: false })
+async function lags(cluster: Cluster, committed: readonly PartitionOffset[]): Promise<Map<string, number>> {
   const topics = await cluster.refresh([...new Set(committed.map(({ topic }) => topic))])
   const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
   const existing = committed.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
-  const ends = await offsetsOf(cluster, existing, 'latest')
+  const ends = await new Admin(cluster).listOffsets(existing, 'latest')
   const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
   return new Map(
     existing.map(({ topic, partition, offset }) => {
@@ -66,26 +83,33 @@ async function lags(cluster: Cluster, id: string): Promise<Map<string, number>> 
   )
 }
 
-async function firstOf(addresses: readonly string[], path: string): Promise<unknown> {
+/** Dropped records of a task by reason, from the notes in its committed offsets. */
+function droppedIn(offsets: readonly PartitionOffset[]): Record<DropReason, number> {
+  const notes = readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
+  const counts = dropReasons.map(reason => [reason, notes.get(droppedNote(reason)) ?? 0])
+  return Object.fromEntries(counts)
+}
+
+async function firstOf(
+  addresses: readonly string[],
+  path: string,
+  access: QueryClientOptions,
+): Promise<unknown> {
   for (const address of addresses) {
-    const answer = await ask(address, path)
+    const answer = await ask(address, path, access)
     if (answer !== null) return answer
   }
   return null
 }
 
-/** Null if the instance has just ended, or is not reachable. */
-async function ask(address: string, path: string): Promise<unknown> {
+/** Null if the instance has just ended, is unreachable, or wants another token. */
+async function ask(address: string, path: string, access: QueryClientOptions): Promise<unknown> {
   try {
-    const answer = await fetch(`http://${address}/${path}`, { signal: AbortSignal.timeout(2_000) })
-    const chunks: Uint8Array[] = []
-    let size = 0
-    for await (const chunk of answer.body!) {
-      size += chunk.length
-      if (size > maxAnswerBytes) return null
-      chunks.push(chunk)
-    }
-    return answer.ok ? JSON.parse(`${Buffer.concat(chunks)}`) : null
+    const { status, body } = await askServer(address, path, access, {
+      timeoutMs: 2_000,
+      maxBytes: maxAnswerBytes,
+    })
+    return status === 200 ? JSON.parse(body) : null
   } catch {
     return null
   }

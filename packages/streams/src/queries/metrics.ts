@@ -9,7 +9,7 @@ export const instanceMetrics: readonly Metric<Instance>[] = [
   metric(
     'dropped_records_total',
     'counter',
-    'Records left out because they were late or lacked a key or value.',
+    'Records dropped because they were late, from the future, or lacked a key or value.',
     ({ tasks }) =>
       [...tasks.running.values()].flatMap(({ id, task }) =>
         Object.entries(task.dropped).map(([reason, count]): Sample => [{ task: id, reason }, count]),

@@ -1,5 +1,6 @@
-import { type Cluster, decodeAssignment, decodeSubscription, describeGroup } from '@vivarium/kafka-client'
-import { assignorName, decodeWork, type MemberFacts, type Work } from '../runtime/membership.ts'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { decodeAssignment, decodeSubscription } from '@vivarium/kafka-client/internal'
+import { assignorName, decodeWork, type MemberFacts, noWork, type Work } from '../runtime/membership.ts'
 
 /** One running instance of an application. */
 export interface ApplicationInstance {
@@ -7,6 +8,8 @@ export interface ApplicationInstance {
   readonly host: string
   /** Address at which it answers queries; null if it does not. */
   readonly address: string | null
+  /** Whether it answers them over TLS. */
+  readonly usesTls?: boolean
   readonly active: readonly string[]
   readonly standby: readonly string[]
 }
@@ -26,12 +29,23 @@ export interface ApplicationState {
  * library.
  */
 export async function describeApplication(cluster: Cluster, id: string): Promise<ApplicationState | null> {
-  const { state, protocol, members } = await describeGroup(cluster, id)
+  return (await describeGroupOf(cluster, id))?.state ?? null
+}
+
+/** The same, with the input topics of each sub-topology, including those that its patterns match. */
+export async function describeGroupOf(
+  cluster: Cluster,
+  id: string,
+): Promise<{ state: ApplicationState; inputs: readonly (readonly string[])[] } | null> {
+  const [group] = await new Admin(cluster).describeConsumerGroups([id])
+  const { state, protocol, members } = group!
   if (protocol !== assignorName) return null
   const works = members.map(({ assignment }) => decodeWork(decodeAssignment(assignment)))
   const instances = members.map(({ clientId, host, metadata }, i) => {
     const facts = JSON.parse(`${decodeSubscription(metadata).userData}`) as MemberFacts
-    return { clientId, host, address: facts.address, active: works[i]!.active, standby: works[i]!.standby }
+    const { address, usesTls = false } = facts
+    return { clientId, host, address, usesTls, active: works[i]!.active, standby: works[i]!.standby }
   })
-  return { id, state, instances, owners: works[0]?.owners ?? {}, parts: works[0]?.shape ?? [] }
+  const { owners, shape: parts, inputs = parts.map(({ reads }) => reads) } = works[0] ?? noWork
+  return { state: { id, state, instances, owners, parts }, inputs }
 }

@@ -1,11 +1,17 @@
-import { type Cluster, KafkaError, partitionOf, readTopics } from '@vivarium/kafka-client'
+import { type Cluster, KafkaError, readTopics } from '@vivarium/kafka-client'
+import { partitionOf } from '@vivarium/kafka-client/internal'
+import { backoff, sleep } from '@vivarium/platform'
 import type { Table } from '../dsl/table.ts'
 import type { Windowed } from '../formats.ts'
+import { advertisingFix } from '../runtime/membership.ts'
+import type { QueryClientOptions } from '../runtime/options.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
 import { bytesOf, type Id, idOf } from '../state/ids.ts'
 import { keyOf } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Topology } from '../topology.ts'
+import { isLoopback } from './addresses.ts'
+import { askServer } from './http-client.ts'
 import { type PlainKey, type ReadRange, type StoredEntry, windowOf } from './reader.ts'
 
 export interface Entry<K, V> {
@@ -34,22 +40,25 @@ export interface SentEntry {
   readonly timestampMs: number
 }
 
-const patienceMs = 10_000
+/** The address of the instance that has each task, and how to ask it. */
+export interface Routes {
+  readonly owners: Readonly<Record<string, string | null>>
+  readonly access: QueryClientOptions
+}
+
+const timeoutMs = 10_000
+const retryBackoff = { initialMs: 50, maxMs: 500 }
 
 /** Finds the instance that has a task, and sends the query to it. Waits for tasks that are moving. */
 export class Queries {
   readonly #cluster: Cluster
   readonly #topology: Topology
-  readonly #owners: () => Promise<Readonly<Record<string, string | null>>>
+  readonly #routes: () => Promise<Routes>
 
-  constructor(
-    cluster: Cluster,
-    topology: Topology,
-    owners: () => Promise<Readonly<Record<string, string | null>>>,
-  ) {
+  constructor(cluster: Cluster, topology: Topology, routes: () => Promise<Routes>) {
     this.#cluster = cluster
     this.#topology = topology
-    this.#owners = owners
+    this.#routes = routes
   }
 
   table<K, V>({ store }: Table<K, V>): RemoteTable<K, V> {
@@ -76,21 +85,22 @@ export class Queries {
       stores.some(({ name }) => name === spec.name),
     )
     if (sub === undefined) throw new TypeError(`the application keeps no table '${spec.name}'`)
-    const deadlineMs = performance.now() + patienceMs
-    for (;;) {
-      const owners = Object.entries(await this.#owners()).filter(([task]) => task.startsWith(`${sub.id}_`))
+    const deadlineMs = performance.now() + timeoutMs
+    for (let retries = 0; ; retries++) {
+      const routes = await this.#routes()
+      const owners = Object.entries(routes.owners).filter(([task]) => task.startsWith(`${sub.id}_`))
       const wanted =
         key === undefined ? owners : owners.filter(([task]) => task === taskOf(sub.id, key, owners.length))
       try {
         if (wanted.length === 0) throw new KafkaError(`nobody works on '${spec.name}'`, { isRetriable: true })
         const answers = await Promise.all(
-          wanted.map(([task, address]) => askInstance(address, task, spec.name, key, range)),
+          wanted.map(([task, address]) => askInstance(address, routes.access, task, spec.name, key, range)),
         )
         return answers.flat().slice(0, range.limit)
       } catch (error) {
         if (!(error instanceof KafkaError && error.isRetriable) || performance.now() > deadlineMs) throw error
       }
-      await this.#cluster.pause(200)
+      await sleep(this.#cluster.clock, backoff(retryBackoff, retries))
     }
   }
 
@@ -114,6 +124,7 @@ function taskOf(sub: number, key: Id, taskCount: number): string {
 
 async function askInstance(
   address: string | null,
+  access: QueryClientOptions,
   task: string,
   store: string,
   key: Id | undefined,
@@ -125,24 +136,30 @@ async function askInstance(
     )
   const query = new URLSearchParams(Object.entries(range).map(([name, value]) => [name, `${value}`]))
   if (key !== undefined) query.set('key', bytesOf(key).toString('base64url'))
-  let answer: Response
-  try {
-    answer = await fetch(`http://${address}/tasks/${task}/${store}?${query}`, {
-      signal: AbortSignal.timeout(patienceMs),
+  const path = `/tasks/${task}/${store}?${query}`
+  const { status, body } = await askServer(address, path, access, { timeoutMs }).catch((cause: Error) => {
+    const isTlsError = /CERT|SSL|TLS|EPROTO|UNABLE_TO/.test(`${(cause as NodeJS.ErrnoException).code}`)
+    const fix = isTlsError ? '. Check queries.tls' : loopbackHint(address)
+    throw new KafkaError(`cannot query ${address}: ${cause.message}${fix}`, {
+      isRetriable: !isTlsError,
+      cause,
     })
-  } catch (error) {
-    throw new KafkaError(`${address} does not answer`, { isRetriable: true, cause: error })
-  }
+  })
   // The task has moved, or its state is being restored.
-  if (!answer.ok)
-    throw new KafkaError(`${address}: ${await answer.text()}`, { isRetriable: answer.status === 503 })
-  const entries = (await answer.json()) as SentEntry[]
+  if (status === 503)
+    throw new KafkaError(`${address}: ${body}${loopbackHint(address)}`, { isRetriable: true })
+  if (status !== 200) throw new KafkaError(`${address}: ${body}`)
+  const entries = JSON.parse(body) as SentEntry[]
   return entries.map(({ key: sentKey, value, window, timestampMs }) => ({
     key: Buffer.from(sentKey, 'base64url').toString('latin1'),
     value: Buffer.from(value, 'base64url'),
     window,
     timestampMs,
   }))
+}
+
+function loopbackHint(address: string): string {
+  return isLoopback(address) ? `. ${advertisingFix}` : ''
 }
 
 /** An entry with its key and value as objects. */

@@ -1,15 +1,20 @@
+import { once } from 'node:events'
 import { createServer, type IncomingMessage, type Server, type ServerResponse } from 'node:http'
+import { createServer as createTlsServer } from 'node:https'
 import type { AddressInfo } from 'node:net'
-import { prometheusText } from '@vivarium/platform'
+import { isWildcard, prometheusText } from '@vivarium/platform'
 import { describe } from '../describe.ts'
 import type { Instance } from '../runtime/instance.ts'
+import type { QueryOptions } from '../runtime/options.ts'
 import { bytesOf, idOf } from '../state/ids.ts'
+import { Access } from './access.ts'
+import { addressOf, isLoopback, ownAddress } from './addresses.ts'
 import { instanceMetrics } from './metrics.ts'
 import { type ReadRange, readEntries, type StoredEntry } from './reader.ts'
 import { decodeEntry, type Queries, type SentEntry } from './remote.ts'
 
 /** Limit of an answer under `/tables`. Instances get all entries from each other. */
-const mostEntries = 10_000
+const maxEntries = 10_000
 
 /**
  * Answers queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY` and get JSON, no matter
@@ -18,26 +23,35 @@ const mostEntries = 10_000
 export class QueryServer {
   readonly #instance: Instance
   readonly #queries: Queries
+  readonly #options: QueryOptions
+  readonly #access: Access
   readonly #server: Server
 
-  constructor(instance: Instance, queries: Queries) {
+  constructor(instance: Instance, queries: Queries, options: QueryOptions) {
     this.#instance = instance
     this.#queries = queries
-    this.#server = createServer((request, response) => {
+    this.#options = options
+    this.#access = new Access(options)
+    const serve = (request: IncomingMessage, response: ServerResponse) =>
       this.#answer(request, response).catch((error: Error) =>
-        send(response, 503, 'text/plain', error.message),
+        send(response, error instanceof URIError ? 400 : 503, 'text/plain', error.message),
       )
-    })
+    this.#server = options.tls === undefined ? createServer(serve) : createTlsServer(options.tls, serve)
   }
 
-  /** Returns the address at which it listens. */
-  async listen({ host = '127.0.0.1', port = 0 }: { host?: string; port?: number }): Promise<string> {
-    const { promise, resolve, reject } = Promise.withResolvers<void>()
-    this.#server.once('error', reject)
-    this.#server.listen(port, host, resolve)
-    await promise
-    const address = this.#server.address() as AddressInfo
-    return `${host.includes(':') ? `[${host}]` : host}:${address.port}`
+  /** Returns the address to advertise. `brokerHost` is the host of any broker. */
+  async listen(brokerHost: string): Promise<string> {
+    const { host = '127.0.0.1', port = 0, token, advertisedHost, advertisedPort } = this.#options
+    await once(this.#server.listen(port, host), 'listening')
+    const bound = this.#server.address() as AddressInfo
+    if (token === undefined && !isLoopback(bound.address))
+      this.#instance.warn(
+        `anybody who reaches ${addressOf(bound.address, bound.port)} can read all tables; set queries.token, and queries.tls`,
+      )
+    const name =
+      advertisedHost ??
+      (isWildcard(bound.address) ? await ownAddress(brokerHost, bound.family === 'IPv6') : host)
+    return addressOf(name, advertisedPort ?? bound.port)
   }
 
   close(): void {
@@ -45,11 +59,17 @@ export class QueryServer {
     this.#server.closeAllConnections()
   }
 
-  async #answer({ url = '/', method }: IncomingMessage, response: ServerResponse): Promise<void> {
+  async #answer({ url = '/', method, headers }: IncomingMessage, response: ServerResponse): Promise<void> {
+    response.setHeaders(new Map(Object.entries(this.#access.corsHeaders(headers))))
+    // A browser's preflight request has no token.
+    if (method === 'OPTIONS') return void response.writeHead(204).end()
+    const refusal = this.#access.refusalOf(headers)
+    if (refusal?.status === 401) response.setHeader('www-authenticate', 'Bearer')
+    if (refusal !== null) return send(response, refusal.status, 'text/plain', refusal.message)
     if (method !== 'GET') return send(response, 405, 'text/plain', 'only GET is served')
     const { pathname, searchParams } = new URL(url, 'http://localhost')
     const [kind, first = '', second] = pathname.split('/').slice(1).map(decodeURIComponent)
-    const range = rangeOf(searchParams, kind === 'tasks' ? Number.POSITIVE_INFINITY : mostEntries)
+    const range = rangeOf(searchParams, kind === 'tasks' ? Number.POSITIVE_INFINITY : maxEntries)
     switch (kind) {
       case 'status':
         return sendJson(response, this.#instance.status())
@@ -106,7 +126,7 @@ function sentEntry({ key, value, window, timestampMs }: StoredEntry): SentEntry 
   return { key: bytesOf(key).toString('base64url'), value: value.toString('base64url'), window, timestampMs }
 }
 
-function rangeOf(query: URLSearchParams, most: number): ReadRange {
+function rangeOf(query: URLSearchParams, max: number): ReadRange {
   const number = (name: string, otherwise: number) => {
     const value = Number(query.get(name) ?? otherwise)
     return Number.isFinite(value) ? value : otherwise
@@ -114,7 +134,7 @@ function rangeOf(query: URLSearchParams, most: number): ReadRange {
   return {
     fromMs: number('fromMs', 0),
     toMs: number('toMs', Number.MAX_SAFE_INTEGER),
-    limit: Math.min(number('limit', most), most),
+    limit: Math.min(number('limit', max), max),
   }
 }
 
@@ -123,5 +143,5 @@ function sendJson(response: ServerResponse, body: unknown): void {
 }
 
 function send(response: ServerResponse, status: number, type: string, body: string): void {
-  response.writeHead(status, { 'content-type': type, 'access-control-allow-origin': '*' }).end(body)
+  response.writeHead(status, { 'content-type': type, 'x-content-type-options': 'nosniff' }).end(body)
 }

@@ -1,11 +1,5 @@
-import {
-  type Cluster,
-  commitOffsets,
-  committedOffsets,
-  errorCodes,
-  offsetsOf,
-  ServerError,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, errorCodes, ServerError } from '@vivarium/kafka-client'
+import { commitOffsets, offsetsOf } from '@vivarium/kafka-client/internal'
 import type { Topology } from '../topology.ts'
 
 /**
@@ -21,7 +15,11 @@ export async function skipEarlierRecords(cluster: Cluster, topology: Topology): 
       const partitions = group.flatMap(({ name, partitions: list }) =>
         list.map((_, partition) => ({ topic: name, partition })),
       )
-      if ((await committedOffsets(cluster, groupId, partitions)).length > 0) continue
+      if (
+        (await new Admin(cluster).listConsumerGroupOffsets(groupId, partitions, { requireStable: true }))
+          .length > 0
+      )
+        continue
       try {
         await commitOffsets(cluster, await offsetsOf(cluster, partitions, 'latest'), { groupId })
       } catch (error) {

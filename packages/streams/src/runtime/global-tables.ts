@@ -1,4 +1,5 @@
-import { type Cluster, offsetsOf, PartitionReader } from '@vivarium/kafka-client'
+import type { Cluster } from '@vivarium/kafka-client'
+import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
 import { MemoryEngine } from '../state/engine.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { Node, View } from '../topology.ts'
@@ -12,12 +13,17 @@ export class GlobalTables {
   readonly #isReadCommitted: boolean
   #isClosed = false
 
-  constructor(cluster: Cluster, nodes: readonly Node[], isReadCommitted: boolean) {
+  constructor(
+    cluster: Cluster,
+    nodes: readonly Node[],
+    isReadCommitted: boolean,
+    warn: (message: string) => void,
+  ) {
     this.#cluster = cluster
     this.#nodes = nodes
     this.#isReadCommitted = isReadCommitted
     this.#reader = new PartitionReader(cluster, { isReadCommitted, outOfRange: 'earliest' })
-    this.task = new Task(nodes, 0, new MemoryEngine(), aloneInTheWorld)
+    this.task = new Task(nodes, 0, new MemoryEngine(), hostOf(cluster, warn))
   }
 
   view(node: Node): View {
@@ -70,20 +76,25 @@ export class GlobalTables {
 }
 
 /** Global tables write no records and join with no other tables. */
-const aloneInTheWorld: TaskHost = {
-  isStrict: false,
-  get wallClockMs() {
-    return Date.now()
-  },
-  send: () => {
-    throw new Error('a global table writes nothing')
-  },
-  globalView: () => {
-    throw new Error('a global table joins with nothing')
-  },
-  wake: () => {},
-  pause: waitForNothing,
-  timeLimit: waitForNothing,
+function hostOf({ clock }: Cluster, warn: (message: string) => void): TaskHost {
+  return {
+    isStrict: false,
+    maxAheadMs: Number.POSITIVE_INFINITY,
+    maxCacheBytes: 32 * 1024 * 1024,
+    get wallClockMs() {
+      return clock.wallMs()
+    },
+    warn: message => warn(`a global table ${message}`),
+    send: () => {
+      throw new Error('a global table writes nothing')
+    },
+    globalView: () => {
+      throw new Error('a global table joins with nothing')
+    },
+    wake: () => {},
+    retryAfter: waitForNothing,
+    timeoutAfter: waitForNothing,
+  }
 }
 
 function waitForNothing(): never {

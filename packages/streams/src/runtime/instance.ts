@@ -1,23 +1,14 @@
-import {
-  Cluster,
-  committedOffsets,
-  deleteRecordsBefore,
-  GroupMember,
-  type GroupRole,
-  KafkaError,
-  type Membership,
-  PartitionReader,
-  TopicWatch,
-} from '@vivarium/kafka-client'
-import type { Clock } from '@vivarium/platform'
-import { longestWaitMs } from '../calls.ts'
-import { diagnostics, type TaskProgress } from '../diagnostics.ts'
+import { Admin, Cluster, KafkaError, type Membership } from '@vivarium/kafka-client'
+import { GroupMember, type GroupRole, PartitionReader, TopicWatch } from '@vivarium/kafka-client/internal'
+import { type Clock, sleep } from '@vivarium/platform'
+import { maxDrainMs } from '../calls/limits.ts'
+import { diagnostics, report, type TaskProgress } from '../diagnostics.ts'
 import { toMs } from '../duration.ts'
-import type { TaskHost } from '../task.ts'
 import { matching, type Topology } from '../topology.ts'
 import { fence } from './fencing.ts'
 import { skipEarlierRecords } from './first-start.ts'
 import { GlobalTables } from './global-tables.ts'
+import { staticId } from './identity.ts'
 import { keepTimes, prepareDeadLetters, prepareTopics } from './internal-topics.ts'
 import {
   adoptMatches,
@@ -27,16 +18,18 @@ import {
   departedProducers,
   encodeFacts,
   noWork,
+  sameAddressProblem,
   shapeOf,
   shareOut,
   type Work,
 } from './membership.ts'
-import type { StartOptions, StreamsEvent } from './options.ts'
+import { clusterOptionsOf, type StartOptions, type StreamsEvent } from './options.ts'
 import { Output } from './output.ts'
-import { deadLetterHeaders, passingFailure, troublePauseMs } from './record-errors.ts'
-import type { OnRecordError, RunningTask } from './running-task.ts'
+import { passingFailure, retryDelayMs } from './record-errors.ts'
+import type { RunningTask } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
 import { StateReader } from './state-reader.ts'
+import { taskServices } from './task-services.ts'
 import { TaskSet } from './task-set.ts'
 
 /** Most records that a task processes before the clock is read and the next task gets its turn. */
@@ -70,6 +63,8 @@ export class Instance {
   readonly #clock: Clock
   readonly #isExact: boolean
   readonly #reader: PartitionReader
+  /** The end of its transactional id, which a successor takes over. */
+  readonly #id: string
   readonly #transactionalId: string | null
   readonly #output: Output
   readonly #globals: GlobalTables
@@ -78,6 +73,8 @@ export class Instance {
   readonly #watch: TopicWatch
   readonly #commitEveryMs: number
   readonly #done = Promise.withResolvers<void>()
+  /** Transactional ids of the members in the last assignment. */
+  #producers: readonly string[]
   #membership: Membership | null = null
   #turn: Promise<unknown> = Promise.resolve()
   #committedAtMs = 0
@@ -94,7 +91,7 @@ export class Instance {
     this.#options = options
     this.#isExact = options.guarantee === 'exactly-once'
     this.#commitEveryMs = toMs(options.commitEvery ?? (this.#isExact ? 100 : 1_000))
-    this.cluster = new Cluster({ clientId: topology.applicationId, ...options })
+    this.cluster = new Cluster({ clientId: topology.applicationId, ...clusterOptionsOf(options) })
     const { cluster } = this
     this.#clock = cluster.clock
     this.#reader = new PartitionReader(cluster, {
@@ -103,9 +100,13 @@ export class Instance {
       rackId: options.rackId,
       awaitsPartitions: topology.nodes.some(({ source }) => source?.pattern !== undefined),
     })
-    this.#transactionalId = this.#isExact
-      ? `${topology.applicationId}-${cluster.random.bytes(16).toString('hex')}`
-      : null
+    const { inherited } = folders.identity
+    this.#id =
+      options.instanceId === undefined
+        ? (inherited?.id ?? cluster.random.bytes(16).toString('hex'))
+        : staticId(topology.applicationId, options.instanceId)
+    this.#producers = inherited?.producers ?? []
+    this.#transactionalId = this.#isExact ? `${topology.applicationId}-${this.#id}` : null
     this.#output = new Output(
       cluster,
       this.#transactionalId === null
@@ -120,15 +121,19 @@ export class Instance {
     )
     this.#folders = folders
     const onError = (error: Error) => this.#fail(error)
-    this.#globals = new GlobalTables(cluster, topology.globalNodes, this.#isExact)
-    this.states = new StateReader(cluster, this.#isExact, onError, this.#warn)
+    this.#globals = new GlobalTables(cluster, topology.globalNodes, this.#isExact, this.warn)
+    this.states = new StateReader(cluster, this.#isExact, onError, this.warn)
     this.tasks = new TaskSet({
       cluster,
       topology,
       folders: this.#folders,
       states: this.states,
-      host: this.#host(),
-      onRecordError: this.#onRecordError,
+      servicesFor: taskServices({
+        ...{ cluster, topology, options, output: this.#output, globals: this.#globals },
+        storeCount: () => this.tasks.running.values().reduce((sum, { sub }) => sum + sub.stores.length, 0),
+        wake: () => this.#wake(),
+        tell: event => this.#tell(event),
+      }),
       onEvent: event => this.#tell(event),
       onReady: task => this.#read(task),
       onClosed: ({ queues }) => {
@@ -141,6 +146,8 @@ export class Instance {
     this.#member = new GroupMember(cluster, this.#role(), {
       groupId: topology.applicationId,
       groupInstanceId: options.instanceId ?? null,
+      // A static member replaces its predecessor by its name.
+      memberId: options.instanceId === undefined ? (inherited?.memberId ?? '') : '',
       sessionTimeoutMs: toMs(options.sessionTimeout ?? '45s'),
     })
     this.#watch = new TopicWatch(cluster, watchedTopics(topology), () => this.#member.rejoin())
@@ -157,12 +164,14 @@ export class Instance {
     try {
       await prepareTopics(this.cluster, this.topology, replicationFactor)
       if (typeof onError === 'object')
-        await prepareDeadLetters(this.cluster, onError.deadLetters, replicationFactor, this.#warn)
-      await keepTimes(this.cluster, this.topology, this.#warn)
+        await prepareDeadLetters(this.cluster, onError.deadLetters, replicationFactor, this.warn)
+      await keepTimes(this.cluster, this.topology, this.warn)
+      this.#saveIdentity()
+      // Fences a predecessor. Until then, its open transaction would block the reading of offsets.
+      await this.#output.start(this.topology.nodes.flatMap(({ sink }) => sink?.topic ?? []))
       await skipEarlierRecords(this.cluster, this.topology)
       // The first result is the basis for later comparisons.
       await this.#watch.counts()
-      await this.#output.start(this.topology.nodes.flatMap(({ sink }) => sink?.topic ?? []))
       await this.#globals.start(error => this.#fail(error))
     } catch (error) {
       await this.cluster.close()
@@ -179,11 +188,10 @@ export class Instance {
     return { application: topology.applicationId, running, restoring: states.progress, standby: work.standby }
   }
 
-  readonly #warn = (message: string): void => this.#tell({ type: 'warning', message })
+  readonly warn = (message: string): void => this.#tell({ type: 'warning', message })
 
   #tell(event: StreamsEvent): void {
-    this.#options.onEvent?.(event)
-    diagnostics.event.publish({ applicationId: this.topology.applicationId, event })
+    report(this.topology.applicationId, event, this.#options)
   }
 
   /** Commits finished work and leaves the group. Every call waits for that, also after a failure. */
@@ -197,7 +205,9 @@ export class Instance {
     this.#reader.wake()
     await this.#member.close()
     if ([...this.tasks.running.values()].some(one => one.task.processed > 0 && one.places().length > 0))
-      this.#warn('the instance closes without a last commit, so its newest records are processed again')
+      this.warn('the instance closes without a last commit, so its newest records are processed again')
+    // The group now fences this transactional id, and would hit a successor that used it.
+    else this.#folders.identity.save(null)
     await this.#release()
     this.#done.resolve()
   }
@@ -211,12 +221,13 @@ export class Instance {
     this.#output.stop()
     await this.cluster.close()
     await this.#exclusively(() => this.tasks.closeAll())
+    this.#folders.identity.release()
   }
 
   #fail(error: Error): void {
     // Closing breaks off requests to the brokers, which is no news.
     if (this.#isClosing)
-      return error instanceof KafkaError ? undefined : this.#warn(`while closing: ${error.message}`)
+      return error instanceof KafkaError ? undefined : this.warn(`while closing: ${error.message}`)
     this.#isClosing = true
     this.#done.reject(error)
     // Skips the commit: the new owners continue from the last one.
@@ -231,12 +242,15 @@ export class Instance {
     return result
   }
 
+  /** Gives the tasks another turn, even if no records arrive. */
+  #wake(): void {
+    this.#isBusy = true
+    this.#reader.wake()
+  }
+
   async #run(): Promise<void> {
     while (!this.#isClosing) {
-      const mayWork = this.#membership !== null && !this.isPaused
-      const hasAnswers = mayWork && [...this.tasks.running.values()].some(({ task }) => task.hasAnswers)
-      const isBusy = this.#isBusy || hasAnswers
-      const fetched = await this.#reader.poll(isBusy ? 0 : Math.min(100, this.#commitEveryMs))
+      const fetched = await this.#reader.poll(this.#isBusy ? 0 : Math.min(100, this.#commitEveryMs))
       // The code below may not wait at all between two assignments. `poll` must wait here, or responses of the brokers would
       // never be read.
       this.#isBusy = false
@@ -260,7 +274,9 @@ export class Instance {
       }
     await this.#output.settle()
     await new Promise<void>(resolve => this.#clock.soon(resolve))
-    if (this.#clock.monotonicMs() - this.#committedAtMs >= this.#commitEveryMs) await this.#commit()
+    const hasCaughtUp = this.tasks.running.values().some(one => one.isOverdue && !one.task.isWaiting)
+    if (hasCaughtUp || this.#clock.monotonicMs() - this.#committedAtMs >= this.#commitEveryMs)
+      await this.#commit()
   }
 
   #runTasks(): void {
@@ -286,7 +302,7 @@ export class Instance {
     let error = await passingFailure(act)
     while (error !== null && !this.#isClosing) {
       this.#tell({ type: 'retrying', error })
-      await this.cluster.pause(troublePauseMs)
+      await sleep(this.#clock, retryDelayMs, this.cluster.closing)
       error = await passingFailure(async () => {
         await this.#output.rollBack()
         for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)
@@ -294,34 +310,39 @@ export class Instance {
     }
   }
 
-  async #commit(): Promise<void> {
+  /** Commits all tasks but those whose calls a circuit breaker holds back. `isLast`: they may move to other instances next. */
+  async #commit(isLast = false): Promise<void> {
     if (this.#membership === null) return
-    const tasks = [...this.tasks.running.values()]
-    for (const task of tasks) await task.finishCalls()
+    const all = [...this.tasks.running.values()]
+    for (const task of all) if (isLast || !(task.isOverdue && task.task.isWaiting)) await task.finishCalls()
+    for (const task of all) task.isOverdue = task.task.isWaiting
+    const tasks = all.filter(({ isOverdue }) => !isOverdue)
     const startedMs = this.#clock.monotonicMs()
     await this.#output.commit(tasks, this.#membership)
     for (const task of tasks) if (task.isDisturbed) this.tasks.restart(task.id)
+    // Tasks that waited for the commit may have records in their queues, for which no fetch would wake the loop.
+    this.#isBusy = true
     this.commits++
     this.#committedAtMs = this.#clock.monotonicMs()
     if (diagnostics.commit.hasSubscribers)
       diagnostics.commit.publish({
         applicationId: this.topology.applicationId,
         ms: this.#committedAtMs - startedMs,
-        tasks: tasks.map(progressOf),
+        tasks: all.map(progressOf),
       })
-    if (this.#committedAtMs - this.#purgedAtMs > purgeEveryMs) await this.#purge()
+    if (this.#committedAtMs - this.#purgedAtMs > purgeEveryMs) await this.#purge(tasks)
   }
 
-  /** Deletes records between two sub-topologies, which are useless once they have been processed. */
-  async #purge(): Promise<void> {
+  /** Deletes records between two sub-topologies, which are useless once they have been committed. */
+  async #purge(committed: readonly RunningTask[]): Promise<void> {
     this.#purgedAtMs = this.#clock.monotonicMs()
     const own = new Set(this.topology.repartitionTopics.map(({ name }) => name))
-    const queues = [...this.tasks.running.values()].flatMap(task => task.queues)
+    const queues = committed.flatMap(task => task.queues)
     const places = queues
       .filter(({ topic, position }) => own.has(topic) && position > 0)
       .map(({ topic, partition, position }) => ({ topic, partition, offset: position }))
     try {
-      if (places.length > 0) await deleteRecordsBefore(this.cluster, places)
+      if (places.length > 0) await new Admin(this.cluster).deleteRecords(places)
     } catch (error) {
       // The records only use space until the next attempt.
       this.#tell({ type: 'retrying', error: error as Error })
@@ -336,18 +357,21 @@ export class Instance {
   #role(): GroupRole {
     return {
       assignorName,
-      subscription: async () =>
-        encodeFacts(await this.#subscribedTopics(), {
+      subscription: async () => {
+        this.#saveIdentity()
+        return encodeFacts(await this.#subscribedTopics(), {
           processId: this.#folders.processId,
           owned: [...this.tasks.running.keys(), ...this.tasks.restoring],
           held: [...this.tasks.copies, ...this.#folders.held()],
           ready: this.tasks.ready,
           address: this.address,
+          usesTls: this.#options.queries?.tls !== undefined,
           shape: shapeOf(this.topology),
           rack: this.#options.rackId ?? null,
           transactionalId: this.#transactionalId,
-          producers: this.work.producers ?? [],
-        }),
+          producers: this.#producers,
+        })
+      },
       assign: async members => {
         fence(this.cluster, departedProducers(members), error => this.#tell({ type: 'retrying', error }))
         const tasks = await prepareTopics(this.cluster, this.topology, this.#options.replicationFactor ?? -1)
@@ -356,22 +380,27 @@ export class Instance {
       assigned: (assignment, membership) =>
         this.#exclusively(async () => {
           this.work = decodeWork(assignment)
+          this.#producers = this.work.producers ?? []
+          this.#saveIdentity()
           checkShape(this.topology, this.work)
           adoptMatches(this.topology, this.work)
           await this.tasks.assign(this.work.active, this.work.standby)
           await this.#restartOvertaken()
           this.#membership = membership
           this.#askForReadyTasks()
+          this.#checkOwners()
           this.#tell({ type: 'assigned', active: this.work.active, standby: this.work.standby })
         }),
       revoked: () =>
         this.#exclusively(async () => {
-          await this.#attempt(() => this.#commit())
+          await this.#attempt(() => this.#commit(true))
           this.#membership = null
         }),
       lost: () =>
         this.#exclusively(async () => {
           this.#membership = null
+          // The member id of a predecessor has expired, and nothing is lost.
+          if (this.work === noWork) return
           const error = new Error('the group went on without this instance')
           this.#tell({ type: 'retrying', error })
           await this.tasks.assign([], [])
@@ -403,34 +432,32 @@ export class Instance {
     const partitions = tasks.flatMap(({ queues }) =>
       queues.map(({ topic, partition }) => ({ topic, partition })),
     )
-    const committed = await committedOffsets(this.cluster, this.topology.applicationId, partitions)
+    const committed = await new Admin(this.cluster).listConsumerGroupOffsets(
+      this.topology.applicationId,
+      partitions,
+      { requireStable: true },
+    )
     for (const task of tasks) if (task.isOvertaken(committed)) this.tasks.restart(task.id)
   }
 
-  readonly #onRecordError: OnRecordError = error => {
-    const { onError = 'stop' } = this.#options
-    const action = typeof onError === 'function' ? onError(error) : onError
-    if (action === 'stop') return false
-    this.#tell({ type: 'record-failed', error })
-    if (action === 'skip') return true
-    const { key, value, timestampMs } = error.record
-    this.#output.send(action.deadLetters, key, key, value, timestampMs, deadLetterHeaders(error))
-    return true
+  /** Leaves a successor what it needs to take over after a crash. */
+  #saveIdentity(): void {
+    this.#folders.identity.save({ id: this.#id, memberId: this.#member.memberId, producers: this.#producers })
   }
 
-  #host(): TaskHost {
-    const clock = this.#clock
-    return {
-      isStrict: false,
-      get wallClockMs() {
-        return clock.wallMs()
-      },
-      send: (...record) => this.#output.send(...record),
-      globalView: node => this.#globals.view(node),
-      wake: () => this.#reader.wake(),
-      pause: (ms, task) => clock.after(ms, task),
-      timeLimit: (ms, task) => clock.after(ms, task),
-    }
+  /** Checks the addresses that the group has for queries against this instance's own. */
+  #checkOwners(): void {
+    const { active, owners } = this.work
+    // A static member that restarts gets its former assignment, with its former address.
+    if (active.some(task => owners[task] !== this.address)) this.#member.rejoin()
+    else if (this.isAddressAmbiguous) this.warn(sameAddressProblem(this.address!))
+  }
+
+  /** Whether another instance with tasks advertises the same address as this one. */
+  get isAddressAmbiguous(): boolean {
+    const { active, owners } = this.work
+    const hasOwnAddress = (task: string) => owners[task] === this.address && !active.includes(task)
+    return this.address !== null && Object.keys(owners).some(hasOwnAddress)
   }
 }
 
@@ -447,7 +474,7 @@ function progressOf({ id, task, queues }: RunningTask): TaskProgress {
 
 /** Longest time until all calls for the records of a transaction have ended. */
 function longestCallsMs({ nodes }: Topology): number {
-  return nodes.reduce((sum, { operator }) => sum + (operator.calls ? longestWaitMs(operator.calls) : 0), 0)
+  return nodes.reduce((sum, { operator }) => sum + (operator.calls ? maxDrainMs(operator.calls) : 0), 0)
 }
 
 /** Topics of other programs that an application reads, and patterns of their names. */

@@ -1,11 +1,4 @@
-import {
-  type Cluster,
-  changeConfigs,
-  createTopics,
-  describeConfigs,
-  KafkaError,
-  type NewTopic,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, KafkaError, type NewTopic } from '@vivarium/kafka-client'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { matching, type Topology } from '../topology.ts'
 import { planPartitions, TopologyError, taskCount } from './partitions.ts'
@@ -59,7 +52,7 @@ export async function prepareTopics(
   const missing = wanted
     .filter(({ name }) => !existing.has(name))
     .map(topic => ({ ...topic, replicationFactor }))
-  await createTopics(cluster, missing)
+  await new Admin(cluster).createTopics(missing)
   return tasks
 }
 
@@ -72,7 +65,7 @@ export async function prepareDeadLetters(
 ): Promise<void> {
   try {
     if ((await cluster.topics([name])).length === 0)
-      await createTopics(cluster, [{ name, partitions: 1, replicationFactor }])
+      await new Admin(cluster).createTopics([{ name, partitions: 1, replicationFactor }])
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     warn(
@@ -95,8 +88,9 @@ export async function keepTimes(
 async function keepTimesOf(cluster: Cluster, name: string, warn: (message: string) => void): Promise<void> {
   const owner = { type: 'topic', name } as const
   try {
-    const settings = await describeConfigs(cluster, owner, [timeSetting])
-    if (settings.some(({ value }) => value === 'LogAppendTime')) await changeConfigs(cluster, owner, ownTime)
+    const settings = await new Admin(cluster).describeConfigs(owner, [timeSetting])
+    if (settings.some(({ value }) => value === 'LogAppendTime'))
+      await new Admin(cluster).alterConfigs(owner, ownTime)
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     warn(

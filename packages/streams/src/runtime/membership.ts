@@ -1,5 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Assignment, Subscription, TopicPartition } from '@vivarium/kafka-client'
+import type { TopicPartition } from '@vivarium/kafka-client'
+import type { Assignment, Subscription } from '@vivarium/kafka-client/internal'
 import type { SourceTopics, Topology } from '../topology.ts'
 import { assignTasks, type Worker } from './assignment.ts'
 import { TopologyError } from './partitions.ts'
@@ -12,6 +13,8 @@ export interface MemberFacts {
   readonly ready: readonly string[]
   /** Address at which it answers queries; null if it does not. */
   readonly address: string | null
+  /** Whether it answers them over TLS. Missing for members of earlier releases. */
+  readonly usesTls?: boolean
   /** Topics and stores of each sub-topology. Instances must agree on it, because it defines the tasks. */
   readonly shape: readonly Part[]
   /** Missing for members of earlier releases. */
@@ -47,6 +50,8 @@ export interface Work {
    * tasks.
    */
   readonly matches?: readonly (readonly string[])[]
+  /** Input topics of each sub-topology, with those matches. Missing if a member of an earlier release made the assignment. */
+  readonly inputs?: readonly (readonly string[])[]
 }
 
 export const noWork: Work = { active: [], standby: [], warmup: [], shape: [], owners: {} }
@@ -106,6 +111,7 @@ export function shareOut(
         owners,
         producers,
         matches: patternsOf(topology).map(({ topics }) => topics),
+        inputs: topology.subTopologies.map(({ sources }) => sources.flatMap(({ source }) => source!.topics)),
       }
       const partitions = active.flatMap(task => partitionsOf(topology, task))
       return [memberId, { partitions, userData: Buffer.from(JSON.stringify(work)) }]
@@ -146,6 +152,14 @@ function partText(part: Part | undefined): string {
   const { reads, keeps } = part
   return `reads ${reads.join(', ')}${keeps.length === 0 ? '' : ` and keeps ${keeps.join(', ')}`}`
 }
+
+/** Explains why queries fail when instances on several machines advertise the same address. */
+export function sameAddressProblem(address: string): string {
+  return `several instances advertise ${address} for queries, so they cannot reach each other. ${advertisingFix}`
+}
+
+export const advertisingFix =
+  "For instances on several machines, set queries.host to '0.0.0.0', and queries.advertisedHost if they are behind NAT"
 
 export function decodeWork({ userData }: Assignment): Work {
   return userData === null ? noWork : (JSON.parse(`${userData}`) as Work)

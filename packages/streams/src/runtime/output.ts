@@ -1,17 +1,16 @@
 import {
   type Cluster,
-  commitOffsets,
   type Header,
   KafkaError,
   type Membership,
-  type PlacedPartition,
+  type PartitionOffset,
   Producer,
-  partitionOf,
   TransactionalProducer,
 } from '@vivarium/kafka-client'
+import { commitOffsets, partitionOf } from '@vivarium/kafka-client/internal'
 import type { Place } from '../task-context.ts'
 import { changeKinds } from './changelog-writer.ts'
-import type { RunningTask } from './running-task.ts'
+import type { Outbox, RunningTask, Send } from './running-task.ts'
 
 interface Unplaced {
   topic: string
@@ -84,6 +83,28 @@ export class Output {
     else this.#producer.add(topic, this.#choose(place, count), key, value, timestampMs, headers)
   }
 
+  /**
+   * Returns a buffer for the results of a task that may miss commits. Written at once, they would be committed with the other tasks,
+   * but without their own offsets.
+   */
+  outbox(): Outbox {
+    const records: Parameters<Send>[] = []
+    return {
+      send: (topic, place, ...rest) => {
+        const count = this.#counts.get(topic)
+        // A partitioner that throws must do so while its record is being processed.
+        records.push([
+          topic,
+          count === undefined || typeof place === 'number' ? place : this.#choose(place, count),
+          ...rest,
+        ])
+      },
+      release: () => {
+        for (const record of records.splice(0)) this.send(...record)
+      },
+    }
+  }
+
   /** Sends the records that waited for a partition count, and waits itself if too many are unacknowledged. */
   async settle(): Promise<void> {
     // Topics can grow. Records of a key must go to the same partition as those of other programs.
@@ -106,7 +127,7 @@ export class Output {
   /** Commits state, results and offsets. Applies the changes to the local state only after that. */
   async commit(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const producer = this.#producer
-    for (const { task } of tasks) task.flush()
+    for (const task of tasks) task.flush()
     await this.settle()
     if (producer instanceof TransactionalProducer) {
       for (const kind of changeKinds) for (const task of tasks) task.writeChangelogs(producer, kind)
@@ -154,6 +175,6 @@ export class Output {
   }
 }
 
-function placesOf(tasks: readonly RunningTask[]): PlacedPartition[] {
+function placesOf(tasks: readonly RunningTask[]): PartitionOffset[] {
   return tasks.flatMap(task => task.places())
 }

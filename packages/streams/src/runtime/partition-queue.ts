@@ -1,4 +1,5 @@
-import type { Fetched, KnownEnd, RecordCursor, TopicPartition } from '@vivarium/kafka-client'
+import type { TopicPartition } from '@vivarium/kafka-client'
+import type { Fetched, KnownEnd, RecordCursor } from '@vivarium/kafka-client/internal'
 
 const maxWaitingChunks = 4
 
@@ -10,6 +11,8 @@ export class PartitionQueue {
   head: RecordCursor | null = null
   /** Last known end of the partition. */
   endOffset: number
+  /** Number of records that the task has taken. */
+  taken = 0
   #chunks: RecordCursor[] = []
   #position: number
   /** The newest end that the brokers have named. */

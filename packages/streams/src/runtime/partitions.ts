@@ -21,10 +21,7 @@ export function planPartitions(
         throw new TopologyError(`topic '${name}' does not exist; create it before the application starts`)
       counts.set(name, count)
     }
-  const meeting = [
-    ...topology.nodes.map(joinedTopics),
-    ...topology.stores.map(spec => sharingTopics(topology, spec)),
-  ].filter(topics => topics.length > 1)
+  const meeting = copartitionedTopics(topology)
   // Each round determines at least one topic on which others depend.
   for (let round = 0; round <= own.size; round++) {
     for (const [name, wanted] of own) {
@@ -43,6 +40,14 @@ export function planPartitions(
   for (const topics of meeting) checkEqual(topics, counts)
   for (const name of own.keys()) checkExisting(name, counts.get(name), existing.get(name))
   return counts
+}
+
+/** Groups of topics in which equal keys must be in equal partitions. */
+export function copartitionedTopics(topology: Topology): string[][] {
+  return [
+    ...topology.nodes.map(joinedTopics),
+    ...topology.stores.map(spec => sharingTopics(topology, spec)),
+  ].filter(topics => topics.length > 1)
 }
 
 /** One task for each partition of the sub-topology's largest topic. */

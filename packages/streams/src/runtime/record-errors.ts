@@ -1,8 +1,8 @@
 import { errorCodes, type Header, KafkaError, ServerError } from '@vivarium/kafka-client'
 import type { RecordError } from '../record-error.ts'
 
-/** Pause before the next attempt after a temporary failure. */
-export const troublePauseMs = 100
+/** Delay before a retry after a temporary failure. The client has backed off already. */
+export const retryDelayMs = 100
 
 /** Errors of a member that was replaced or whose transaction timed out. It joins the group again and begins a new transaction. */
 const replaced: ReadonlySet<number> = new Set([

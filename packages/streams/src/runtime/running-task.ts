@@ -1,6 +1,9 @@
-import type { Fetched, PlacedPartition, Producer } from '@vivarium/kafka-client'
+import type { PartitionOffset, Producer } from '@vivarium/kafka-client'
+import type { Fetched } from '@vivarium/kafka-client/internal'
 import { RecordError } from '../record-error.ts'
 import type { Engine, Mark } from '../state/engine.ts'
+import { bytesOf } from '../state/ids.ts'
+import type { StoreSpec } from '../state/store-spec.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { SubTopology } from '../topology.ts'
 import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
@@ -10,8 +13,27 @@ import type { PartitionQueue } from './partition-queue.ts'
 import { canGoOn } from './record-errors.ts'
 import type { Restored } from './state-reader.ts'
 
-/** Decides about a record that cannot be read or processed. Returns true to continue with the next one. */
-export type OnRecordError = (error: RecordError) => boolean
+export type Send = TaskHost['send']
+
+/** Results that wait for the commit of their task. */
+export interface Outbox {
+  readonly send: Send
+  release(): void
+}
+
+/** Services of an instance for one of its tasks. */
+export interface TaskServices {
+  readonly host: TaskHost
+  /** The buffer behind `host.send`; null if results are written at once. */
+  readonly outbox: Outbox | null
+  /** Decides about a record that cannot be read or processed. Returns true to continue with the next one. */
+  onRecordError(error: RecordError): boolean
+  /** Gets some of the keys of the task's input. */
+  sampleKey(topic: string, key: Uint8Array): void
+}
+
+/** The keys of this many records are sampled at the start of a task, and then one in this many. */
+const sampledKeys = 256
 
 /** A task with its waiting records and its committed offsets. */
 export class RunningTask {
@@ -22,9 +44,14 @@ export class RunningTask {
   readonly engine: Engine
   readonly queues: readonly PartitionQueue[]
   /** The task's epoch with the offsets at which it began. They must be committed before it writes to a changelog. */
-  claim: readonly PlacedPartition[] = []
+  claim: readonly PartitionOffset[] = []
+  /**
+   * Whether the task has missed a commit, because a circuit breaker held its calls back. It then takes no records but probes, so that
+   * it can catch up.
+   */
+  isOverdue = false
   readonly #host: TaskHost
-  readonly #onError: OnRecordError
+  readonly #services: TaskServices
   /** By store. */
   readonly #changelogs = new Map<string, ChangelogWriter>()
   /** By topic: the last committed offset, with its metadata. */
@@ -41,23 +68,24 @@ export class RunningTask {
       restored: ReadonlyMap<string, Restored>
       isExact: boolean
     },
-    committed: readonly PlacedPartition[],
-    host: TaskHost,
-    onError: OnRecordError,
+    committed: readonly PartitionOffset[],
+    services: TaskServices,
   ) {
+    const { host } = services
     this.id = options.id
     this.sub = options.sub
     this.partition = options.partition
     this.engine = options.engine
     this.queues = options.queues
     this.#host = host
-    this.#onError = onError
+    this.#services = services
     this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
     this.#noteProgress()
     for (const place of committed) this.#committed.set(place.topic, placeText(place))
     const { restored, isExact } = options
     const epoch = isExact || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
     for (const spec of this.sub.stores) {
+      if (spec.isSourceTopic) this.#sampleTable(spec)
       const state = restored.get(spec.name)
       if (state !== undefined)
         this.#changelogs.set(
@@ -65,6 +93,12 @@ export class RunningTask {
           new ChangelogWriter(this.task.store(spec), this.partition, state, epoch),
         )
     }
+  }
+
+  /** The records of a restored table are not processed again, so its keys are sampled from the state. */
+  #sampleTable({ name, changelog }: StoreSpec): void {
+    const entries = Iterator.from(this.engine.range(name, '', '\u{ffff}')).take(sampledKeys)
+    for (const [id] of entries) this.#services.sampleKey(changelog, bytesOf(id))
   }
 
   #takeEpoch(restored: readonly Restored[]): number {
@@ -87,8 +121,20 @@ export class RunningTask {
   run(maxRecords: number): number {
     this.#takeAnswers()
     for (let count = 0; count < maxRecords; count++) {
-      const queue = this.task.isHeldUp ? null : this.#next()
-      if (queue === null) return count
+      if (this.task.isHeldUp || (this.isOverdue && !this.task.wantsProbe)) return count
+      const queue = this.#next()
+      if (queue === null) {
+        if (!this.queues.some(({ isBehind }) => isBehind)) this.task.noInput()
+        return count
+      }
+      const { buffer, keyStart, keyEnd } = queue.head!
+      if (
+        (queue.taken < sampledKeys || queue.taken % sampledKeys === 0) &&
+        keyEnd > keyStart &&
+        keyStart >= 0
+      )
+        this.#services.sampleKey(queue.topic, buffer.subarray(keyStart, keyEnd))
+      queue.taken++
       this.#attempt(() => this.task.take(queue.topic, queue.partition, queue.head!))
       queue.advance()
     }
@@ -97,13 +143,16 @@ export class RunningTask {
 
   /** Runs the timers that are due by the clock. */
   tick(): void {
+    if (this.isOverdue) return
     if (!this.task.isWaiting) this.#noteProgress()
     this.#attempt(() => this.task.tick())
   }
 
-  /** Waits for the answers to all accepted records. */
+  /** Waits for the answers to all accepted records, unless a circuit breaker holds them back. */
   async finishCalls(): Promise<void> {
+    this.#takeAnswers()
     while (this.task.isWaiting) {
+      if (this.task.isPaused) return
       await this.task.nextAnswer()
       this.#takeAnswers()
     }
@@ -130,7 +179,7 @@ export class RunningTask {
     for (const error of this.task.failures.splice(0)) {
       // The brokers caused the error, not the record.
       if (canGoOn(error.cause)) throw error.cause
-      if (!this.#onError(error)) throw error
+      if (!this.#services.onRecordError(error)) throw error
     }
   }
 
@@ -149,6 +198,12 @@ export class RunningTask {
     return oldest
   }
 
+  /** Empties the caches and the outbox, before a commit. */
+  flush(): void {
+    this.task.flush()
+    this.#services.outbox?.release()
+  }
+
   /** Adds the changes of state since the last commit to their changelogs. The task must be flushed before. */
   writeChangelogs(producer: Producer, kind: ChangeKind): void {
     for (const changelog of this.#changelogs.values())
@@ -156,7 +211,7 @@ export class RunningTask {
   }
 
   /** Offsets that have changed since the last commit. The first partition's offset carries the task's notes. */
-  places(): PlacedPartition[] {
+  places(): PartitionOffset[] {
     const notes = notesText(Array.from(this.task.notes, ([name, { value }]) => [name, value]))
     return this.queues
       .map(({ topic, partition, position }, i) => ({
@@ -192,7 +247,7 @@ export class RunningTask {
   }
 
   /** Whether another instance has processed this task since then, so that the local state is outdated. */
-  isOvertaken(committed: readonly PlacedPartition[]): boolean {
+  isOvertaken(committed: readonly PartitionOffset[]): boolean {
     return committed.some(
       place =>
         place.partition === this.partition &&
@@ -206,11 +261,11 @@ export class RunningTask {
   }
 }
 
-function placeText({ offset, metadata }: PlacedPartition): string {
+function placeText({ offset, metadata }: PartitionOffset): string {
   return `${offset} ${metadata}`
 }
 
 /** The notes that a task committed with its offsets. */
-function notesOf(places: readonly PlacedPartition[]): Notes {
+function notesOf(places: readonly PartitionOffset[]): Notes {
   return readNotes(places.find(({ metadata }) => metadata)?.metadata)
 }

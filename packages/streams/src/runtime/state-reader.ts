@@ -1,14 +1,8 @@
-import {
-  type Cluster,
-  type Fetched,
-  offsetsOf,
-  PartitionReader,
-  type RecordCursor,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
+import { type Fetched, offsetsOf, PartitionReader, type RecordCursor } from '@vivarium/kafka-client/internal'
 import { rawEventTime } from '../event-time.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
-import type { Engine, Mark } from '../state/engine.ts'
+import { type Changes, commitOf, type Engine, type Mark } from '../state/engine.ts'
 import type { Id } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
@@ -44,15 +38,8 @@ interface Reading extends TopicPartition {
   end: number | null
   readonly caughtUp: PromiseWithResolvers<void>
   isCaughtUp: boolean
-  /** Entries read but not committed. */
-  readonly changes: Map<Id, Buffer | null>
-  waitingBytes: number
 }
 
-/** Large commits are cheap, because neighbouring keys share pages, but everything in them waits in memory. */
-const maxWaitingBytes = Math.min(512 * 1024 * 1024, process.availableMemory() / 4)
-/** Memory that an entry takes besides its value. */
-const entryBytes = 150
 /** A copy that lacks at most this many records has caught up: reading them takes less than a second. */
 const acceptableLag = 10_000
 /** Compaction removes the records of deletions after this time, unless `delete.retention.ms` says otherwise. */
@@ -70,8 +57,6 @@ export class StateReader {
   readonly #warn: (message: string) => void
   #isRunning = false
   #isClosed = false
-  /** Memory that uncommitted entries of all stores take. */
-  #waitingBytes = 0
   restoredRecords = 0
 
   constructor(
@@ -155,8 +140,6 @@ export class StateReader {
     engine: Engine,
     inputs: ReadonlyMap<string, number>,
   ): Promise<Map<string, number>> {
-    // Read before the ends, because another instance with the same folder may still add to both.
-    const marks = stores.map(({ changelog }) => engine.markOf(changelog))
     const [topics, ownEnds] = await Promise.all([
       Promise.all(stores.map(({ changelog }) => this.#cluster.topic(changelog))),
       this.#endsOf(stores, partition),
@@ -164,7 +147,7 @@ export class StateReader {
     const ends = new Map([...inputs, ...ownEnds])
     const oldestMs = this.#cluster.clock.wallMs() - deletionsKeptMs
     for (const [i, { name, changelog }] of stores.entries()) {
-      const { offset, atMs } = marks[i]!
+      const { offset, atMs } = engine.markOf(changelog)
       const origin = `${this.#cluster.clusterId} ${topics[i]!.topicId}`
       // Earlier releases stored no origin, and brokers before Kafka 2.8 have no topic ids.
       const isAhead = offset > (ownEnds.get(changelog) ?? Number.POSITIVE_INFINITY)
@@ -176,8 +159,8 @@ export class StateReader {
         this.#warn(
           `the local state of store ${name} does not come from ${changelog}-${partition}, and is discarded`,
         )
-      if (isForeign || (isBehind && atMs > 0 && atMs < oldestMs)) engine.clear(name, changelog)
-      if (stored !== origin) engine.setOrigin(changelog, origin)
+      if (isForeign || (isBehind && atMs > 0 && atMs < oldestMs)) await engine.clear(name, changelog)
+      if (engine.originOf(changelog) !== origin) engine.setOrigin(changelog, origin)
     }
     return ends
   }
@@ -195,16 +178,13 @@ export class StateReader {
   /** Ends the reading of these stores. What has been read stays, so that a task that comes back continues there. */
   #stop(stores: readonly StoreSpec[], partition: number): void {
     for (const { changelog } of stores) {
-      const reading = this.#readings.get(`${changelog} ${partition}`)
-      if (reading === undefined) continue
-      this.#readings.delete(`${changelog} ${partition}`)
-      this.#reader.remove({ topic: changelog, partition })
-      if (reading.changes.size > 0) this.#commit(reading)
+      if (this.#readings.delete(`${changelog} ${partition}`))
+        this.#reader.remove({ topic: changelog, partition })
     }
     this.#takeTurns()
   }
 
-  /** One store after the other, so that the first tasks can begin soon and commits are large. Copies are read in parallel. */
+  /** One store after the other, so that the first tasks can begin soon. Copies are read in parallel. */
   #takeTurns(): void {
     const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)
     for (const [i, reading] of restoring.entries()) this.#reader.pause(reading, i > 0)
@@ -244,7 +224,8 @@ export class StateReader {
   }
 
   #take(reading: Reading, { partition, records, endOffset }: Fetched): void {
-    const { spec, end, changes, waitingBytes: before } = reading
+    const { spec, end } = reading
+    const changes = new Map<Id, Buffer | null>()
     while (records.next()) {
       if (end !== null && records.offset >= end) break
       const { key, value } = records
@@ -253,30 +234,23 @@ export class StateReader {
       if (!spec.isSourceTopic && isOutdated(reading, id, records)) continue
       const { timeOf } = spec
       const timestampMs = timeOf === undefined ? records.timestampMs : rawEventTime(timeOf, spec, records)
-      const stored = value === null ? null : timestamped(value, timestampMs)
-      changes.set(id, stored)
-      reading.waitingBytes += entryBytes + (stored?.length ?? 0)
+      changes.set(id, value === null ? null : timestamped(value, timestampMs))
     }
-    this.#waitingBytes += reading.waitingBytes - before
     reading.position = end === null ? records.nextOffset : Math.min(records.nextOffset, end)
+    this.#commit(reading, changes)
     const isNear = reading.position >= (end ?? endOffset - acceptableLag)
-    if (isNear || this.#waitingBytes >= maxWaitingBytes) this.#commit(reading)
     if (!isNear || reading.isCaughtUp) return
     reading.isCaughtUp = true
     if (end !== null) this.#stop([spec], partition)
     reading.caughtUp.resolve()
   }
 
-  #commit(reading: Reading): void {
-    const { spec, engine, topic, position, epoch, outdated, changes } = reading
+  #commit({ spec, engine, topic, position, epoch, outdated }: Reading, changes: Changes): void {
     // The mark stays before a skipped record, so that the next owner finds it again and corrects it.
     const offset = outdated.values().reduce((a, b) => Math.min(a, b), position)
     const mark = { changelog: topic, offset, epoch, atMs: this.#cluster.clock.wallMs() }
-    engine.load(spec.name, changes, mark)
+    engine.commit(commitOf(spec.name, changes, mark))
     this.restoredRecords += changes.size
-    changes.clear()
-    this.#waitingBytes -= reading.waitingBytes
-    reading.waitingBytes = 0
   }
 }
 
@@ -287,8 +261,6 @@ function newReading(spec: StoreSpec, partition: number, engine: Engine, end: num
     outdated: new Map(),
     caughtUp: Promise.withResolvers(),
     isCaughtUp: false,
-    changes: new Map(),
-    waitingBytes: 0,
   }
 }
 

@@ -1,18 +1,13 @@
-import {
-  type Cluster,
-  committedOffsets,
-  offsetsOf,
-  type PlacedPartition,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
+import { sleep } from '@vivarium/platform'
 import type { Engine } from '../state/engine.ts'
-import type { TaskHost } from '../task.ts'
 import type { SubTopology, Topology } from '../topology.ts'
 import { partitionOfTask, subOf } from './membership.ts'
 import type { StreamsEvent } from './options.ts'
 import { PartitionQueue } from './partition-queue.ts'
-import { passingFailure, troublePauseMs } from './record-errors.ts'
-import { type OnRecordError, RunningTask } from './running-task.ts'
+import { passingFailure, retryDelayMs } from './record-errors.ts'
+import { RunningTask, type TaskServices } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
 import type { StateReader } from './state-reader.ts'
 import { type Role, Term } from './term.ts'
@@ -23,8 +18,7 @@ export interface World {
   topology: Topology
   folders: StateFolders
   states: StateReader
-  host: TaskHost
-  onRecordError: OnRecordError
+  servicesFor: (id: string) => TaskServices
   onEvent: (event: StreamsEvent) => void
   onReady: (task: RunningTask) => void
   onClosed: (task: RunningTask) => void
@@ -115,7 +109,7 @@ export class TaskSet {
   async #serve(id: string, term: Term): Promise<void> {
     if (term.isOver) return
     const { cluster, folders, onEvent } = this.#world
-    const engine = await folders.open(id)
+    const engine = await folders.open(id, message => onEvent({ type: 'warning', message }))
     try {
       while (!term.isOver) {
         const error = await passingFailure(() =>
@@ -123,7 +117,7 @@ export class TaskSet {
         )
         if (error === null || term.isOver) break
         onEvent({ type: 'retrying', error })
-        await cluster.pause(troublePauseMs)
+        await sleep(cluster.clock, retryDelayMs, cluster.closing)
       }
     } finally {
       await engine.close()
@@ -131,7 +125,7 @@ export class TaskSet {
   }
 
   async #run(id: string, engine: Engine, term: Term): Promise<void> {
-    const { cluster, states, host, onRecordError, onReady, onEvent, isExact } = this.#world
+    const { cluster, states, servicesFor, onReady, onEvent, isExact } = this.#world
     const startedMs = cluster.clock.monotonicMs()
     const before = states.restoredRecords
     const [sub, partition] = [this.#subOf(id), partitionOfTask(id)]
@@ -144,8 +138,7 @@ export class TaskSet {
       const task = new RunningTask(
         { id, sub, partition, engine, queues, restored, isExact },
         committed,
-        host,
-        onRecordError,
+        servicesFor(id),
       )
       this.running.set(id, task)
       term.hasCaughtUp = true
@@ -165,10 +158,12 @@ export class TaskSet {
   }
 
   /** The committed offsets of a task, and a queue for each input that begins there. */
-  async #startOf(id: string): Promise<{ committed: PlacedPartition[]; queues: PartitionQueue[] }> {
+  async #startOf(id: string): Promise<{ committed: PartitionOffset[]; queues: PartitionQueue[] }> {
     const { cluster, topology, isExact } = this.#world
     const inputs = await this.#inputsOf(id)
-    const committed = await committedOffsets(cluster, topology.applicationId, inputs)
+    const committed = await new Admin(cluster).listConsumerGroupOffsets(topology.applicationId, inputs, {
+      requireStable: true,
+    })
     const fresh = inputs.filter(({ topic }) => !committed.some(place => place.topic === topic))
     const places = [...committed, ...(await offsetsOf(cluster, fresh, 'earliest'))]
     const ends = await offsetsOf(cluster, inputs, 'latest', isExact)
@@ -199,6 +194,6 @@ export class TaskSet {
   }
 }
 
-function offsetOf(places: readonly PlacedPartition[], { topic, partition }: TopicPartition): number {
+function offsetOf(places: readonly PartitionOffset[], { topic, partition }: TopicPartition): number {
   return places.find(place => place.topic === topic && place.partition === partition)!.offset
 }

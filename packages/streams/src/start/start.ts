@@ -1,12 +1,14 @@
-import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
-import type { App } from '../app.ts'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import type { Table } from '../dsl/table.ts'
-import { describeApplication } from '../queries/owners.ts'
 import { Queries, type RemoteTable } from '../queries/remote.ts'
 import { QueryServer } from '../queries/server.ts'
 import { Instance } from '../runtime/instance.ts'
+import { sameAddressProblem } from '../runtime/membership.ts'
 import type { StartOptions } from '../runtime/options.ts'
-import { openFolders } from '../runtime/state-folders.ts'
+import { type StateFolders, StateInMemory } from '../runtime/state-folders.ts'
+import type { Topology } from '../topology.ts'
 import type { Running, TaskStatus } from './running.ts'
 
 /** An application that runs in this thread. */
@@ -55,46 +57,42 @@ class RunningInstance implements Running {
   }
 }
 
-export async function start(application: App, options: StartOptions): Promise<Running> {
-  if (options.workers !== undefined) {
-    const { Workers } = await import('./workers.ts')
-    return Workers.start(application, options)
-  }
-  const instance = new Instance(application.topology, options, openFolders(application.id, options.state))
-  const queries = new Queries(instance.cluster, instance.topology, async () => instance.work.owners)
-  const server = options.queries === undefined ? null : new QueryServer(instance, queries)
+/** Starts an instance in this thread. */
+export async function start(topology: Topology, options: StartOptions): Promise<Running> {
+  const folders = await openFolders(topology.applicationId, options.state)
+  let server: QueryServer | null = null
   try {
-    if (server !== null) instance.address = await server.listen(options.queries!)
+    const instance = new Instance(topology, options, folders)
+    const queries = new Queries(instance.cluster, topology, async () => {
+      if (instance.isAddressAmbiguous) throw new KafkaError(sameAddressProblem(instance.address!))
+      return { owners: instance.work.owners, access: options.queries ?? {} }
+    })
+    if (options.queries !== undefined) {
+      server = new QueryServer(instance, queries, options.queries)
+      instance.address = await server.listen(firstHostOf(options.bootstrapServers))
+    }
     await instance.start()
+    instance.done.catch(() => server?.close())
+    return new RunningInstance(instance, queries, server)
   } catch (error) {
     server?.close()
+    folders.identity.release()
     throw error
   }
-  instance.done.catch(() => server?.close())
-  return new RunningInstance(instance, queries, server)
 }
 
-/** Reads the tables of an application from another program. */
-export class Reading implements AsyncDisposable {
-  readonly #cluster: Cluster
-  readonly #queries: Queries
+async function openFolders(applicationId: string, state: StartOptions['state']): Promise<StateFolders> {
+  if (state === 'memory') return new StateInMemory()
+  const { StateOnDisk } = await import('../disk/state-on-disk.ts').catch((cause: Error) => {
+    throw new Error(
+      `cannot load RocksDB, which keeps state on disk: ${cause.message}. It needs Node 22.18 or newer, also during npm install, and on Linux musl, or glibc 2.34 with the libstdc++ of GCC 12. Otherwise start with state: 'memory'`,
+      { cause },
+    )
+  })
+  return new StateOnDisk(join(state?.folder ?? join(tmpdir(), 'vivarium-streams'), applicationId))
+}
 
-  constructor(application: App, options: ClusterOptions) {
-    this.#cluster = new Cluster(options)
-    this.#queries = new Queries(this.#cluster, application.topology, async () => {
-      return (await describeApplication(this.#cluster, application.id))?.owners ?? {}
-    })
-  }
-
-  table<K, V>(table: Table<K, V>): RemoteTable<K, V> {
-    return this.#queries.table(table)
-  }
-
-  close(): Promise<void> {
-    return this.#cluster.close()
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
-  }
+function firstHostOf(servers: ClusterOptions['bootstrapServers']): string {
+  const [first] = `${servers}`.split(',')
+  return first!.trim().replace(/^\w+:\/\/|:\d+$|[[\]]/g, '')
 }

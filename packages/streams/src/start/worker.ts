@@ -3,10 +3,13 @@ import { parentPort, workerData } from 'node:worker_threads'
 import type { App } from '../app.ts'
 import { type CommitReport, diagnostics } from '../diagnostics.ts'
 import type { StartOptions } from '../runtime/options.ts'
+import { unpackOptions } from './thread-options.ts'
 import type { WorkerMessage, WorkerOrder, WorkerStart } from './workers.ts'
 
-const { module, options } = workerData as WorkerStart
+const { module, options: packed, hasLogger } = workerData as WorkerStart
+const options = unpackOptions(packed)
 const tell = (message: WorkerMessage) => parentPort!.postMessage(message)
+const logAt = (level: 'warn' | 'info' | 'debug') => (text: string) => tell({ type: 'log', level, text })
 
 const { default: application, onError = options.onError ?? 'stop' } = (await import(module)) as {
   default?: App
@@ -17,6 +20,7 @@ if (typeof application?.start !== 'function')
 diagnostics.commit.subscribe(report => tell({ type: 'commit', report: report as CommitReport }))
 const running = await application.start({
   ...options,
+  ...(hasLogger && { logger: { warn: logAt('warn'), info: logAt('info'), debug: logAt('debug') } }),
   onError,
   onEvent: event => tell({ type: 'event', event }),
 })

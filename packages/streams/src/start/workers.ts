@@ -1,16 +1,24 @@
 import { on, once } from 'node:events'
 import { isMainThread, Worker } from 'node:worker_threads'
-import type { App } from '../app.ts'
-import { type CommitReport, diagnostics } from '../diagnostics.ts'
+import { type CommitReport, diagnostics, report } from '../diagnostics.ts'
 import type { Table } from '../dsl/table.ts'
 import type { RemoteTable } from '../queries/remote.ts'
-import type { StartOptions, StreamsEvent } from '../runtime/options.ts'
+import {
+  clusterOptionsOf,
+  type QueryOptions,
+  type StartOptions,
+  type StreamsEvent,
+} from '../runtime/options.ts'
+import type { Topology } from '../topology.ts'
+import { Reading } from './reading.ts'
 import type { Running, TaskStatus } from './running.ts'
-import { Reading } from './start.ts'
+import { packOptions, type ThreadOptions } from './thread-options.ts'
 
 export interface WorkerStart {
   readonly module: string
-  readonly options: StartOptions
+  readonly options: ThreadOptions
+  /** Whether the main thread takes the lines that the client logs. */
+  readonly hasLogger: boolean
 }
 
 export type WorkerOrder = 'pause' | 'resume' | 'close'
@@ -20,6 +28,7 @@ export type WorkerMessage =
   | { readonly type: 'started'; readonly address: string | null }
   | { readonly type: 'status'; readonly status: TaskStatus }
   | { readonly type: 'event'; readonly event: StreamsEvent }
+  | { readonly type: 'log'; readonly level: 'warn' | 'info' | 'debug'; readonly text: string }
   | { readonly type: 'commit'; readonly report: CommitReport }
 
 const script = new URL(import.meta.url.endsWith('.ts') ? './worker.ts' : './worker.js', import.meta.url)
@@ -33,13 +42,14 @@ export class Workers implements Running {
   address: string | null = null
   #isClosing = false
 
-  private constructor(application: App, options: StartOptions, threads: readonly Worker[]) {
+  private constructor(topology: Topology, options: StartOptions, threads: readonly Worker[]) {
     this.#threads = threads
-    this.#reading = new Reading(application, options)
+    this.#reading = new Reading(topology, { ...clusterOptionsOf(options), queries: options.queries ?? {} })
+    const { applicationId } = topology
     const exits = threads.map(async thread => {
       const [code] = await once(thread, 'exit')
       if (code !== 0 && !this.#isClosing)
-        throw new Error(`a thread of '${application.id}' ended with code ${code}`)
+        throw new Error(`a thread of '${applicationId}' ended with code ${code}`)
     })
     const ended = Promise.all(exits)
     // If one thread fails, the others are stopped, too.
@@ -49,28 +59,31 @@ export class Workers implements Running {
       thread.on('message', (message: WorkerMessage) => {
         if (message.type === 'status') this.#status.set(thread, message.status)
         if (message.type === 'commit') diagnostics.commit.publish(message.report)
-        if (message.type !== 'event') return
-        options.onEvent?.(message.event)
-        diagnostics.event.publish({ applicationId: application.id, event: message.event })
+        if (message.type === 'event') report(applicationId, message.event, options)
+        if (message.type === 'log' && options.logger) options.logger[message.level]?.(message.text)
       })
   }
 
-  static async start(application: App, options: StartOptions): Promise<Workers> {
-    const { workers, onEvent: _, ...others } = options
+  static async start(topology: Topology, options: StartOptions): Promise<Workers> {
+    const { workers, onEvent: _, logger, ...others } = options
     const { count, module } = workers!
     if (!isMainThread)
       throw new TypeError(`${module} starts the application; 'workers' needs a module that only describes it`)
     if (typeof others.onError === 'function')
       throw new TypeError(`threads cannot be given functions; export 'onError' from ${module} instead`)
     const threads = Array.from({ length: count }, (_unused, i) => {
-      const queries = i === 0 ? others.queries : others.queries && { ...others.queries, port: 0 }
+      const queries = i === 0 ? others.queries : others.queries && onAnyPort(others.queries)
       // A member that joins under the name of another one replaces it.
       const instanceId = i === 0 ? others.instanceId : others.instanceId && `${others.instanceId}.thread-${i}`
       const own = { ...(queries && { queries }), ...(instanceId && { instanceId }) }
-      const workerData: WorkerStart = { module, options: { ...others, ...own } }
-      return new Worker(script, { workerData })
+      const workerData: WorkerStart = {
+        module,
+        options: packOptions({ ...others, ...own }),
+        hasLogger: logger !== undefined,
+      }
+      return new Worker(script, { workerData, transferList: [workerData.options.port] })
     })
-    const running = new Workers(application, options, threads)
+    const running = new Workers(topology, options, threads)
     const started = threads.map(async thread => {
       // Events of the start may arrive first.
       for await (const [message] of on(thread, 'message') as AsyncIterable<[WorkerMessage]>)
@@ -123,4 +136,9 @@ export class Workers implements Running {
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
+}
+
+/** Only the first thread has the configured port. */
+function onAnyPort({ port: _port, advertisedPort: _advertised, ...others }: QueryOptions): QueryOptions {
+  return others
 }

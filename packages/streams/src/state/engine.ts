@@ -4,7 +4,7 @@ import { SortedIds } from './sorted-ids.ts'
 /** Entries of a store that changed since the last commit; null deletes. */
 export type Changes = ReadonlyMap<Id, Buffer | null>
 
-/** The place in its changelog that a store has reached. */
+/** The position in its changelog that a store has reached. */
 export interface Mark {
   readonly changelog: string
   /** The store contains all records before this offset. */
@@ -24,23 +24,29 @@ export interface Commit {
   readonly marks: ReadonlyMap<string, Mark>
 }
 
-/** Storage for the committed state of a task. All calls are synchronous. */
+/** The origin of a store that is being cleared. It matches no topic, so that a clearing that a crash interrupts is repeated. */
+export const clearedOrigin = 'cleared'
+
+/** Storage for the committed state of a task. */
 export interface Engine {
   get(store: string, id: Id): Buffer | null
   /** Entries from `from` up to `to`, exclusive. */
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
-  /** Writes all changes, or none of them after a crash. */
+  /** Writes changes that are in their changelogs. After a crash, some may be there without their marks, and are read again. */
   commit(commit: Commit): void
-  /** Writes entries that were read from a changelog. After a crash, some may be there without the mark, and are read again. */
-  load(store: string, entries: Changes, mark: Mark): void
   /** All numbers are 0 for a changelog of which the state contains nothing. */
   markOf(changelog: string): Mark
   /** Identifies the cluster and the topic that the offset belongs to; null if that is not known. */
   originOf(changelog: string): string | null
   setOrigin(changelog: string, origin: string): void
-  /** Removes all entries of a store, and its mark. */
-  clear(store: string, changelog: string): void
+  /** Removes all entries of a store and its mark, and sets `clearedOrigin`. */
+  clear(store: string, changelog: string): Promise<void>
   close(): Promise<void>
+}
+
+/** The commit of entries that were read from one store's changelog. */
+export function commitOf(store: string, entries: Changes, mark: Mark): Commit {
+  return { changes: new Map([[store, entries]]), expired: new Map(), marks: new Map([[store, mark]]) }
 }
 
 /** Keeps state in memory: for tests, and for state that is small enough to be restored at every start. */
@@ -67,10 +73,6 @@ export class MemoryEngine implements Engine {
     for (const mark of marks.values()) this.#marks.set(mark.changelog, mark)
   }
 
-  load(store: string, entries: Changes, mark: Mark): void {
-    this.commit({ changes: new Map([[store, entries]]), expired: new Map(), marks: new Map([[store, mark]]) })
-  }
-
   markOf(changelog: string): Mark {
     return this.#marks.get(changelog) ?? { changelog, offset: 0, epoch: 0, atMs: 0 }
   }
@@ -83,7 +85,8 @@ export class MemoryEngine implements Engine {
     this.#origins.set(changelog, origin)
   }
 
-  clear(store: string, changelog: string): void {
+  async clear(store: string, changelog: string): Promise<void> {
+    this.#origins.set(changelog, clearedOrigin)
     this.#stores.delete(store)
     this.#marks.delete(changelog)
   }

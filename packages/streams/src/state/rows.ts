@@ -18,7 +18,6 @@ export interface Bucket {
   isComplete: boolean
 }
 
-const maxCachedRows = 200_000
 const ascii = /^[\0-\x7f]*$/
 
 /** Returns a function that converts keys to ids. Most keys are short strings, whose ids are equal to them. */
@@ -93,7 +92,7 @@ export class Rows {
       this.#store.put(id, entry.value === null ? null : this.#encode(entry))
     }
     this.#dirty = []
-    if (this.#cached <= maxCachedRows) return
+    if (!this.#store.exceedsCache(this.#cached)) return
     this.#buckets.clear()
     this.#cached = 0
     this.#wasEmpty = false

@@ -29,7 +29,6 @@ export class SeriesStore {
   readonly #value: Format<unknown>
   readonly #bucketMs: number
   readonly #retentionMs: number
-  readonly #mostCached: number
   readonly #series = new Map<Id, Series>()
   readonly #dirty = new Map<Item, Id>()
   #removed: Id[] = []
@@ -40,8 +39,7 @@ export class SeriesStore {
   #isComplete: boolean
   #sweptMs = Number.NEGATIVE_INFINITY
 
-  constructor(store: StateStore, mostCached: number) {
-    this.#mostCached = mostCached
+  constructor(store: StateStore) {
     this.#store = store
     this.#value = store.spec.value
     this.#retentionMs = store.spec.retentionMs
@@ -117,10 +115,10 @@ export class SeriesStore {
     const bucket = this.#bucketOf(oldestMs)
     if (bucket > 0) this.#store.expireBefore(timeId(bucket))
     // Awaited items cannot be dropped, so the limit grows with them.
-    const most = Math.max(this.#mostCached, 2 * this.#kept)
-    if (this.#cached > most || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
+    const isFull = () => this.#cached > 2 * this.#kept && this.#store.exceedsCache(this.#cached)
+    if (isFull() || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
     // Reading keys again from the state is slow, so keys are dropped only when memory is short.
-    if (this.#cached > most) this.#forget()
+    if (isFull()) this.#forget()
   }
 
   #forget(): void {

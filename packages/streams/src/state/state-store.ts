@@ -3,6 +3,9 @@ import type { Id } from './ids.ts'
 import { SortedIds } from './sorted-ids.ts'
 import type { StoreSpec } from './store-spec.ts'
 
+/** Memory that a cached entry takes besides its key and value. */
+const cachedEntryBytes = 100
+
 /**
  * One named state of a task: the committed entries, overlaid with later changes. Changes reach the engine only with the commit,
  * so state and offsets advance together, and a crash loses exactly the uncommitted changes.
@@ -10,21 +13,40 @@ import type { StoreSpec } from './store-spec.ts'
 export class StateStore {
   readonly spec: StoreSpec
   readonly #engine: Engine
+  readonly #cache: { readonly maxCacheBytes: number }
   #changes = new Map<Id, Buffer | null>()
   #changedIds = new SortedIds()
   #expiredBefore: Id | null = null
+  /** Moving average of the size of the entries that were read and written. */
+  #entryBytes = 0
+  #measured = 0
 
-  constructor(spec: StoreSpec, engine: Engine) {
+  constructor(spec: StoreSpec, engine: Engine, cache: { readonly maxCacheBytes: number }) {
     this.spec = spec
     this.#engine = engine
+    this.#cache = cache
+  }
+
+  /** Whether the objects that are cached for this store take too much memory, judging by the size of its entries. */
+  exceedsCache(count: number): boolean {
+    return count * (cachedEntryBytes + this.#entryBytes) > this.#cache.maxCacheBytes
+  }
+
+  #measure(id: Id, value: Buffer | null): void {
+    if (value !== null)
+      this.#entryBytes += (id.length + value.length - this.#entryBytes) / Math.min(++this.#measured, 1_000)
   }
 
   get(id: Id): Buffer | null {
     const changed = this.#changes.get(id)
-    return changed === undefined ? this.#engine.get(this.spec.name, id) : changed
+    if (changed !== undefined) return changed
+    const value = this.#engine.get(this.spec.name, id)
+    this.#measure(id, value)
+    return value
   }
 
   put(id: Id, value: Buffer | null): void {
+    this.#measure(id, value)
     const before = this.#changes.size
     this.#changes.set(id, value)
     if (this.#changes.size !== before) this.#changedIds.add(id)

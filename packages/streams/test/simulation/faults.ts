@@ -1,11 +1,13 @@
 import { soundNetwork } from '@vivarium/simulator'
 import type { Host } from '../../../test-support/src/simulation/host.ts'
 import { brokerFaults, type Site } from '../../../test-support/src/simulation/site.ts'
-import type { Disk } from './instances.ts'
+import type { Disk } from './disk.ts'
+import type { Service } from './instances.ts'
 
 export interface Scene {
   readonly site: Site
   readonly instances: readonly { readonly host: Host; readonly disk: Disk }[]
+  readonly service: Service
   /** Time of the last assignment of tasks. */
   readonly assigned: { atMs: number }
 }
@@ -23,6 +25,18 @@ const faults: Readonly<Record<string, (scene: Scene) => void>> = {
     const { host } = anyOf(scene, true) ?? {}
     host?.kill()
     host?.start()
+  },
+  'instance killed while it stores state': scene => {
+    const instance = anyOf(scene, true)
+    if (instance === undefined) return
+    instance.disk.tear = () => {
+      scene.site.trouble('instance killed')
+      instance.host.kill()
+      instance.host.start()
+    }
+  },
+  'service down': ({ site: { world }, service }) => {
+    service.downUntilMs ??= world.nowMs + world.chance.between(100, 15_000)
   },
   'instance cut off': scene => {
     const { world, cluster } = scene.site

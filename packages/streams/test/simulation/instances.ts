@@ -1,9 +1,8 @@
 import { subscribe } from 'node:diagnostics_channel'
-import type { Process, Program } from '../../../test-support/src/simulation/host.ts'
+import type { Program } from '../../../test-support/src/simulation/host.ts'
 import type { StartOptions } from '../../src/index.ts'
 import { Instance } from '../../src/runtime/instance.ts'
-import type { StateFolders } from '../../src/runtime/state-folders.ts'
-import { type Engine, MemoryEngine } from '../../src/state/engine.ts'
+import { type Disk, foldersOn } from './disk.ts'
 import { shop } from './shop.ts'
 
 // Without a subscriber, clients print a warning whenever the simulated brokers are down.
@@ -12,23 +11,33 @@ subscribe('vivarium:kafka-client:warning', () => {})
 /** The settings that differ between seeds. */
 export interface Variant extends Pick<StartOptions, 'guarantee' | 'standbys' | 'commitEvery' | 'retryForMs'> {
   readonly hasCalls: boolean
+  /** Whether the calls have a circuit breaker, so that their service may have an outage. */
+  readonly hasBreaker: boolean
   readonly isStatic: boolean
   /** Longest time to open or close the state of a task. */
   readonly diskMs: number
 }
 
-/** The state of tasks on one machine. It outlives the processes there. */
-export type Disk = Map<string, MemoryEngine>
+/** The service that the shop calls. */
+export interface Service {
+  /** End of its only outage; null before that. */
+  downUntilMs: number | null
+}
 
 /** A program that runs one instance of the shop. */
 export function running(
-  { hasCalls, isStatic, diskMs, ...options }: Variant,
+  { hasCalls, hasBreaker, isStatic, diskMs, ...options }: Variant,
   disk: Disk,
+  service: Service,
   onAssigned: () => void,
 ): Program {
   return async process => {
     const { site, name, address } = process
-    const check = hasCalls ? () => process.pause(site.world.chance.between(0, 40)) : null
+    const check = async () => {
+      const isDown = hasBreaker && site.world.nowMs < (service.downUntilMs ?? 0)
+      await process.pause(site.world.chance.between(0, 40))
+      if (isDown) throw new Error('the service is down')
+    }
     const settings: StartOptions = {
       ...process.clusterOptions,
       ...options,
@@ -39,7 +48,8 @@ export function running(
         if (type === 'assigned') onAssigned()
       },
     }
-    const instance = new Instance(shop(check).topology, settings, foldersOn(disk, diskMs, process))
+    const { topology } = shop(hasCalls ? check : null, hasBreaker)
+    const instance = new Instance(topology, settings, foldersOn(disk, diskMs, process))
     try {
       await instance.start()
     } catch (error) {
@@ -54,34 +64,4 @@ export function running(
 
 function withMessages(_: string, value: unknown): unknown {
   return value instanceof Error ? value.message : value
-}
-
-/** Opening and closing take time, as on a real disk. State that is used after closing, or opened twice, is a mistake. */
-export function foldersOn(disk: Disk, diskMs: number, process: Process): StateFolders {
-  const open = new Set<string>()
-  const aMoment = () => process.pause(process.site.world.chance.between(0, diskMs))
-  return {
-    processId: process.address,
-    held: () => [...disk.keys()],
-    async open(task) {
-      if (open.has(task)) process.blame(`the state of ${task} is opened twice`)
-      open.add(task)
-      await aMoment()
-      const engine = disk.get(task) ?? new MemoryEngine()
-      disk.set(task, engine)
-      let isClosed = false
-      const close = async () => {
-        isClosed = true
-        await aMoment()
-        open.delete(task)
-      }
-      return new Proxy<Engine>(engine, {
-        get(_, name: keyof Engine | 'then') {
-          if (name === 'then') return undefined
-          if (isClosed) throw new Error(`the state of ${task} is closed, and cannot ${name}`)
-          return name === 'close' ? close : engine[name].bind(engine)
-        },
-      })
-    },
-  }
 }

@@ -4,7 +4,7 @@ import { test } from 'node:test'
 import { createTopics } from '@vivarium/kafka-client'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { type App, text, topic, tumbling, within } from '../../src/index.ts'
-import type { Disk } from './instances.ts'
+import { Disk } from './disk.ts'
 import { changelog, first, others, second, setUp, third, words } from './stage.ts'
 
 function counting(application: App, report: (result: string) => void): void {
@@ -68,7 +68,7 @@ test('a standby skips such a write, and corrects it when it takes over after a r
   const options = { standbys: 1 }
   const owner = await run(second, options)
   await world.until('it has the task', 30_000, () => owner.tasks.running.size > 0)
-  const disk: Disk = new Map()
+  const disk = new Disk()
   const standby = await run(third, options, disk)
   await world.until('it has a copy', 30_000, () => standby.tasks.ready.length > 0)
   await arrive()
@@ -147,7 +147,7 @@ test('local state is discarded if it has missed changes for longer than compacti
       .leftJoin('colours', application.table(others), (_, colour) => `${colour}`)
       .peek(report),
   )
-  const disk: Disk = new Map()
+  const disk = new Disk()
   const resultWith = async (address: string, on: Disk) => {
     const instance = await run(address, {}, on)
     const result = await resultOf('tea')
@@ -155,7 +155,7 @@ test('local state is discarded if it has missed changes for longer than compacti
     return result
   }
   const age = (days: number) => {
-    const engine = disk.get('0_0')!
+    const engine = disk.engines.get('0_0')!
     const mark = engine.markOf(others.name)
     const marks = new Map([['', { ...mark, atMs: mark.atMs - days * 86_400_000 }]])
     engine.commit({ changes: new Map(), expired: new Map(), marks })
@@ -167,7 +167,7 @@ test('local state is discarded if it has missed changes for longer than compacti
   age(2)
   assert.equal(await resultWith(first, disk), 'green', 'it has missed nothing')
   await send(...['tea', 'jam'].map(key => ({ topic: others.name, key, value: null })))
-  assert.equal(await resultWith(second, new Map()), 'null')
+  assert.equal(await resultWith(second, new Disk()), 'null')
   await expire(others.name)
   age(2)
   assert.equal(await resultWith(first, disk), 'null')

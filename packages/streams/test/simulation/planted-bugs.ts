@@ -24,13 +24,20 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'gives up tasks without a commit': {
     file: `${runtime}/instance.ts`,
-    right: 'await this.#attempt(() => this.#commit())',
+    right: 'await this.#attempt(() => this.#commit(true))',
     wrong: '',
   },
   'commits offsets of records whose calls are under way': {
     file: `${runtime}/instance.ts`,
-    right: 'for (const task of tasks) await task.finishCalls()',
-    wrong: '',
+    right: 'if (isLast || !(task.isOverdue && task.task.isWaiting)) await task.finishCalls()',
+    wrong: 'if (isLast) await task.finishCalls()',
+    also: [
+      {
+        file: `${runtime}/instance.ts`,
+        right: 'task.isOverdue = task.task.isWaiting',
+        wrong: 'task.isOverdue = false',
+      },
+    ],
   },
   'commits offsets before the results are written': {
     file: `${runtime}/output.ts`,
@@ -58,6 +65,16 @@ const mistakes: Readonly<Record<string, Mistake>> = {
         wrong: 'this.tasks.ready',
       },
     ],
+  },
+  'writes the results of a paused task in the transaction of the others': {
+    file: `${runtime}/task-services.ts`,
+    right: 'outbox?.send ?? output.send.bind(output)',
+    wrong: 'output.send.bind(output)',
+  },
+  'ignores the start of a range in RocksDB': {
+    file: 'streams/src/disk/rocksdb-engine.ts',
+    right: 'const start = from > floor ? from : floor',
+    wrong: 'const start = floor',
   },
   'opens the state of a task before it is closed': {
     file: `${runtime}/task-set.ts`,

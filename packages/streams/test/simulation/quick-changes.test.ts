@@ -8,7 +8,7 @@ import { Site } from '../../../test-support/src/simulation/site.ts'
 import type { StreamsEvent } from '../../src/index.ts'
 import { Instance } from '../../src/runtime/instance.ts'
 import { Books } from './books.ts'
-import { foldersOn } from './instances.ts'
+import { Disk, foldersOn } from './disk.ts'
 import { startWithTopics } from './scenario.ts'
 import { inputs, shop } from './shop.ts'
 
@@ -23,7 +23,7 @@ async function shopIn(world: World) {
     const process = new Process(address, address, site)
     const onEvent = (event: StreamsEvent) => events.push(event)
     const options = { ...process.clusterOptions, guarantee: 'exactly-once', onEvent } as const
-    return new Instance(shop(null).topology, options, foldersOn(new Map(), 30, process))
+    return new Instance(shop(null).topology, options, foldersOn(new Disk(), 30, process))
   }
   return { site, writer, events, instanceOn }
 }

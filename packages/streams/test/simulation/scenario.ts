@@ -5,8 +5,9 @@ import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
 import { recoveryMs, Site } from '../../../test-support/src/simulation/site.ts'
 import { Books, type Demand } from './books.ts'
+import { Disk } from './disk.ts'
 import { disturb, type Scene } from './faults.ts'
-import { type Disk, running, type Variant } from './instances.ts'
+import { running, type Service, type Variant } from './instances.ts'
 import { inputs, outputs } from './shop.ts'
 
 export interface Outcome {
@@ -35,13 +36,16 @@ export async function live(seed: number): Promise<Outcome> {
     commitEvery: chance.pick([100, 300, 1_000]),
     // Short, so that faults outlast it.
     retryForMs: isCalm ? 30_000 : chance.pick([2_000, 30_000]),
-    hasCalls: chance.happens(0.3),
+    hasCalls: chance.happens(0.4),
+    hasBreaker: chance.happens(0.7),
     isStatic: chance.happens(0.2),
     diskMs: chance.pick([10, 300, 1_500]),
   }
   site.note('variant', `: ${JSON.stringify(variant)}`)
+  await using cleanup = new AsyncDisposableStack()
+  const disks = [1, 2, 3].map(() => cleanup.use(new Disk(seed % 4 === 0 ? 'rocksdb' : 'memory')))
   try {
-    const scene = await begin(site, variant)
+    const scene = await begin(site, variant, disks)
     const writer = new Host('writer', '10.0.5.2', site, books.writing)
     writer.start()
     for (let round = chance.between(4, 12); round > 0; round--) {
@@ -50,6 +54,7 @@ export async function live(seed: number): Promise<Outcome> {
       disturb(scene, isCalm)
     }
     await world.pass(chance.between(1, 3_000))
+    for (const disk of disks) disk.tear = null
     await site.recover()
     await ended(site, [writer])
     await finish(scene, books, isCalm || variant.guarantee === 'exactly-once' ? 'exact' : 'complete')
@@ -75,21 +80,19 @@ export async function startWithTopics(site: Site): Promise<void> {
 }
 
 /** Starts the brokers, and one or two of three instances. */
-async function begin(site: Site, variant: Variant): Promise<Scene> {
+async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Promise<Scene> {
   await startWithTopics(site)
   const assigned = { atMs: 0 }
   const onAssigned = () => {
     assigned.atMs = site.world.nowMs
   }
-  const instances = [1, 2, 3].map(number => {
-    const disk: Disk = new Map()
-    return {
-      disk,
-      host: new Host(`i${number}`, `10.0.5.${10 + number}`, site, running(variant, disk, onAssigned)),
-    }
-  })
+  const service: Service = { downUntilMs: null }
+  const instances = disks.map((disk, i) => ({
+    disk,
+    host: new Host(`i${i + 1}`, `10.0.5.${11 + i}`, site, running(variant, disk, service, onAssigned)),
+  }))
   for (const { host } of instances.slice(0, site.world.chance.between(1, 2))) host.start()
-  return { site, instances, assigned }
+  return { site, instances, service, assigned }
 }
 
 /** Waits for the right results and for a group at rest, stops the instances, and checks that nothing was added to them meanwhile. */

@@ -22,13 +22,18 @@ export type OutputName = (typeof outputs)[number]
 const output = (name: OutputName) => topic(name, { value: json<unknown>() })
 
 /** The shop calls `check` for each order, as it would call another service. With null, all steps are synchronous. */
-export function shop(check: (() => Promise<void>) | null): App {
+export function shop(check: (() => Promise<void>) | null, circuitBreaker = false): App {
   const application = app('shop')
   const placed = application.stream(orders)
   const checked =
     check === null
       ? placed
-      : placed.mapValuesAsync(order => check().then(() => order), { atOnce: 8, tries: 1, timeout: 300 })
+      : placed.mapValuesAsync(order => check().then(() => order), {
+          concurrency: 8,
+          retries: 0,
+          timeout: 300,
+          circuitBreaker,
+        })
   checked.mapValues(({ id }) => id).to(output('checked'))
   checked
     .groupBy(({ product }) => product)

@@ -1,4 +1,5 @@
 // A stage for tests that cause one fault at a chosen moment, in virtual time.
+import { subscribe } from 'node:diagnostics_channel'
 import {
   createTopics,
   deleteRecordsBefore,
@@ -12,9 +13,12 @@ import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Process } from '../../../test-support/src/simulation/host.ts'
 import { Site } from '../../../test-support/src/simulation/site.ts'
-import { type App, app, type StartOptions, text, topic } from '../../src/index.ts'
+import { type App, app, type StartOptions, type StreamsEvent, text, topic } from '../../src/index.ts'
 import { Instance } from '../../src/runtime/instance.ts'
-import { type Disk, foldersOn } from './instances.ts'
+import { Disk, foldersOn } from './disk.ts'
+
+// Without a subscriber, clients print a warning whenever the simulated brokers are down.
+subscribe('vivarium:kafka-client:warning', () => {})
 
 export const words = topic('words', { key: text, value: text })
 export const others = topic('others', { key: text, value: text })
@@ -22,25 +26,33 @@ export const changelog = 'app-counts-changelog'
 export const [first, second, third] = ['10.0.5.11', '10.0.5.12', '10.0.5.13']
 
 /** Brokers, and an application whose steps report their results. */
-export async function setUp(build: (application: App, report: (result: string) => void) => void) {
+export async function setUp(
+  build: (application: App, report: (result: string) => void, process: Process) => void,
+  partitions = 1,
+) {
   const world = new World(1)
   const site = new Site(world, [words.name])
   await start(site.cluster)
   const admin = new Process('admin', '10.0.5.1', site).connect()
   const producer = new Producer(admin)
-  const topics = [words, others].map(({ name }) => ({ name, partitions: 1 }))
+  const topics = [words, others].map(({ name }) => ({ name, partitions }))
   await during(world, 'the topics are there', createTopics(admin, topics))
   const results: string[] = []
+  const warnings: string[] = []
+  const onEvent = (event: StreamsEvent) => event.type === 'warning' && warnings.push(event.message)
   const send = (...records: OutgoingRecord[]) => during(world, 'the write', producer.send(records))
   const readAll = async (name: string) => {
     const all: ReceivedRecord[] = []
     const from = [{ topic: name, last: Number.POSITIVE_INFINITY }]
-    for await (const records of readTopics(admin, from, { untilEnd: true })) all.push(...records)
+    for await (const records of readTopics(admin, from, { untilEnd: true, isReadCommitted: true }))
+      all.push(...records)
     return all
   }
   const recordsOf = (name: string) => during(world, `${name} is read`, readAll(name))
   return {
     recordsOf,
+    results,
+    warnings,
     world,
     site,
     admin,
@@ -52,11 +64,11 @@ export async function setUp(build: (application: App, report: (result: string) =
       await world.until(`${key} has a result`, 30_000, () => results.length > 0)
       return results.at(-1)!
     },
-    async run(address: string, options: Partial<StartOptions> = {}, disk: Disk = new Map()) {
+    async run(address: string, options: Partial<StartOptions> = {}, disk = new Disk()) {
       const process = new Process(address, address, site)
       const application = app('app')
-      build(application, result => results.push(result))
-      const settings = { ...process.clusterOptions, sessionTimeout: 2_000, ...options }
+      build(application, result => results.push(result), process)
+      const settings = { ...process.clusterOptions, sessionTimeout: 2_000, onEvent, ...options }
       const instance = new Instance(application.topology, settings, foldersOn(disk, 0, process))
       instance.done.catch((error: Error) => site.problems.push(error.message))
       await during(world, 'the start', instance.start())

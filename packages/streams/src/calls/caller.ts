@@ -1,0 +1,105 @@
+import { setMaxListeners } from 'node:events'
+import { Fifo, sleep, type Timer } from '@vivarium/platform'
+import type { Attempt, CircuitBreaker } from './circuit-breaker.ts'
+import { type CallLimits, retryDelayMs } from './limits.ts'
+
+export interface CallTimers {
+  /** Calls `task` when it is time for another attempt. */
+  retryAfter(ms: number, task: () => void): Timer
+  /** Calls `task` when an attempt has timed out. */
+  timeoutAfter(ms: number, task: () => void): Timer
+}
+
+/** A call that waits through more pauses fails, even if each looked like an outage. */
+const maxPauses = 4
+
+/** Makes the attempts of a step's calls, with timeouts, retries and the circuit breaker. */
+export class Caller {
+  readonly #limits: CallLimits
+  readonly #timers: CallTimers
+  readonly #breaker: CircuitBreaker | null
+  readonly #stop = new AbortController()
+  /** Attempts that wait for others to end. After a pause, more calls may be due than `concurrency` allows. */
+  readonly #queued = new Fifo<() => void>()
+  #running = 0
+
+  constructor(limits: CallLimits, timers: CallTimers, breaker: CircuitBreaker | null) {
+    this.#limits = limits
+    this.#timers = timers
+    this.#breaker = breaker
+    setMaxListeners(0, this.#stop.signal)
+  }
+
+  /** Resolves with the first answer, or rejects with the error of the last attempt. */
+  async call(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
+    const [breaker, { signal }] = [this.#breaker, this.#stop]
+    let attempt: Attempt | null = null
+    for (let retries = 0, pauses = 0, isToBlame = false; ; ) {
+      attempt = breaker?.begin(attempt) ?? null
+      try {
+        const answer = await (breaker === null ? this.#attempt(ask) : this.#attemptInTurn(ask))
+        breaker?.succeeded(attempt!)
+        return answer
+      } catch (error) {
+        if (signal.aborted) throw error
+        const mayBeOutage = breaker?.limits.isOutage(error) ?? false
+        // A refusal of the record is an answer of the service, too.
+        if (!mayBeOutage) breaker?.succeeded(attempt!)
+        if (retries < this.#limits.retries && !(mayBeOutage && attempt!.isProbe)) {
+          const after = (ms: number, task: () => void) => this.#timers.retryAfter(ms, task)
+          await sleep({ after }, retryDelayMs(this.#limits, retries++), signal)
+          continue
+        }
+        if (!mayBeOutage || (isToBlame && !attempt!.isProbe)) throw error
+        const verdict = await breaker!.hold(attempt!, error)
+        if (verdict === 'probe') continue
+        if (verdict === 'failed' || ++pauses > maxPauses) throw error
+        // If the service was hardly down, a further failure is due to the record. After an outage, it may be a relapse.
+        isToBlame = verdict === 'recovered'
+        if (!isToBlame) retries = 0
+      }
+    }
+  }
+
+  /** Cancels all calls. */
+  stop(): void {
+    this.#stop.abort()
+    this.#breaker?.stop()
+  }
+
+  async #attemptInTurn(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
+    if (this.#running < this.#limits.concurrency) this.#running++
+    else await new Promise<void>(resolve => this.#queued.push(resolve))
+    try {
+      return await this.#attempt(ask)
+    } finally {
+      const next = this.#queued.shift()
+      if (next === undefined) this.#running--
+      else next()
+    }
+  }
+
+  /** Rejects at the timeout or when the calls are cancelled, even if the function ignores its signal. */
+  async #attempt(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
+    const { timeoutMs } = this.#limits
+    const stop = this.#stop.signal
+    stop.throwIfAborted()
+    const own = new AbortController()
+    const { promise: aborted, reject } = Promise.withResolvers<never>()
+    const abort = (reason: unknown) => {
+      own.abort(reason)
+      reject(reason)
+    }
+    const onStop = () => abort(stop.reason)
+    const timer = this.#timers.timeoutAfter(timeoutMs, () =>
+      abort(new Error(`no answer within ${timeoutMs} ms`)),
+    )
+    stop.addEventListener('abort', onStop)
+    try {
+      return await Promise.race([ask(own.signal), aborted])
+    } finally {
+      timer.cancel()
+      stop.removeEventListener('abort', onStop)
+    }
+  }
+}

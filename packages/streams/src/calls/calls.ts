@@ -1,0 +1,163 @@
+import { serialize } from 'node:v8'
+import { Fifo } from '@vivarium/platform'
+import type { KeptRecord, RecordInfo } from '../task-context.ts'
+import { Caller, type CallTimers } from './caller.ts'
+import { CircuitBreaker } from './circuit-breaker.ts'
+import { type CallLimits, maxCallsPerKey } from './limits.ts'
+
+/** Most records that a paused step accepts as probes, beyond its concurrency. */
+const maxProbeRecords = 1_000
+
+/**
+ * The record of a call, which does not change while others are processed. `signal` aborts when the answer is no longer needed.
+ */
+export interface CalledRecord extends RecordInfo {
+  readonly signal: AbortSignal
+}
+
+/** Services that calls need from the host of their task. */
+export interface CallHost extends CallTimers {
+  /** Called when answers have arrived, or the step wants more records. */
+  wake(): void
+}
+
+interface Call {
+  readonly record: KeptRecord
+  readonly handOn: (answer: unknown) => void
+  outcome: { readonly answer: unknown } | { readonly error: unknown } | null
+}
+
+/**
+ * The calls of one asynchronous step. Calls of one key run one after another, others in parallel, and all answers are passed on
+ * in the order of the records. So later steps see the same as after synchronous steps.
+ */
+export class Calls {
+  readonly #limits: CallLimits
+  readonly #host: CallHost
+  readonly #breaker: CircuitBreaker | null
+  readonly #caller: Caller
+  readonly #waiting = new Fifo<Call>()
+  readonly #rows = new Map<unknown, { last: Promise<void>; length: number }>()
+  #fullRows = 0
+  #change: PromiseWithResolvers<void> | null = null
+  #hasNoInput = false
+
+  constructor(limits: CallLimits, host: CallHost, warn: (message: string) => void) {
+    this.#limits = limits
+    this.#host = host
+    this.#breaker =
+      limits.breaker &&
+      new CircuitBreaker(limits.breaker, limits.concurrency, {
+        after: (ms, task) => host.retryAfter(ms, task),
+        onChange: () => {
+          this.#hasNoInput = false
+          this.#changed()
+        },
+        isStarved: () => this.#hasNoInput || !this.#hasRoomForProbes,
+        warn,
+      })
+    this.#caller = new Caller(limits, host, this.#breaker)
+  }
+
+  get count(): number {
+    return this.#waiting.length
+  }
+
+  /** Whether the task should wait before it takes more records. */
+  get isFull(): boolean {
+    if (this.isPaused) return !this.wantsProbe
+    return this.#waiting.length >= this.#limits.concurrency || this.#fullRows > 0
+  }
+
+  /** Whether the circuit breaker holds calls back, so that their end may be far off. */
+  get isPaused(): boolean {
+    return this.#breaker?.isPaused ?? false
+  }
+
+  /** Whether the circuit breaker wants another record, to learn whether the service is up. */
+  get wantsProbe(): boolean {
+    return this.#breaker?.wantsProbe === true && this.#hasRoomForProbes
+  }
+
+  get #hasRoomForProbes(): boolean {
+    return this.#waiting.length < this.#limits.concurrency + maxProbeRecords
+  }
+
+  /** Whether `handOn` has an answer to pass on. */
+  get isReady(): boolean {
+    return this.#waiting.length > 0 && this.#waiting.peek()!.outcome !== null
+  }
+
+  /** Resolves once `handOn` has an answer to pass on, or the circuit breaker has changed its state. */
+  get next(): Promise<void> {
+    if (this.isReady) return Promise.resolve()
+    this.#change ??= Promise.withResolvers()
+    return this.#change.promise
+  }
+
+  /** Call it when the task has processed all its input. */
+  noInput(): void {
+    this.#hasNoInput = true
+  }
+
+  begin(
+    key: unknown,
+    record: KeptRecord,
+    ask: (record: CalledRecord) => unknown,
+    handOn: (answer: unknown) => void,
+  ): void {
+    const call: Call = { record, handOn, outcome: null }
+    this.#waiting.push(call)
+    this.#hasNoInput = false
+    this.#inRow(key, () => this.#caller.call(signal => ask({ ...record.info, signal }))).then(
+      answer => this.#settle(call, { answer }),
+      (error: unknown) => this.#settle(call, { error }),
+    )
+  }
+
+  /**
+   * Passes on the next answer, after calling `look` with its record. Throws the error of the last attempt, if all have failed.
+   */
+  handOn(look: (record: KeptRecord) => void): void {
+    const { record, outcome, handOn } = this.#waiting.shift()!
+    look(record)
+    if ('error' in outcome!) throw outcome.error
+    handOn(outcome!.answer)
+  }
+
+  /** Cancels all calls, because their answers are no longer needed. */
+  stop(): void {
+    this.#caller.stop()
+    this.#waiting.clear()
+    this.#changed()
+  }
+
+  #settle(call: Call, outcome: Call['outcome']): void {
+    call.outcome = outcome
+    if (call === this.#waiting.peek()) this.#changed()
+  }
+
+  #changed(): void {
+    this.#change?.resolve()
+    this.#change = null
+    this.#host.wake()
+  }
+
+  /** Runs the calls of one key one after another. */
+  #inRow<T>(key: unknown, act: () => Promise<T>): Promise<T> {
+    if (key === null) return act()
+    const id = typeof key === 'object' ? serialize(key).toString('latin1') : key
+    const row = this.#rows.get(id) ?? { last: Promise.resolve(), length: 0 }
+    this.#rows.set(id, row)
+    row.length++
+    if (row.length === maxCallsPerKey) this.#fullRows++
+    const result = row.length === 1 ? act() : row.last.then(act)
+    const leave = () => {
+      if (row.length === maxCallsPerKey) this.#fullRows--
+      row.length--
+      if (row.length === 0) this.#rows.delete(id)
+    }
+    row.last = result.then(leave, leave)
+    return result
+  }
+}

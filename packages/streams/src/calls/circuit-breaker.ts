@@ -1,0 +1,147 @@
+import { backoff, type Timer } from '@vivarium/platform'
+import type { BreakerLimits } from './limits.ts'
+
+/**
+ * The end of a call's wait. `recovered`: the service is up. `recovered-late`: it is up again after an outage. `probe`: the
+ * call is to be tried again, as a probe. `failed`: its record counts as failed.
+ */
+export type Verdict = 'recovered' | 'recovered-late' | 'probe' | 'failed'
+
+export interface BreakerHost {
+  after(ms: number, task: () => void): Timer
+  /** Called when a pause begins or ends, and when the breaker wants more records. */
+  onChange(): void
+  /** Whether the step can get no further records. */
+  isStarved(): boolean
+  warn(message: string): void
+}
+
+/** One attempt of a call. */
+export interface Attempt {
+  /** Number of pauses that had begun before it. */
+  readonly pauses: number
+  /** Whether it began during a pause. */
+  readonly isProbe: boolean
+  /** The number of its call among all calls, in the order of their first attempts. */
+  readonly call: number
+}
+
+const probeBackoff = { initialMs: 100, maxMs: 1_000 }
+/** A pause of this length counts as an outage. */
+const outageMs = 1_000
+
+/**
+ * Tells an outage from bad records. A call that has used up its retries does not fail, but waits here, and the step pauses. Further
+ * records serve as probes, twice as many in each round, so that the probes get past a run of bad records. When there are no further
+ * records, the waiting calls take turns. The first success ends the pause.
+ */
+export class CircuitBreaker {
+  readonly limits: BreakerLimits
+  readonly #host: BreakerHost
+  readonly #maxProbes: number
+  readonly #held = new Set<(verdict: Verdict) => void>()
+  #pause: { ms: number; rounds: number; timer: Timer | null; error: unknown } | null = null
+  #pauses = 0
+  #lastVerdict: Verdict = 'recovered'
+  #wantedProbes = 0
+  #calls = 0
+  #newestSuccess = 0
+  /** Whether a pause has reached its limit. There is no further one until a call succeeds. */
+  #hasGivenUp = false
+
+  constructor(limits: BreakerLimits, maxProbes: number, host: BreakerHost) {
+    this.limits = limits
+    this.#maxProbes = maxProbes
+    this.#host = host
+  }
+
+  get isPaused(): boolean {
+    return this.#pause !== null
+  }
+
+  get #isOutage(): boolean {
+    return (this.#pause?.ms ?? 0) >= outageMs
+  }
+
+  get wantsProbe(): boolean {
+    return this.#wantedProbes > 0
+  }
+
+  /** Call it before each attempt, with the previous attempt of the same call. */
+  begin(previous: Attempt | null): Attempt {
+    if (previous === null && this.wantsProbe) this.#wantedProbes--
+    return { pauses: this.#pauses, isProbe: this.isPaused, call: previous?.call ?? ++this.#calls }
+  }
+
+  /** Call it when the service has answered. */
+  succeeded({ pauses, call }: Attempt): void {
+    this.#newestSuccess = Math.max(this.#newestSuccess, call)
+    // An attempt from before the pause says nothing about the service now.
+    if (pauses < this.#pauses) return
+    this.#hasGivenUp = false
+    if (this.#isOutage)
+      this.#host.warn(`resumed after ${Math.round(this.#pause!.ms / 1000)} s: calls succeed again`)
+    if (this.isPaused) this.#end(this.#isOutage ? 'recovered-late' : 'recovered')
+  }
+
+  /** Makes a failed call wait. */
+  hold({ isProbe }: Attempt, error: unknown): Promise<Verdict> {
+    if (this.#hasGivenUp) return Promise.resolve('failed')
+    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would cause ever new pauses.
+    if (isProbe && this.#pause === null) return Promise.resolve(this.#lastVerdict)
+    const { promise, resolve } = Promise.withResolvers<Verdict>()
+    this.#held.add(resolve)
+    if (this.#pause === null) {
+      this.#pause = { ms: 0, rounds: 0, timer: null, error }
+      this.#pauses++
+      this.#beginRound()
+    }
+    this.#pause.error = error
+    return promise
+  }
+
+  stop(): void {
+    this.#end('failed')
+  }
+
+  #beginRound(): void {
+    const pause = this.#pause!
+    const delayMs = backoff(probeBackoff, pause.rounds)
+    this.#wantedProbes = Math.min(2 ** pause.rounds++, this.#maxProbes)
+    pause.timer = this.#host.after(delayMs, () => this.#endRound(delayMs))
+    this.#host.onChange()
+  }
+
+  #endRound(elapsedMs: number): void {
+    const pause = this.#pause!
+    const wasOutage = this.#isOutage
+    pause.ms += elapsedMs
+    // Nothing is left to probe with, and the newest record was answered: the service is up, as far as anybody can know.
+    if (this.#host.isStarved() && this.#newestSuccess === this.#calls) return this.#end('recovered')
+    const cause = pause.error instanceof Error ? pause.error.message : String(pause.error)
+    if (pause.ms >= this.limits.maxPauseMs) {
+      this.#hasGivenUp = true
+      this.#host.warn(
+        `reached maxPause without a successful call, so its records fail until one succeeds: ${cause}`,
+      )
+      return this.#end('failed')
+    }
+    if (this.#isOutage && !wasOutage) this.#host.warn(`paused, because all calls fail: ${cause}`)
+    const [oldest] = this.#held
+    if (this.wantsProbe && oldest !== undefined) {
+      this.#held.delete(oldest)
+      oldest('probe')
+    }
+    this.#beginRound()
+  }
+
+  #end(verdict: Verdict): void {
+    this.#pause?.timer?.cancel()
+    this.#pause = null
+    this.#lastVerdict = verdict
+    this.#wantedProbes = 0
+    for (const resolve of this.#held) resolve(verdict)
+    this.#held.clear()
+    this.#host.onChange()
+  }
+}

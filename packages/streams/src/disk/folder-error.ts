@@ -1,0 +1,28 @@
+import { existsSync, statfsSync } from 'node:fs'
+
+/** A state folder cannot be written. */
+export class StateFolderError extends Error {}
+
+/** Runs a write to a state folder. An error then names the folder and its free space. */
+export function writingTo<T>(folder: string, write: () => T): T {
+  try {
+    return write()
+  } catch (error) {
+    if (error instanceof StateFolderError) throw error
+    const { message } = error as Error
+    const space = existsSync(folder) ? statfsSync(folder) : null
+    const free = space === null ? '' : `, where ${Math.floor((space.bavail * space.bsize) / 1e6)} MB are free`
+    throw new StateFolderError(
+      `cannot write state to ${folder}${free}: ${message}. ${fixFor(message)}; the changelogs have all committed state`,
+      { cause: error },
+    )
+  }
+}
+
+function fixFor(message: string): string {
+  const other = "choose another folder with the option 'state'"
+  if (/no space|quota/i.test(message)) return `Make room there, or ${other}`
+  if (/too many open files/i.test(message)) return 'Raise the limit on open files (ulimit -n)'
+  if (/corruption/i.test(message)) return 'Delete that folder'
+  return `Check the folder and its permissions, or ${other}`
+}

@@ -1,0 +1,138 @@
+import { existsSync, mkdirSync } from 'node:fs'
+import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
+import { RocksDatabase } from '@harperfast/rocksdb-js'
+import { type Changes, type Commit, clearedOrigin, type Engine, type Mark } from '../state/engine.ts'
+import type { Id } from '../state/ids.ts'
+import { writingTo } from './folder-error.ts'
+import {
+  entriesOf,
+  keyEncoder,
+  keyOf,
+  keysBetween,
+  metadataKey,
+  packValue,
+  unpackValue,
+} from './rocksdb-keys.ts'
+
+const mebibyte = 1024 * 1024
+/** Number of entries that `clear` deletes before it yields to the event loop. */
+const clearBatchSize = 10_000
+
+RocksDatabase.config({
+  // One limit for the memtables of all tasks and threads of the process.
+  writeBufferManagerSize: 96 * mebibyte,
+  // No transactions are used. The default allocates 2.5 MB of locks for each database.
+  occValidation: 'serial',
+})
+
+/**
+ * State on disk, in one RocksDB database for each task.
+ *
+ * Writes go through the write-ahead log without waiting for the disk, so after a crash or a power failure the database holds a
+ * prefix of them. That is enough, without transactions: an entry is written only after it is committed to its changelog, and a mark
+ * only after its entries. Restoring from the mark therefore overwrites whatever part of a commit has survived.
+ */
+export class RocksDbEngine implements Engine {
+  readonly #folder: string
+  readonly #db: RocksDatabase
+  readonly #onClosed: () => void
+  /** By store: no entry lies before this id. Ranges start there, because RocksDB steps over deleted entries one by one. */
+  readonly #floors = new Map<string, Id>()
+
+  /** The caller must hold the folder's lock until `onClosed` is called. */
+  constructor(folder: string, onClosed: () => void = () => {}) {
+    this.#folder = folder
+    this.#onClosed = onClosed
+    this.#db = RocksDatabase.open(folder, {
+      encoding: 'binary',
+      keyEncoder,
+      writeBufferSize: 32 * mebibyte,
+      maxWriteBufferNumber: 3,
+      // One for flushes, one for compactions.
+      parallelismThreads: 2,
+      maxLogFileSize: mebibyte,
+    })
+  }
+
+  get(store: string, id: Id): Buffer | null {
+    const packed: Buffer | undefined = this.#db.getSync(keyOf(store, id))
+    return packed === undefined ? null : unpackValue(id, packed)
+  }
+
+  *range(store: string, from: Id, to: Id): Generator<readonly [Id, Buffer]> {
+    const floor = this.#floors.get(store) ?? ''
+    const start = from > floor ? from : floor
+    if (start >= to) return
+    const rows = this.#db.getRange({ ...keysBetween(store, start, to), fillCache: true, asyncIO: false })
+    for (const entry of entriesOf(store, rows)) if (entry[0] >= start && entry[0] < to) yield entry
+  }
+
+  commit({ changes, expired, marks }: Commit): void {
+    writingTo(this.#folder, () => {
+      for (const [store, entries] of changes) this.#write(store, entries)
+      for (const [store, before] of expired) this.#expire(store, before)
+      for (const mark of marks.values()) this.#setMetadata('mark', mark.changelog, JSON.stringify(mark))
+    })
+  }
+
+  #write(store: string, entries: Changes): void {
+    let floor = this.#floors.get(store) ?? ''
+    for (const [id, value] of entries) {
+      if (id < floor) floor = id
+      if (value === null) this.#db.removeSync(keyOf(store, id))
+      else this.#db.putSync(keyOf(store, id), packValue(id, value))
+    }
+    this.#floors.set(store, floor)
+  }
+
+  #expire(store: string, before: Id): void {
+    if (before <= (this.#floors.get(store) ?? '')) return
+    for (const [id] of this.range(store, '', before)) this.#db.removeSync(keyOf(store, id))
+    this.#floors.set(store, before)
+  }
+
+  markOf(changelog: string): Mark {
+    const text = this.#metadata('mark', changelog)
+    return text === null ? { changelog, offset: 0, epoch: 0, atMs: 0 } : (JSON.parse(text) as Mark)
+  }
+
+  originOf(changelog: string): string | null {
+    return this.#metadata('origin', changelog)
+  }
+
+  setOrigin(changelog: string, origin: string): void {
+    writingTo(this.#folder, () => this.#setMetadata('origin', changelog, origin))
+  }
+
+  #metadata(kind: 'mark' | 'origin', changelog: string): string | null {
+    return this.#db.getSync(metadataKey(kind, changelog))?.toString() ?? null
+  }
+
+  #setMetadata(kind: 'mark' | 'origin', changelog: string, text: string): void {
+    this.#db.putSync(metadataKey(kind, changelog), Buffer.from(text))
+  }
+
+  async clear(store: string, changelog: string): Promise<void> {
+    this.setOrigin(changelog, clearedOrigin)
+    writingTo(this.#folder, () => this.#db.removeSync(metadataKey('mark', changelog)))
+    let count = 0
+    for (const key of this.#db.getKeys(keysBetween(store, '', '\u{ffff}'))) {
+      writingTo(this.#folder, () => this.#db.removeSync(key as string))
+      if (++count % clearBatchSize === 0) await setImmediate()
+    }
+  }
+
+  async close(): Promise<void> {
+    try {
+      // Closing flushes, too, but blocks the event loop meanwhile. It also reports a flush that has failed.
+      await Promise.allSettled([this.#db.flush()])
+      if (existsSync(join(this.#folder, 'CURRENT'))) return writingTo(this.#folder, () => this.#db.close())
+      // Programs that clean up temporary files have deleted the database. The next owner restores the state.
+      mkdirSync(this.#folder, { recursive: true })
+      this.#db.destroy()
+    } finally {
+      this.#onClosed()
+    }
+  }
+}

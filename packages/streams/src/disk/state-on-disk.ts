@@ -1,0 +1,130 @@
+// The state folder of an application:
+//
+//   process-id                    tells the group which instances share the folder
+//   instance-0.lock, .json        the identity of each instance
+//   rocksdb/0_1/0/{lock,db/}      the state of task 0_1, in its generation 0
+//   0_1/data.mdb                  the state of an earlier release, until it is migrated
+import { randomUUID } from 'node:crypto'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { fileLockRelease, tryFileLock } from '@harperfast/rocksdb-js'
+import type { Identity } from '../runtime/identity.ts'
+import type { StateFolders } from '../runtime/state-folders.ts'
+import type { Engine } from '../state/engine.ts'
+import { StateFolderError, writingTo } from './folder-error.ts'
+import { takeIdentity } from './identity-file.ts'
+import { RocksDbEngine } from './rocksdb-engine.ts'
+
+type Warn = (message: string) => void
+
+const lockRetryMs = 20
+const wholly = { recursive: true, force: true }
+
+/** State in a folder that all instances on a machine may share, so that a task moves between them without a restore. */
+export class StateOnDisk implements StateFolders {
+  readonly processId: string
+  readonly identity: Identity
+  readonly #folder: string
+  readonly #lockTimeoutMs: number
+
+  /** `lockTimeoutMs`: how long to wait for the former owner of a task to close its state. */
+  constructor(folder: string, lockTimeoutMs = 5_000) {
+    this.#folder = folder
+    this.#lockTimeoutMs = lockTimeoutMs
+    const idFile = join(folder, 'process-id')
+    writingTo(folder, () => {
+      mkdirSync(folder, { recursive: true })
+      // A full disk leaves an empty file, with which all such machines would count as one.
+      if (!existsSync(idFile) || statSync(idFile).size === 0) writeFileSync(idFile, randomUUID())
+    })
+    this.processId = readFileSync(idFile, 'utf8')
+    this.identity = writingTo(folder, () => takeIdentity(folder))
+  }
+
+  held(): string[] {
+    const names = [...namesIn(this.#folder), ...namesIn(join(this.#folder, 'rocksdb'))]
+    return [...new Set(names)].filter(name => /^\d+_\d+$/.test(name))
+  }
+
+  async open(task: string, warn: Warn): Promise<Engine> {
+    const { folder, lock } = await this.#lock(task, warn)
+    const release = () => fileLockRelease(lock)
+    try {
+      const database = join(folder, 'db')
+      await migrateOnce(join(this.#folder, task), database, warn)
+      return await openDatabase(database, release, warn)
+    } catch (error) {
+      release()
+      throw error
+    }
+  }
+
+  /** Locks the newest generation of a task's state. An owner that is frozen keeps its lock, so its successor starts a new one. */
+  async #lock(task: string, warn: Warn): Promise<{ folder: string; lock: number }> {
+    const parent = join(this.#folder, 'rocksdb', task)
+    for (let waitedMs = 0; ; waitedMs += lockRetryMs) {
+      const generations = namesIn(parent).map(Number).filter(Number.isInteger)
+      const isStuck = waitedMs >= this.#lockTimeoutMs
+      const generation = Math.max(0, ...generations) + Number(isStuck)
+      const folder = join(parent, `${generation}`)
+      const lock = writingTo(this.#folder, () => tryFileLock(join(folder, 'lock')))
+      if (lock === 0) {
+        await delay(lockRetryMs)
+        continue
+      }
+      if (isStuck)
+        warn(
+          `another process still holds the state of task ${task} in ${parent}; restoring it from the changelogs`,
+        )
+      for (const older of generations) if (older < generation) await removeUnlocked(join(parent, `${older}`))
+      return { folder, lock }
+    }
+  }
+}
+
+async function openDatabase(folder: string, onClosed: () => void, warn: Warn): Promise<Engine> {
+  const open = () => writingTo(folder, () => new RocksDbEngine(folder, onClosed))
+  try {
+    return open()
+  } catch (error) {
+    const { message } = (error as Error).cause as Error
+    if (!/corruption|no such file/i.test(message)) throw error
+    warn(`the state in ${folder} is damaged, and is restored from the changelogs: ${message}`)
+    await rm(folder, wholly)
+    return open()
+  }
+}
+
+/** Replaces the database by the state of an earlier release, if there is any. A crash in between only repeats the work. */
+async function migrateOnce(legacy: string, database: string, warn: Warn): Promise<void> {
+  const dataFile = join(legacy, 'data.mdb')
+  if (!existsSync(dataFile)) return
+  try {
+    const { isIntact, migrate } = await import('./lmdb-migration.ts')
+    if (!isIntact(legacy)) throw new Error('the machine went down while it was being written')
+    await rm(database, wholly)
+    const engine = writingTo(database, () => new RocksDbEngine(database))
+    await migrate(legacy, engine).finally(() => engine.close())
+  } catch (error) {
+    if (error instanceof StateFolderError) throw error
+    warn(
+      `cannot migrate the state in ${legacy}, so it is restored from the changelogs: ${(error as Error).message}`,
+    )
+    await rm(database, wholly)
+  }
+  await rm(dataFile, wholly)
+  await rm(legacy, wholly)
+}
+
+async function removeUnlocked(folder: string): Promise<void> {
+  const lock = tryFileLock(join(folder, 'lock'))
+  if (lock === 0) return
+  fileLockRelease(lock)
+  await rm(folder, wholly)
+}
+
+function namesIn(folder: string): string[] {
+  return existsSync(folder) ? readdirSync(folder) : []
+}

@@ -1,0 +1,49 @@
+import type { RecordInfo } from './task-context.ts'
+
+export const dropReasons = ['late', 'future', 'no-key', 'no-value'] as const
+export type DropReason = (typeof dropReasons)[number]
+
+/** The name under which a task commits how many records it has dropped, over all its owners. */
+export function droppedNote(reason: DropReason): string {
+  return `dropped:${reason}`
+}
+
+type Position = Pick<RecordInfo, 'topic' | 'partition' | 'offset'>
+
+/** A record from further in the future than this causes a warning. Wrong time zones stay below it. */
+export const suspiciousAheadMs = 86_400_000
+
+const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
+
+/** Explains why a record is dropped. `newest` is the record that set the stream time; null if that was before the task's start. */
+export function dropWarning(
+  reason: DropReason,
+  record: RecordInfo,
+  time: { streamTimeMs: number; newest: Position | null; wallClockMs: number },
+): string {
+  if (reason === 'no-key' || reason === 'no-value')
+    return `drops records that lack a ${reason.slice(3)} for a join or an aggregation, such as ${nameOf(record)}`
+  const example = `such as ${nameOf(record)}, dated ${dateOf(record.timestampMs)}`
+  if (reason === 'future')
+    return `drops records from beyond maxTimestampAhead, ${example}. Check the clock of their producer`
+  const { streamTimeMs, newest, wallClockMs } = time
+  const since = newest === null ? '' : ` since ${nameOf(newest)}`
+  const fix =
+    streamTimeMs - wallClockMs > 60_000
+      ? `That is in the future, and stream time never goes back: ${limitFutureTimes}, and reset the application (kafka-streams-application-reset.sh)`
+      : "To accept later records, raise the window's grace"
+  return `drops records as late, ${example}: stream time is ${dateOf(streamTimeMs)}${since}. ${fix}`
+}
+
+export function futureWarning(record: RecordInfo): string {
+  return `has read ${nameOf(record)}, which is dated ${dateOf(record.timestampMs)}. Windows close up to that time, and drop earlier records as late. Check the clock of its producer and the unit of timeOf, and ${limitFutureTimes}`
+}
+
+function nameOf({ topic, partition, offset }: Position): string {
+  return `${topic}-${partition} offset ${offset}`
+}
+
+/** A time in nanoseconds by mistake is beyond the range of dates. */
+function dateOf(ms: number): string {
+  return new Date(ms).toJSON() ?? `${ms} ms after 1970`
+}

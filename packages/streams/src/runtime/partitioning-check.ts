@@ -1,0 +1,84 @@
+import { crc32 } from 'node:zlib'
+import { partitionOf } from '@vivarium/kafka-client/internal'
+import type { Topology } from '../topology.ts'
+import { copartitionedTopics } from './partitions.ts'
+
+const partitioners = {
+  java: partitionOf,
+  librdkafka: (key: Uint8Array, count: number) => crc32(key) % count,
+}
+type Partitioner = keyof typeof partitioners
+
+/** The known partitioners that explain where all sampled keys of a topic are. */
+interface Evidence {
+  readonly fits: Set<Partitioner>
+  samples: number
+}
+
+/** With fewer keys, an unknown partitioner may agree with a known one by chance. */
+const minSamples = 16
+
+/**
+ * Samples the keys of input topics, and warns when topics that meet in a join were written with different partitioners: equal keys
+ * then reach different tasks, and find no partner. Topics that share a partitioner join correctly, whichever it is.
+ */
+export class PartitioningCheck {
+  readonly #topology: Topology
+  readonly #isQueried: boolean
+  readonly #warn: (message: string) => void
+  readonly #evidence = new Map<string, Evidence>()
+  readonly #reported = new Set<string>()
+
+  /** `isQueried`: queries look for a key in the partition where Java's partitioner puts it. */
+  constructor(topology: Topology, isQueried: boolean, warn: (message: string) => void) {
+    this.#topology = topology
+    this.#isQueried = isQueried
+    this.#warn = warn
+    for (const { name } of topology.repartitionTopics)
+      this.#evidence.set(name, { fits: new Set(['java']), samples: minSamples })
+  }
+
+  sample(topic: string, partition: number, partitionCount: number, key: Uint8Array): void {
+    const evidence = this.#evidence.get(topic) ?? { fits: new Set(['java', 'librdkafka']), samples: 0 }
+    this.#evidence.set(topic, evidence)
+    const before = evidence.fits.size
+    for (const name of evidence.fits)
+      if (partitioners[name](key, partitionCount) !== partition) evidence.fits.delete(name)
+    if (++evidence.samples === minSamples || evidence.fits.size < before) this.#judge()
+  }
+
+  #judge(): void {
+    const groups = copartitionedTopics(this.#topology)
+    for (const [topic, evidence] of this.#evidence) {
+      if (evidence.fits.has('java') || this.#reported.has(topic)) continue
+      const partner = groups
+        .flatMap(topics => (topics.includes(topic) ? topics : []))
+        .find(other => differs(this.#evidence.get(other), evidence))
+      if (partner !== undefined) this.#report(topic, evidence, `joins with '${partner}' miss results`)
+    }
+    if (!this.#isQueried) return
+    for (const { sources, stores } of this.#topology.subTopologies)
+      for (const topic of stores.length === 0 ? [] : sources.flatMap(({ source }) => source!.topics)) {
+        const evidence = this.#evidence.get(topic)
+        if (evidence !== undefined && !evidence.fits.has('java'))
+          this.#report(topic, evidence, 'queries by key miss entries', `${topic} queries`)
+      }
+  }
+
+  #report(topic: string, { fits }: Evidence, effect: string, subject = topic): void {
+    if (this.#reported.has(subject)) return
+    this.#reported.add(subject)
+    const cause = fits.has('librdkafka')
+      ? 'They fit the default partitioner of librdkafka (kcat, confluent-kafka for Python, Go and .NET): write the topic again with partitioner=murmur2_random'
+      : "Its producers use another partitioner, or partitions were added to it: write the topic again with Java's partitioner"
+    this.#warn(
+      `the keys of topic '${topic}' are not in the partitions where Java's partitioner (murmur2) puts them, so ${effect}. ${cause}, or read it with stream(topic).repartition('name'), followed by toTable('name-table') for a table`,
+    )
+  }
+}
+
+/** Whether a topic certainly has a known partitioner that another one has not. */
+function differs(known: Evidence | undefined, other: Evidence): boolean {
+  if (known === undefined || known.fits.size === 0 || !known.fits.isDisjointFrom(other.fits)) return false
+  return other.fits.size > 0 || known.samples >= minSamples
+}

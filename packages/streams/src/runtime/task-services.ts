@@ -1,0 +1,78 @@
+import type { Cluster } from '@vivarium/kafka-client'
+import { toMs } from '../duration.ts'
+import type { RecordError } from '../record-error.ts'
+import type { TaskHost } from '../task.ts'
+import type { Topology } from '../topology.ts'
+import type { GlobalTables } from './global-tables.ts'
+import { partitionOfTask, subOf } from './membership.ts'
+import type { StartOptions, StreamsEvent } from './options.ts'
+import type { Output } from './output.ts'
+import { PartitioningCheck } from './partitioning-check.ts'
+import { deadLetterHeaders } from './record-errors.ts'
+import type { Send, TaskServices } from './running-task.ts'
+
+/** The parts of an instance that its tasks use. */
+interface Parts {
+  readonly cluster: Cluster
+  readonly topology: Topology
+  readonly options: StartOptions
+  readonly output: Output
+  readonly globals: GlobalTables
+  /** Number of stores in the tasks that the instance runs. */
+  storeCount(): number
+  wake(): void
+  tell(event: StreamsEvent): void
+}
+
+/** Returns a function that connects a task to its instance. */
+export function taskServices(parts: Parts): (id: string) => TaskServices {
+  const { cluster, topology, options, output, globals, tell } = parts
+  const { clock } = cluster
+  const { maxTimestampAhead, maxCacheBytes = 32 * 1024 * 1024, onError = 'stop' } = options
+  if (!(maxCacheBytes >= 0)) throw new RangeError(`maxCacheBytes must be 0 or more, not ${maxCacheBytes}`)
+  const maxAheadMs = maxTimestampAhead === undefined ? Number.POSITIVE_INFINITY : toMs(maxTimestampAhead)
+  const warn = (message: string) => tell({ type: 'warning', message })
+  const check = new PartitioningCheck(topology, options.queries !== undefined, warn)
+
+  const onRecordError = (error: RecordError, send: Send) => {
+    const action = typeof onError === 'function' ? onError(error) : onError
+    if (action === 'stop') return false
+    tell({ type: 'record-failed', error })
+    if (action === 'skip') return true
+    const { key, value, timestampMs } = error.record
+    send(action.deadLetters, key, key, value, timestampMs, deadLetterHeaders(error))
+    return true
+  }
+
+  return id => {
+    const { nodes, sources } = topology.subTopologies[subOf(id)]!
+    const mayMissCommits = nodes.some(({ operator }) => operator.calls?.breaker)
+    const outbox = mayMissCommits && options.guarantee === 'exactly-once' ? output.outbox() : null
+    const send: Send = outbox?.send ?? output.send.bind(output)
+    const host: TaskHost = {
+      isStrict: false,
+      maxAheadMs,
+      get maxCacheBytes() {
+        return maxCacheBytes / Math.max(1, parts.storeCount())
+      },
+      get wallClockMs() {
+        return clock.wallMs()
+      },
+      send,
+      warn: message => warn(`task ${id} ${message}`),
+      globalView: node => globals.view(node),
+      wake: parts.wake,
+      retryAfter: (ms, task) => clock.after(ms, task),
+      timeoutAfter: (ms, task) => clock.after(ms, task),
+    }
+    // The partition of a windowed key follows from a part of it.
+    const sampled = new Set(
+      sources.flatMap(({ source }) => (source!.internal || source!.key.placedBy ? [] : source!.topics)),
+    )
+    const sampleKey = (topic: string, key: Uint8Array) => {
+      const count = sampled.has(topic) ? (cluster.known(topic)?.partitions.length ?? 0) : 0
+      if (count > 1) check.sample(topic, partitionOfTask(id), count, key)
+    }
+    return { host, outbox, sampleKey, onRecordError: error => onRecordError(error, send) }
+  }
+}

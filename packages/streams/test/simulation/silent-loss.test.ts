@@ -1,0 +1,132 @@
+// The best-known ways in which results go missing cause a warning.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { crc32 } from 'node:zlib'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { type App, inspectApplication, tumbling } from '../../src/index.ts'
+import { Disk } from './disk.ts'
+import { first, others, setUp, words } from './stage.ts'
+
+const partitions = 6
+const customers = Array.from({ length: 60 }, (_, i) => `customer-${i}`)
+const placements = {
+  java: () => ({}),
+  librdkafka: (key: string) => ({ partition: crc32(key) % partitions }),
+  custom: (key: string) => ({ partition: Number(key.split('-')[1]) % partitions }),
+}
+type Placement = keyof typeof placements
+
+function recordsOf(topic: string, placement: Placement) {
+  return customers.map(key => ({ topic, key, value: 'known', ...placements[placement](key) }))
+}
+
+async function joining(table: Placement, stream: Placement, isRepartitioned = false) {
+  const read = (application: App) =>
+    isRepartitioned
+      ? application.stream(others).repartition('fixed').toTable('fixed-table')
+      : application.table(others)
+  const stage = await setUp(
+    (application, report) =>
+      application
+        .stream(words)
+        .join('known', read(application), value => value)
+        .peek(report),
+    partitions,
+  )
+  const disk = new Disk()
+  await stage.send(...recordsOf(others.name, table))
+  const instance = await stage.run(first, {}, disk)
+  await stage.world.pass(6_000)
+  await stage.send(...recordsOf(words.name, stream))
+  await stage.world.pass(1_000)
+  return { ...stage, instance, disk }
+}
+
+test('a join with a table that librdkafka has written warns once, also when the table is restored', async () => {
+  const { results, warnings, instance, run, disk, send, world } = await joining('librdkafka', 'java')
+  assert.ok(results.length < 20)
+  assert.equal(warnings.length, 1)
+  assert.match(
+    warnings[0]!,
+    /topic 'others' .* Java's partitioner .* joins with 'words' .* partitioner=murmur2_random/,
+  )
+  await instance.stop()
+  await run(first, {}, disk)
+  await send(...recordsOf(words.name, 'java'))
+  await world.pass(6_000)
+  assert.deepEqual(warnings, [warnings[0], warnings[0]])
+})
+
+test('a stream with a partitioner of its own warns, too', async () => {
+  const { warnings } = await joining('java', 'custom')
+  assert.match(warnings.join(), /^the keys of topic 'words' .* another partitioner/)
+})
+
+for (const [table, stream, isRepartitioned] of [
+  ['java', 'java', false],
+  ['librdkafka', 'librdkafka', false],
+  ['custom', 'custom', false],
+  ['librdkafka', 'java', true],
+] as const)
+  test(`a ${isRepartitioned ? 'repartitioned ' : ''}table by ${table} and a stream by ${stream} join without a warning`, async () => {
+    const { results, warnings } = await joining(table, stream, isRepartitioned)
+    assert.deepEqual([results.length, warnings], [60, []])
+  })
+
+test('a table that queries would miss warns', async () => {
+  const { run, send, world, warnings } = await setUp(application => application.table(others), partitions)
+  await send(...recordsOf(others.name, 'librdkafka'))
+  await run(first, { queries: {} })
+  await world.pass(6_000)
+  assert.match(warnings.join(), /topic 'others' .* queries by key miss entries/)
+})
+
+/** 61 clicks of now, the first of which is followed by one from 2099. */
+async function clicks() {
+  const stage = await setUp((application, report) =>
+    application
+      .stream(words)
+      .groupByKey()
+      .window(tumbling('1h'))
+      .count('counts')
+      .toStream()
+      .peek(n => report(`${n}`)),
+  )
+  const click = { topic: words.name, key: 'k', value: '' }
+  await stage.send(
+    click,
+    { ...click, timestampMs: Date.UTC(2099, 0) },
+    ...Array.from({ length: 60 }, () => click),
+  )
+  const dropped = async () =>
+    (await during(stage.world, 'the details', inspectApplication(stage.admin, 'app')))!.tasks[0]!.dropped
+  return { ...stage, click, dropped }
+}
+
+test('after a record from the future, warnings name it, and the dropped records are counted across restarts', async () => {
+  const { run, world, warnings, dropped, send, click } = await clicks()
+  const instance = await run(first)
+  await world.pass(6_000)
+  assert.equal(warnings.length, 2)
+  assert.match(warnings[0]!, /^task 0_0 has read words-0 offset 1, which is dated 2099-01-01/)
+  assert.match(
+    warnings[1]!,
+    /as late, such as words-0 offset 2.* is 2099-01-01\S+ since words-0 offset 1\..*maxTimestampAhead/,
+  )
+  await instance.stop()
+  await run(first)
+  await send(click)
+  await world.pass(6_000)
+  assert.match(warnings[2]!, /as late.* stream time is 2099-01-01\S+ That is in the future/)
+  assert.deepEqual(await dropped(), { late: 61, future: 0, 'no-key': 0, 'no-value': 0 })
+})
+
+test('maxTimestampAhead drops the record from the future, and all others count', async () => {
+  const { run, world, warnings, results, dropped } = await clicks()
+  await run(first, { maxTimestampAhead: '1h' })
+  await world.pass(6_000)
+  assert.equal(results.at(-1), '61')
+  assert.equal(warnings.length, 1)
+  assert.match(warnings[0]!, /beyond maxTimestampAhead, such as words-0 offset 1, dated 2099/)
+  assert.deepEqual(await dropped(), { late: 0, future: 1, 'no-key': 0, 'no-value': 0 })
+})

@@ -1,0 +1,129 @@
+import assert from 'node:assert/strict'
+import { cpSync, existsSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { unpack } from '../../test-support/src/packed-folder.ts'
+import { StateOnDisk } from '../src/disk/state-on-disk.ts'
+import { commitOf, type Engine } from '../src/state/engine.ts'
+
+function setUp(t: TestContext) {
+  const parent = mkdtempSync(join(tmpdir(), 'state-folder-'))
+  t.after(() => rmSync(parent, { recursive: true, force: true }))
+  const warnings: string[] = []
+  const folder = join(parent, 'app')
+  const open = (lockTimeoutMs = 60_000) =>
+    new StateOnDisk(folder, lockTimeoutMs).open('0_0', message => warnings.push(message))
+  return { parent, folder, warnings, open }
+}
+
+function store(engine: Engine, count: string): void {
+  const mark = { changelog: 'changelog', offset: Number(count), epoch: 0, atMs: 0 }
+  engine.commit(commitOf('counts', new Map([['tea', Buffer.from(count)]]), mark))
+}
+
+const countIn = (engine: Engine) => engine.get('counts', 'tea')?.toString()
+
+test('an identity passes to a successor, but neither to a live neighbour nor to a copy of the folder', t => {
+  const { parent, folder } = setUp(t)
+  const record = { id: 'a', memberId: 'member', producers: [] }
+  const { identity } = new StateOnDisk(folder)
+  identity.save(record)
+  assert.equal(new StateOnDisk(folder).identity.inherited, null)
+  cpSync(folder, join(parent, 'copy'), { recursive: true })
+  assert.equal(new StateOnDisk(join(parent, 'copy')).identity.inherited, null)
+  identity.release()
+  const successor = new StateOnDisk(folder).identity
+  assert.deepEqual(successor.inherited, record)
+  successor.save(null)
+  successor.release()
+  assert.equal(new StateOnDisk(folder).identity.inherited, null)
+})
+
+test('an instance with the same folder gets the state of a task once its former owner has closed it', async t => {
+  const { open, warnings } = setUp(t)
+  const former = await open()
+  const opening = open()
+  store(former, '1')
+  await former.close()
+  const next = await opening
+  assert.deepEqual([countIn(next), warnings], ['1', []])
+  await next.close()
+})
+
+test('an instance that stood still neither blocks its successor nor overwrites what it has stored', async t => {
+  const { open, warnings, folder } = setUp(t)
+  const former = await open()
+  store(former, '1')
+  const next = await open(40)
+  assert.match(warnings.join(), /another process still holds the state of task 0_0/)
+  store(next, '3')
+  store(former, '2')
+  await Promise.all([former.close(), next.close()])
+  const last = await open()
+  assert.deepEqual([countIn(last), last.markOf('changelog').offset], ['3', 3])
+  assert.deepEqual(readdirSync(join(folder, 'rocksdb', '0_0')), ['1'])
+  await last.close()
+})
+
+test('a damaged database is emptied with a warning, so that it is restored', async t => {
+  const { open, warnings, folder } = setUp(t)
+  const engine = await open()
+  store(engine, '1')
+  await engine.close()
+  const database = join(folder, 'rocksdb', '0_0', '0', 'db')
+  for (const name of readdirSync(database)) if (name.endsWith('.sst')) rmSync(join(database, name))
+  const next = await open()
+  assert.deepEqual([countIn(next), next.markOf('changelog').offset], [undefined, 0])
+  assert.match(warnings.join(), /is damaged, and is restored from the changelogs/)
+  await next.close()
+})
+
+test('a folder that is deleted while its state is open does not fail the close', async t => {
+  const { open, folder } = setUp(t)
+  const engine = await open()
+  store(engine, '1')
+  rmSync(folder, { recursive: true })
+  await engine.close()
+  const next = await open()
+  assert.equal(next.markOf('changelog').offset, 0)
+  await next.close()
+})
+
+/** The state of one task, as the release with LMDB has written it. */
+const lmdbFolder = readFileSync(new URL('./stored-state/lmdb-task.packed', import.meta.url))
+
+test('the LMDB state of an earlier release is migrated once, with long keys, marks and origins', async t => {
+  const { open, warnings, folder } = setUp(t)
+  await unpack(lmdbFolder, folder)
+  assert.deepEqual(new StateOnDisk(folder).held(), ['0_0'])
+  for (const _ of ['migrated', 'reopened']) {
+    const engine = await open()
+    const rows = (name: string) =>
+      Array.from(engine.range(name, '', '\u{ffff}'), ([id, value]) => [id, `${value}`])
+    assert.deepEqual(rows('counts'), [
+      ['', 'empty'],
+      ['a'.repeat(1_900), 'medium'],
+      ['a'.repeat(3_000), 'long'],
+      ['tea', '1'],
+    ])
+    assert.deepEqual(rows('other'), [['\0\xff', 'x'.repeat(10_000)]])
+    assert.deepEqual(engine.markOf('changelog'), { changelog: 'changelog', offset: 7, epoch: 8, atMs: 9 })
+    assert.equal(engine.originOf('changelog'), 'cluster topic')
+    await engine.close()
+    assert.equal(existsSync(join(folder, '0_0')), false)
+  }
+  assert.deepEqual(warnings, [])
+})
+
+test('LMDB state that a power failure may have damaged is restored instead', async t => {
+  const { open, warnings, folder } = setUp(t)
+  await unpack(lmdbFolder, folder)
+  writeFileSync(join(folder, '0_0', 'written-since'), 'an earlier boot')
+  const engine = await open()
+  // Other systems synced every commit.
+  const isAtRisk = process.platform === 'linux'
+  assert.equal(engine.markOf('changelog').offset, isAtRisk ? 0 : 7)
+  assert.equal(warnings.length, Number(isAtRisk))
+  await engine.close()
+})

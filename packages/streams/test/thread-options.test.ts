@@ -1,0 +1,35 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { Admin, Cluster } from '@vivarium/kafka-client'
+import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
+import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
+import { threaded } from './counting-app.ts'
+
+const workers = { count: 2, module: new URL('./counting-app.ts', import.meta.url).href }
+
+test('threads get their OAuth tokens from the function of the main thread', async () => {
+  using provider = await OAuthProvider.start()
+  await using servers = await TestCluster.start(1, [
+    'listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
+    'sasl.enabled.mechanisms=OAUTHBEARER',
+    ...provider.brokerSettings,
+  ])
+  await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
+  await new Admin(cluster).createTopics(['orders', 'counts'].map(name => ({ name, partitions: 1 })))
+  const bootstrapServers = `127.0.0.1:${servers.brokers.get(0)!.metadata.broker(0, 'SASL_PLAINTEXT')!.port}`
+  const options = { bootstrapServers, state: 'memory', workers } as const
+  await using running = await threaded.shop.start({
+    ...options,
+    sasl: { mechanism: 'OAUTHBEARER', token: () => provider.token({ subject: 'shop' }) },
+  })
+  await until(() => running.status.running.length === 2)
+})
+
+test('an option that cannot reach the threads is named', async () => {
+  const tls = { checkServerIdentity: () => undefined }
+  await assert.rejects(
+    threaded.shop.start({ bootstrapServers: '127.0.0.1:1', tls, workers }),
+    /the option 'tls' contains a function/,
+  )
+})
