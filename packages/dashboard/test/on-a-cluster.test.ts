@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Cluster, commitOffsets, createTopics } from '@vivarium/kafka-client'
+import { Cluster, commitOffsets, createTopics, Producer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
@@ -442,6 +442,7 @@ test('a stream application is shown with its steps, and with the instance of eac
     () => JSON.stringify(running.status),
   )
   assert.deepEqual(await ask('GET', '/streams'), [{ id: 'site', state: 'Stable', instances: 1, tasks: 2 }])
+  const dropped = { late: 0, future: 0, 'no-key': 0, 'no-value': 0 }
   const { parts } = await ask<StreamsDetails>('GET', '/streams/site')
   assert.deepEqual(
     parts[0]!.steps!.map(({ reads, stores }) => [reads, stores]),
@@ -452,7 +453,13 @@ test('a stream application is shown with its steps, and with the instance of eac
   )
   assert.deepEqual(
     parts[0]!.tasks,
-    ['0_0', '0_1'].map(id => ({ id, instance: running.address, lag: 0, restoring: 0, copies: [] })),
+    ['0_0', '0_1'].map(id => ({ id, instance: running.address, lag: 0, restoring: 0, copies: [], dropped })),
   )
+  await using producer = new Producer(cluster)
+  await producer.send([{ topic: 'visits', partition: 1, value: 'without a key' }])
+  await until(async () => {
+    const [part] = (await ask<StreamsDetails>('GET', '/streams/site')).parts
+    return part!.tasks[1]!.dropped!['no-key'] === 1
+  }, 'the dropped record is not shown')
   await ask('GET', '/streams/none', undefined, 404)
 })

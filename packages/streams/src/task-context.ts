@@ -59,6 +59,8 @@ export interface TaskContext {
   readonly partition: number
   /** Whether to make additional checks, as in tests. */
   readonly isStrict: boolean
+  /** @deprecated Caches are limited by the option `maxCacheBytes`. */
+  readonly mostCachedItems?: number
   store(spec: StoreSpec): StateStore
   view(node: Node): View
   /** Partition, time and headers follow by default from the key and the current record. */

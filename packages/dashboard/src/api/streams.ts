@@ -13,7 +13,9 @@ export interface StreamsTask {
   lag: number
   /** Records still to be read before it can begin; null if no instance answers. */
   restoring: number | null
-  /** Instances that keep a copy of its state. */
+  /** Records that it has dropped, by reason: `late`, `future`, `no-key` and `no-value`. */
+  dropped?: Record<string, number> | undefined
+  /** Instances with a standby replica of its state. */
   copies: string[]
 }
 

@@ -1,4 +1,4 @@
-import { type Cluster, findGroups } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { type ApplicationInstance, describeApplication, inspectApplication } from '@vivarium/streams'
 import type { StreamsDetails, StreamsRow } from '../api/streams.ts'
 import { RequestError } from './http.ts'
@@ -13,7 +13,7 @@ export class Streams {
 
   async list(): Promise<StreamsRow[]> {
     // Each group takes a request.
-    const groups = (await findGroups(this.#cluster)).filter(({ state }) => state !== 'Empty')
+    const groups = (await new Admin(this.#cluster).listGroups()).filter(({ state }) => state !== 'Empty')
     const found = await Promise.all(groups.map(({ groupId }) => describeApplication(this.#cluster, groupId)))
     return found
       .filter(one => one !== null)
@@ -48,6 +48,7 @@ export class Streams {
               instance: instances.filter(({ active }) => active.includes(task.id)).map(nameOf)[0] ?? '',
               lag: task.lag,
               restoring: isComplete ? task.restoring : null,
+              dropped: { ...task.dropped },
               copies: instances.filter(({ standby }) => standby.includes(task.id)).map(nameOf),
             })),
         }

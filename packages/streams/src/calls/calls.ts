@@ -42,6 +42,7 @@ export class Calls {
   #change: PromiseWithResolvers<void> | null = null
   #hasNoInput = false
 
+  /** @internal */
   constructor(limits: CallLimits, host: CallHost, warn: (message: string) => void) {
     this.#limits = limits
     this.#host = host

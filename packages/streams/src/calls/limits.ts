@@ -37,6 +37,10 @@ export interface CallLimits {
   readonly retryBackoffMs: number
   readonly timeoutMs: number
   readonly breaker: BreakerLimits | null
+  /** @deprecated Use `concurrency`. */
+  readonly atOnce: number
+  /** @deprecated Use `retries`. */
+  readonly tries: number
 }
 
 /** Most calls of one key that are accepted at once. They wait for each other, and a transaction must end in limited time. */
@@ -52,7 +56,7 @@ export function limitsOf(options: CallOptions): CallLimits {
   if (timeoutMs < 1) throw new RangeError('timeout must be 1 ms or more')
   const { maxPause = '5m', isOutage = () => true } = typeof circuitBreaker === 'object' ? circuitBreaker : {}
   const breaker = circuitBreaker === false ? null : { maxPauseMs: toMs(maxPause), isOutage }
-  return { concurrency, retries, retryBackoffMs, timeoutMs, breaker }
+  return { concurrency, retries, retryBackoffMs, timeoutMs, breaker, atOnce: concurrency, tries: retries + 1 }
 }
 
 function checkCounts(min: number, counts: Readonly<Record<string, number>>): void {

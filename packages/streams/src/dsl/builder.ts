@@ -25,6 +25,7 @@ export class Builder {
   readonly sharedStores = new Set<StoreSpec>()
   readonly #names = new Set<string>()
 
+  /** @internal */
   constructor(applicationId: string, create: Constructors) {
     checkName(applicationId)
     this.applicationId = applicationId

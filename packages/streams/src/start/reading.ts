@@ -11,6 +11,7 @@ export class Reading implements AsyncDisposable {
   readonly #cluster: Cluster
   readonly #queries: Queries
 
+  /** @internal */
   constructor(topology: Topology, { queries = {}, ...options }: ConnectOptions) {
     this.#cluster = new Cluster(options)
     this.#queries = new Queries(this.#cluster, topology, async () => {

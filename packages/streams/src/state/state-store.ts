@@ -21,6 +21,7 @@ export class StateStore {
   #entryBytes = 0
   #measured = 0
 
+  /** @internal */
   constructor(spec: StoreSpec, engine: Engine, cache: { readonly maxCacheBytes: number }) {
     this.spec = spec
     this.#engine = engine

@@ -1,4 +1,4 @@
-import type { StreamsDetails, StreamsPart, StreamsStep } from '../../api/streams.ts'
+import type { StreamsDetails, StreamsPart, StreamsStep, StreamsTask } from '../../api/streams.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
 import { count, counted } from '../format.ts'
@@ -75,8 +75,25 @@ function summary({ state, instances, parts }: StreamsDetails): string {
   const tasks = parts.flatMap(part => part.tasks)
   const lag = tasks.reduce((sum, task) => sum + task.lag, 0)
   const restoring = tasks.filter(task => (task.restoring ?? 0) > 0).length
+  const dropped = tasks.flatMap(task => Object.values(task.dropped ?? {})).reduce((a, b) => a + b, 0)
+  const loss = dropped === 0 ? '' : `, ${counted(dropped, 'record')} dropped`
   const wait = restoring === 0 ? '' : `, ${counted(restoring, 'task')} restoring state`
-  return `${state}; ${counted(instances.length, 'instance')}, ${counted(tasks.length, 'task')}, ${counted(lag, 'record')} to read${wait}`
+  return `${state}; ${counted(instances.length, 'instance')}, ${counted(tasks.length, 'task')}, lag ${count(lag)}${loss}${wait}`
+}
+
+const dropReasons = new Map([
+  ['future', 'from the future'],
+  ['no-key', 'without a key'],
+  ['no-value', 'without a value'],
+])
+
+/** Such as `60 late, 1 from the future`; empty if the task has dropped nothing. */
+function droppedText({ dropped = {} }: StreamsTask): string {
+  return Object.entries(dropped)
+    .flatMap(([reason, records]) =>
+      records > 0 ? [`${count(records)} ${dropReasons.get(reason) ?? reason}`] : [],
+    )
+    .join(', ')
 }
 
 function Part({ part }: { part: StreamsPart }) {
@@ -87,8 +104,8 @@ function Part({ part }: { part: StreamsPart }) {
       {steps === null ? (
         <p class="soft">
           Reads {reads.join(', ')}
-          {keeps.length === 0 ? '' : ` and keeps ${keeps.join(', ')}`}. Start the application with{' '}
-          <code>queries</code> to see its steps here.
+          {keeps.length === 0 ? '' : ` and keeps ${keeps.join(', ')}`}. Its steps appear here if the dashboard
+          can reach an instance that was started with <code>queries</code>, without a token.
         </p>
       ) : (
         <Steps id={id} steps={steps} />
@@ -100,19 +117,21 @@ function Part({ part }: { part: StreamsPart }) {
             <tr>
               <th>Task</th>
               <th>Instance</th>
-              <th class="number">To read</th>
+              <th class="number">Lag</th>
+              <th>Dropped</th>
               <th class="number">To restore</th>
-              <th class="wide">Copies of its state</th>
+              <th class="wide">Standby replicas</th>
             </tr>
           </thead>
           <tbody>
-            {tasks.map(({ id: task, instance, lag, restoring, copies }) => (
-              <tr key={task}>
-                <th scope="row">{task}</th>
-                <td class="mono">{instance}</td>
-                <td class="number">{count(lag)}</td>
-                <td class="number">{restoring === null ? '?' : count(restoring)}</td>
-                <td class="mono wide">{copies.join(', ') || <span class="soft">none</span>}</td>
+            {tasks.map(task => (
+              <tr key={task.id}>
+                <th scope="row">{task.id}</th>
+                <td class="mono">{task.instance}</td>
+                <td class="number">{count(task.lag)}</td>
+                <td>{droppedText(task) || <span class="soft">none</span>}</td>
+                <td class="number">{task.restoring === null ? '?' : count(task.restoring)}</td>
+                <td class="mono wide">{task.copies.join(', ') || <span class="soft">none</span>}</td>
               </tr>
             ))}
           </tbody>
@@ -133,7 +152,7 @@ function Steps({ id, steps }: { id: string; steps: readonly StreamsStep[] }) {
             <th>Reads</th>
             <th>Keeps</th>
             <th>Writes</th>
-            <th>Hands on to</th>
+            <th>Forwards to</th>
           </tr>
         </thead>
         <tbody>
