@@ -1,3 +1,5 @@
+import java.nio.file.Files;
+import java.nio.file.Path;
 import java.time.Duration;
 import java.util.Properties;
 import java.util.concurrent.CountDownLatch;
@@ -12,10 +14,15 @@ public class StreamsLoad {
 
   public static void main(String[] args) throws Exception {
     String workload = args[1];
-    boolean isRestore = workload.equals("restore");
+    boolean isRestore = workload.startsWith("restore-"), isBuild = workload.startsWith("build-");
+    CountDownLatch built = new CountDownLatch(1);
     StreamsBuilder b = new StreamsBuilder();
     if (isRestore) b.<String, String>stream("empty").toTable(Materialized.as("state"));
-    else describe(workload, b, b.<String, String>stream("left").peek((k, v) -> take()));
+    else if (isBuild) {
+      long rows = Long.parseLong(workload.split("-")[1]);
+      b.<String, String>stream("rows-" + rows).peek((k, v) -> { if (++seen == rows) built.countDown(); })
+          .groupByKey().reduce((old, row) -> row, Materialized.as("state"));
+    } else describe(workload, b, b.<String, String>stream("left").peek((k, v) -> take()));
     Properties p = new Properties();
     p.put("application.id", isRestore ? workload : "apache-" + workload);
     p.put("bootstrap.servers", args[0]);
@@ -31,6 +38,12 @@ public class StreamsLoad {
     streams.setStateListener((now, before) -> { if (now == KafkaStreams.State.RUNNING) running.countDown(); });
     long beganNs = cpuNs();
     streams.start();
+    if (isBuild) {
+      built.await();
+      streams.close();
+      System.out.println((cpuNs() - beganNs) / 1e9 + " " + procValue("io", "write_bytes:") + " " + procValue("status", "VmHWM:") * 1024);
+      System.exit(0);
+    }
     if (!isRestore) Thread.currentThread().join();
     running.await();
     System.out.println((cpuNs() - beganNs) / 1e9);
@@ -51,6 +64,12 @@ public class StreamsLoad {
   /** CPU time, because others may use the core, too. */
   static long cpuNs() {
     return ((com.sun.management.OperatingSystemMXBean) java.lang.management.ManagementFactory.getOperatingSystemMXBean()).getProcessCpuTime();
+  }
+
+  static long procValue(String file, String name) throws Exception {
+    for (String line : Files.readAllLines(Path.of("/proc/self", file)))
+      if (line.startsWith(name)) return Long.parseLong(line.replaceAll("\\D", ""));
+    throw new IllegalStateException("no " + name + " in /proc/self/" + file);
   }
 
   static void take() {

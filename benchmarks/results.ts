@@ -7,6 +7,8 @@ export interface Options {
   rounds: number
   /** Measures only the workloads whose name contains this text. */
   only: string
+  /** Sizes of state for the streams suite, in MB. */
+  stateMb?: readonly number[]
 }
 
 /** Whether a workload's name contains `only`, regardless of case. */
@@ -102,15 +104,16 @@ function titleOf(side: string): string {
 export function asMarkdown(
   suite: string,
   rows: readonly Row[],
-  { rounds, only }: Options,
+  { rounds, only, stateMb }: Options,
   method = '',
 ): string {
   const sides = sidesOf(rows)
   const lines = rows.map(row => `| ${cells(row, sides).join(' | ')} |`)
   const [title, choice] = only === '' ? [suite, ''] : [`${suite}: ${only}`, ` --only '${only}'`]
+  const sizes = suite === 'Streams' ? ` --state-mb ${stateMb}` : ''
   return `## ${title}
 
-${rounds === 1 ? 'One round' : `Medians of ${rounds} alternating rounds`}; \`npm run bench -- ${suite.toLowerCase()}${choice} --rounds ${rounds}\`, ${new Date().toISOString().slice(0, 10)}, on
+${rounds === 1 ? 'One round' : `Medians of ${rounds} alternating rounds`}; \`npm run bench -- ${suite.toLowerCase()}${choice}${sizes} --rounds ${rounds}\`, ${new Date().toISOString().slice(0, 10)}, on
 ${machine()}.
 ${method === '' ? '' : `\n${method}\n`}
 | workload | unit | ${sides.map(titleOf).join(' | ')} | ratio | better is |

@@ -58,6 +58,12 @@ const command = new Command('npm run bench --')
     'measure only the workloads of kafka, streams or clients whose name contains this text',
     '',
   )
+  .option(
+    '--state-mb <sizes>',
+    'sizes of state for streams, such as 1000,10000; each needs five times as much disk',
+    sizes,
+    [1_000],
+  )
   .option('--json', 'print JSON')
   .option('--save', 'write the results to benchmarks/results.md; those of --only get a section of their own')
   .addHelpText(
@@ -103,12 +109,15 @@ if (json) {
 }
 
 /** Repeats a suite that starts its own servers for each round. */
-function eachRound(measure: (only: string) => Promise<Figures>): (options: Options) => Promise<Figures> {
-  return async ({ rounds, only }) => {
+function eachRound(
+  measure: (only: string, options: Options) => Promise<Figures>,
+): (options: Options) => Promise<Figures> {
+  return async options => {
+    const { rounds, only } = options
     const figures: Record<string, Figure[]> = {}
     for (let round = 1; round <= rounds; round++) {
       console.error(`Round ${round} of ${rounds} …`)
-      for (const [side, measured] of Object.entries(await measure(only)))
+      for (const [side, measured] of Object.entries(await measure(only, options)))
         figures[side] = [...(figures[side] ?? []), ...measured]
     }
     return figures
@@ -146,4 +155,11 @@ function rounds(text: string): number {
   if (!Number.isInteger(value) || value < 1 || value > 99)
     throw new InvalidArgumentError('Give a whole number from 1 to 99.')
   return value
+}
+
+function sizes(text: string): number[] {
+  const values = text.split(',').map(Number)
+  if (!values.every(value => Number.isInteger(value) && value >= 1))
+    throw new InvalidArgumentError('Give whole numbers of megabytes, separated by commas.')
+  return values
 }
