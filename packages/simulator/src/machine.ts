@@ -9,6 +9,8 @@ export class ProcessLifetime {
   readonly #timeline: Timeline
   readonly #onEnd: (() => void)[] = []
   #isOver = false
+  /** Timers and input that wait while the process is frozen; null while it runs. */
+  #deferred: { timers: (() => void)[]; input: (() => void)[] } | null = null
 
   constructor(timeline: Timeline) {
     this.#timeline = timeline
@@ -19,9 +21,34 @@ export class ProcessLifetime {
   }
 
   after(delayMs: number, task: () => void): () => void {
-    return this.#timeline.after(delayMs, () => {
-      if (!this.#isOver) task()
-    })
+    let isCancelled = false
+    const run = () => {
+      if (this.#isOver || isCancelled) return
+      if (this.#deferred === null) task()
+      else this.#deferred.timers.push(run)
+    }
+    const cancel = this.#timeline.after(delayMs, run)
+    return () => {
+      isCancelled = true
+      cancel()
+    }
+  }
+
+  /** Handles input at once, or when the process is no longer frozen. */
+  handle(task: () => void): void {
+    if (this.#deferred === null) task()
+    else this.#deferred.input.push(task)
+  }
+
+  freeze(): void {
+    this.#deferred ??= { timers: [], input: [] }
+  }
+
+  /** As in Node, overdue timers run before the input that has arrived meanwhile. */
+  thaw(): void {
+    const { timers = [], input = [] } = this.#deferred ?? {}
+    this.#deferred = null
+    for (const task of [...timers, ...input]) task()
   }
 
   onEnd(task: () => void): void {
@@ -30,6 +57,7 @@ export class ProcessLifetime {
 
   end(): void {
     this.#isOver = true
+    this.#deferred = null
     for (const task of this.#onEnd.splice(0)) task()
   }
 }
@@ -54,7 +82,7 @@ export class Machine {
   readonly #chance: Chance
   #life: ProcessLifetime | null = null
   /** The clocks of different machines show different times. */
-  readonly #clockOffsetMs: number
+  #clockOffsetMs: number
   #isBooted = false
   #boots = 0
 
@@ -91,6 +119,20 @@ export class Machine {
     this.#life?.end()
     this.#life = null
     this.#network.processEnded(this.host)
+  }
+
+  /** Stops the process, as SIGSTOP does. The operating system still accepts its connections and their data. */
+  freeze(): void {
+    this.#life?.freeze()
+  }
+
+  thaw(): void {
+    this.#life?.thaw()
+  }
+
+  /** Sets the wall clock forwards or backwards. */
+  shiftClock(ms: number): void {
+    this.#clockOffsetMs += ms
   }
 
   /** Cuts the power. Connections are not closed, and data that was not synced may be lost. */

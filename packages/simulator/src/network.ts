@@ -172,7 +172,7 @@ export class SimulatedNetwork {
         const [near, far] = this.#pair({ host, port: this.#nextPort++ }, life, to, listener.life)
         // Data from the other side must not arrive before this side knows that it is connected.
         far.holdUntil(this.#timeline.nowMs + back + 0.001)
-        listener.accept(far)
+        listener.life.handle(() => listener.accept(far))
         life.after(back, () => {
           if (isSettled) return near.break(reset())
           cancelTimeout()
@@ -309,7 +309,8 @@ class End implements Connection {
         this.#life.after(0, () => this.onDrain())
       }
     }
-    this.peer.#receive(parcel)
+    const { peer } = this
+    peer.#life.handle(() => peer.#receive(parcel))
   }
 
   #leaveIfDone(): void {
