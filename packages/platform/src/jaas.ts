@@ -53,7 +53,10 @@ type Sections = ReadonlyMap<string, readonly JaasEntry[]>
 /**
  * Reads the JAAS file that the JVM's `properties` name. Returns no sections if they name none. Rejects with a ConfigError.
  */
-export function readLoginFile(properties: ReadonlyMap<string, Property>, readFile: ReadFile): Promise<Sections>
+export function readLoginFile(
+  properties: ReadonlyMap<string, Property>,
+  readFile: ReadFile,
+): Promise<Sections>
 /** @deprecated Pass all properties of the JVM, so that the file can refer to them. */
 export function readLoginFile(named: Property | undefined, readFile: ReadFile): Promise<Sections>
 export async function readLoginFile(
@@ -158,7 +161,8 @@ const ownProperties: Readonly<Record<string, () => string>> = {
 function filledIn(value: string, properties: ReadonlyMap<string, Pick<Property, 'value'>>): string {
   return value.replace(/\$\{([^}]*)(\}?)/g, (found, name: string, brace: string) => {
     if (brace === '') return found
-    const given = properties.get(name)?.value ?? ownProperties[name]?.()
+    const given =
+      properties.get(name)?.value ?? (Object.hasOwn(ownProperties, name) ? ownProperties[name]!() : undefined)
     if (given === undefined) throw new Error(`asks for \${${name}}, which no flag -D${name}=… sets`)
     return given
   })

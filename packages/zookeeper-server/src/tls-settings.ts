@@ -53,6 +53,7 @@ export async function readTls(
       problem: 'is missing or holds no private key, and this server is to use TLS',
       fix: 'name a key store with the key and certificate of this server',
     })
-  const clientAuth = clientAuths[get('clientAuth')?.toLowerCase() ?? 'need'] ?? 'required'
+  const wanted = get('clientAuth')?.toLowerCase() ?? 'need'
+  const clientAuth = Object.hasOwn(clientAuths, wanted) ? clientAuths[wanted]! : 'required'
   return { identity, clientAuth, checksHost: get('hostnameVerification') !== 'false' }
 }

@@ -45,7 +45,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const [action, name, ...more] = options.words
   const path = resolve(options.filled('file') ?? peopleFile({ dataDirectory: dataDirectoryOf(options) }))
   const content = await read(path)
-  const { people } = content
+  // Without a prototype, `__proto__` is a name like any other.
+  const people: People['people'] = Object.setPrototypeOf(content.people, null)
   if (action === undefined) {
     const rows = Object.entries(people)
     for (const [own, { password: _, ...person }] of rows) out.result({ name: own, ...person }, '')

@@ -28,19 +28,20 @@ export function profilesFile(): string {
   return VIVARIUM_CLUSTERS ?? join(XDG_CONFIG_HOME ?? join(homedir(), '.config'), 'vivarium', 'clusters.json')
 }
 
+/** The named clusters. The object has no prototype, so any name is a valid key. */
 export function readProfiles(): Record<string, Profile> {
   const file = profilesFile()
   let text: string
   try {
     text = decodeText(readFileSync(file))
   } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return {}
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Object.create(null)
     throw new UsageError(`Cannot read the list of clusters: ${(error as Error).message}`)
   }
   try {
     const profiles: unknown = JSON.parse(text)
     if (typeof profiles === 'object' && profiles !== null && !Array.isArray(profiles))
-      return profiles as Record<string, Profile>
+      return Object.setPrototypeOf(profiles, null)
   } catch {
     // The message below contains the remedy.
   }

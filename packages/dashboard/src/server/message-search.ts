@@ -227,7 +227,8 @@ function havingField(path: readonly string[], wanted: string): Test {
     } catch {
       return false
     }
-    for (const name of path) at = (at as Record<string, unknown> | null)?.[name]
+    for (const name of path)
+      at = at != null && Object.hasOwn(at, name) ? (at as Record<string, unknown>)[name] : undefined
     return at !== undefined && String(at) === wanted
   }
 }

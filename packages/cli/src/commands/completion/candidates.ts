@@ -63,12 +63,12 @@ function nextWord(
   if (actions.length > 0 && !hasAction) return { words: actions, kind: null }
   return subject === undefined || given.has(`--${subject}`)
     ? none
-    : { words: [], kind: kinds[subject] ?? null }
+    : { words: [], kind: kindOf(subject) ?? null }
 }
 
 function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
   const argument = option?.argument ?? ''
-  const kind = kinds[name] ?? (/^<(file|directory|csv)\b/.test(argument) ? 'file' : null)
+  const kind = kindOf(name) ?? (/^<(file|directory|csv)\b/.test(argument) ? 'file' : null)
   return { words: kind === null ? wordsIn(argument) : [], kind }
 }
 
@@ -82,4 +82,8 @@ function wordsIn(usage: string): string[] {
 
 function prefixed(prefix: string, { words, kind }: Candidates): Candidates {
   return { words: words.map(word => prefix + word), kind }
+}
+
+function kindOf(word: string): ValueKind | undefined {
+  return Object.hasOwn(kinds, word) ? kinds[word] : undefined
 }

@@ -89,7 +89,10 @@ async function alterQuotas(
   added: ReadonlyMap<string, string>,
   deleted: readonly string[],
 ): Promise<void> {
-  const limits: Record<string, number | null> = Object.fromEntries(deleted.map(key => [key, null]))
+  const limits: Record<string, number | null> = Object.setPrototypeOf(
+    Object.fromEntries(deleted.map(key => [key, null])),
+    null,
+  )
   for (const [key, text] of added) {
     if (!(Number(text) > 0))
       throw new UsageError(`Cannot parse quota configuration value for ${key}: ${text}`)

@@ -133,7 +133,7 @@ function clientsOf(options: Given): ClientEntity[] | null {
     const names = options.values('entity-name')
     const missing = options.has('entity-default') ? null : undefined
     for (const [at, word] of types.entries()) {
-      const type = clientTypes[word]
+      const type = Object.hasOwn(clientTypes, word) ? clientTypes[word] : undefined
       if (type === undefined)
         throw new UsageError('Only users and clients can be described or altered together')
       found.push({ type, name: names[at] ?? missing })
