@@ -11,6 +11,7 @@ const systems = {
   brokers: 'broker',
   clients: 'kafka-client',
   streams: 'streams',
+  monitor: 'monitor',
 } as const
 type System = keyof typeof systems
 
@@ -36,6 +37,7 @@ const mostSeedsForABug: Readonly<Record<System, number>> = {
   brokers: 10_000,
   clients: 1_000,
   streams: 1_000,
+  monitor: 300,
 }
 
 /** The seed that last found each planted bug, by system. The search begins there, so an outdated seed only makes it longer. */

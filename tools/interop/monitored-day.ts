@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { Cluster, KafkaError } from '@vivarium/kafka-client'
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
 import type { Clock } from '@vivarium/platform'
@@ -8,7 +7,7 @@ import { parseConnectString } from '@vivarium/zookeeper-client'
 import { BrokerScraper } from '../../packages/monitor/src/collect/broker-scraper.ts'
 import { GroupScraper } from '../../packages/monitor/src/collect/group-scraper.ts'
 import { scrape } from '../../packages/monitor/src/collect/scraper.ts'
-import { RuleEngine } from '../../packages/monitor/src/rules/engine.ts'
+import { RuleEngine, type Sample } from '../../packages/monitor/src/rules/engine.ts'
 import { entriesIn } from '../../packages/monitor/test/log-lines.ts'
 
 const groupsEverySeconds = 5
@@ -37,16 +36,26 @@ export class MonitoredDay {
       requestTimeoutMs: 1_000,
       retryForMs: 500,
     })
-    this.#clock = { ...nodeClock, wallMs: () => this.#nowMs }
+    this.#clock = { ...nodeClock, wallMs: () => this.#nowMs, monotonicMs: () => this.#nowMs }
     this.#engine = this.#newEngine(null)
-    this.#brokers = new BrokerScraper('c', this.#client, this.#clock, new Map())
+    this.#brokers = this.#newBrokerScraper()
     this.#groups = new GroupScraper('c', this.#client, this.#clock)
   }
 
   #newEngine(saved: RuleEngine['state'] | null): RuleEngine {
     const names = this.#cluster.servers.map(({ id }) => `server-${id}`)
-    const hashOf = (text: string) => createHash('sha1').update(text).digest('hex').slice(0, 16)
-    return new RuleEngine('c', names, hashOf, saved)
+    const engine = new RuleEngine('c', names, saved)
+    engine.wake({ nowMs: this.#nowMs, wallMs: this.#nowMs })
+    return engine
+  }
+
+  #newBrokerScraper(): BrokerScraper {
+    const client = { bootstrapServers: this.#cluster.bootstrapServers, clock: nodeClock }
+    return new BrokerScraper({ cluster: 'c', client, known: this.#engine.state.view.brokers })
+  }
+
+  #observe(sample: Sample): void {
+    this.#engine.observe(sample)
   }
 
   /** Lets time pass, with a look every `step` seconds, and calls `meanwhile` before each. */
@@ -54,7 +63,9 @@ export class MonitoredDay {
     for (let passed = 0; passed < seconds; passed += step) {
       this.#nowMs += step * 1000
       await meanwhile()
+      this.#engine.advance({ nowMs: this.#nowMs, wallMs: this.#nowMs })
       await this.#look()
+      this.alerts.push(...(this.#engine.evaluate() ?? []))
     }
   }
 
@@ -91,7 +102,8 @@ export class MonitoredDay {
     await meanwhile()
     this.#nowMs += seconds * 1000
     this.#engine = this.#newEngine(saved)
-    this.#brokers = new BrokerScraper('c', this.#client, this.#clock, new Map())
+    await this.#brokers[Symbol.asyncDispose]()
+    this.#brokers = this.#newBrokerScraper()
     this.#groups = new GroupScraper('c', this.#client, this.#clock)
   }
 
@@ -122,9 +134,9 @@ export class MonitoredDay {
     const looks = this.#cluster.servers.map(({ id, address }) =>
       scrape({ name: `server-${id}`, address: parseConnectString(address).hosts[0]! }, world),
     )
-    for (const look of await Promise.all(looks)) this.alerts.push(...this.#engine.metrics(look))
+    for (const record of await Promise.all(looks)) this.#observe({ kind: 'server', record })
     try {
-      this.alerts.push(...this.#engine.brokers(await this.#brokers.look()))
+      this.#observe({ kind: 'brokers', record: (await this.#brokers.scrape())! })
       if (this.#nowMs >= this.#groupsDueMs) await this.#lookAtGroups()
     } catch (error) {
       // The real monitor also waits for brokers that do not answer at all.
@@ -134,9 +146,9 @@ export class MonitoredDay {
 
   async #lookAtGroups(): Promise<void> {
     this.#groupsDueMs = this.#nowMs + groupsEverySeconds * 1000
-    const { groups, gone } = await this.#groups.look()
-    for (const group of groups) this.alerts.push(...this.#engine.group(group.group, group))
-    for (const id of gone) this.alerts.push(...this.#engine.group(id, null))
+    const { groups, deleted } = await this.#groups.scrape()
+    for (const record of groups) this.#observe({ kind: 'group', id: record.group, record })
+    for (const id of deleted) this.#observe({ kind: 'group', id, record: null })
   }
 
   /** Gives every new entry the present simulated time, because the servers' clocks show the real time. */
@@ -148,12 +160,12 @@ export class MonitoredDay {
       this.#readUpTo.set(name, fresh.at(-1)!)
       for (const { record } of entriesIn(fresh.join('\n'))) {
         const entry: LogRecord = { ...record, ts: this.#nowMs, server: name.replace(' ', '-') }
-        this.alerts.push(...this.#engine.log(entry))
+        this.#observe({ kind: 'log', record: entry, ageMs: 0 })
       }
     }
   }
 
-  close(): Promise<void> {
-    return this.#client.close()
+  async close(): Promise<void> {
+    await Promise.all([this.#client.close(), this.#brokers[Symbol.asyncDispose]()])
   }
 }

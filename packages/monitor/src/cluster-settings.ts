@@ -6,6 +6,20 @@ const bootstrapServer = z
   .string()
   .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; several brokers are several texts')
 
+/** The time zone of a log, if the monitor should not learn it. */
+export const timeZone = z
+  .string()
+  .refine(isTimeZone, 'is not a time zone such as UTC or Europe/Berlin')
+  .optional()
+
+function isTimeZone(name: string): boolean {
+  try {
+    return new Intl.DateTimeFormat('en-US', { timeZone: name }) !== null
+  } catch {
+    return false
+  }
+}
+
 const server = z.strictObject({
   name: z.string().min(1),
   myid: z.number().int().optional(),
@@ -20,6 +34,7 @@ const server = z.strictObject({
   }),
   /** Where the monitor can read the server's log. */
   logFile: z.string().optional(),
+  timeZone,
 })
 
 /** Certificates and a key, as PEM texts. */
@@ -43,7 +58,7 @@ export const clusterSettings = {
       sasl: login.extend({ mechanism: z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']) }).optional(),
     })
     .optional(),
-  /** How to connect to the coordination servers, if they ask for TLS or a login. The monitor needs no login there. */
+  /** How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only TLS there. */
   zookeeper: z.strictObject({ tls: tls.optional(), sasl: login.optional() }).optional(),
 }
 

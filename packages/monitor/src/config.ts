@@ -1,7 +1,8 @@
-import type { Disk } from '@vivarium/platform'
+import type { Clock, Disk, Network, Random } from '@vivarium/platform'
 import { z } from 'zod'
-import { receiver } from './alerts/alert-settings.ts'
-import { clusterSettings, readSettings } from './cluster-settings.ts'
+import { clusterSettings, readSettings, timeZone } from './cluster-settings.ts'
+import { receiver } from './receiver-settings.ts'
+import { topics } from './records.ts'
 
 const schema = z.strictObject({
   ...clusterSettings,
@@ -12,6 +13,7 @@ const schema = z.strictObject({
         /** `broker-<id>` */
         name: z.string().min(1),
         logFile: z.string().optional(),
+        timeZone,
         /**
          * Address of its metrics for Prometheus: `http://host:port/metrics`. The monitor reads them with the certificates of
          * `client`.
@@ -21,7 +23,18 @@ const schema = z.strictObject({
     )
     .default([]),
   stateDirectory: z.string(),
+  /** Interval between two probes of a ZooKeeper server. */
   scrapeIntervalMs: z.number().int().min(100).max(3_600_000).default(1000),
+  /** Grace period of planned restarts for all rules, unless `alertsFile` sets it for one. */
+  restartSeconds: z.number().min(0).optional(),
+  /** Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings), clients need a certificate of `ca`. */
+  http: z
+    .strictObject({
+      host: z.string().default('127.0.0.1'),
+      port: z.number().int().min(1).max(65_535),
+      tls: z.strictObject({ certificate: z.string(), key: z.string(), ca: z.string().optional() }).optional(),
+    })
+    .optional(),
   /** Receivers of alerts. `alertsFile` can name more. */
   receivers: z.array(receiver).optional(),
   /** An older name for a list with one receiver. */
@@ -36,4 +49,31 @@ export type MonitorConfig = z.infer<typeof schema>
 /** Reads `monitor.json`. Rejects with ConfigError naming file, key, problem and fix. */
 export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
   return readSettings(disk, path, schema, 'docs/operations.md')
+}
+
+/** Options for a Kafka client of the monitor. It logs nothing: the rules report what is unreachable. */
+export function clientOptions(
+  { bootstrapServers, client }: MonitorConfig,
+  { clock, network, random }: { clock: Clock; network: Network; random?: Random },
+  clientId: string,
+) {
+  return {
+    bootstrapServers,
+    ...client,
+    clientId,
+    logger: false as const,
+    clock,
+    network,
+    ...(random !== undefined && { random }),
+  }
+}
+
+/** The logs that the monitor reads, each with the topic for its entries. */
+export function logSources({ cluster, servers, brokers }: MonitorConfig) {
+  return [
+    ...servers.map(server => ({ ...server, topic: topics.logs })),
+    ...brokers.map(broker => ({ ...broker, topic: topics.brokerLogs })),
+  ].flatMap(({ name, logFile: path, timeZone: zone, topic }) =>
+    path === undefined ? [] : [{ cluster, name, path, timeZone: zone, topic }],
+  )
 }

@@ -1,4 +1,4 @@
-export { Monitor, type MonitorWorld } from './monitor.ts'
+export { Monitor } from './monitor.ts'
 export {
   type AlertRecord,
   type AlertState,
@@ -9,8 +9,10 @@ export {
   type GroupVerdict,
   type LogRecord,
   type MetricsRecord,
+  type MonitorStatus,
   type ServerRole,
   type Severity,
   type Silence,
   topics,
 } from './records.ts'
+export type { MonitorWorld } from './world.ts'

@@ -1,16 +1,30 @@
-import { background, ConfigError, createLog, decodeText, kafkaLayout } from '@vivarium/platform'
-import { fileSink, nodeClock, nodeDisk, nodeNetwork, stopOnSignal } from '@vivarium/platform/node'
-import { parseAlertSettings } from './alerts/alert-settings.ts'
+import { background, ConfigError, createLog, decodeText, kafkaLayout, sleep } from '@vivarium/platform'
+import {
+  fileSink,
+  nodeClock,
+  nodeDisk,
+  nodeNetwork,
+  type OperatorPages,
+  serveOperatorPages,
+  stopOnSignal,
+} from '@vivarium/platform/node'
+import { type AlertSettings, parseAlertSettings } from './alerts/alert-settings.ts'
+import { nodeTransport } from './alerts/node-transport.ts'
+import { testReceivers } from './alerts/test-alert.ts'
 import { nodeLogFiles } from './collect/node-log-files.ts'
 import { type MonitorConfig, readConfig } from './config.ts'
 import { Monitor } from './monitor.ts'
 import { replay } from './replay.ts'
 
-const [configFile, option, hours, rulesFile] = process.argv.slice(2)
-if (configFile === undefined || (option !== undefined && (option !== '--replay' || !(Number(hours) > 0)))) {
-  console.error('usage: monitor monitor.json [--replay HOURS [alerts.json]]')
+const [configFile, option, ...rest] = process.argv.slice(2)
+const isValid =
+  option === undefined || option === '--test-alerts' || (option === '--replay' && Number(rest[0]) > 0)
+if (configFile === undefined || !isValid) {
+  console.error('usage: monitor monitor.json [--replay HOURS [alerts.json] | --test-alerts [alerts.json]]')
   process.exit(2)
 }
+
+const listenAgainMs = 5_000
 
 const log = createLog({
   layout: kafkaLayout(),
@@ -27,23 +41,62 @@ process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
   const config = await readConfig(nodeDisk, configFile!)
-  if (option === '--replay') return rehearse(config)
+  if (option === '--replay') return rehearse(config, Number(rest[0]), await readAlerts(config, rest[1]))
+  if (option === '--test-alerts') return testAlerts(config, await readAlerts(config, rest[0]))
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, log, files: nodeLogFiles }
   const monitor = new Monitor(config, world, die)
   stopOnSignal(() => monitor.stop(), die)
   await monitor.start()
+  if (config.http !== undefined) await serveStatus(monitor, config.http)
+}
+
+/** Alerts matter more than the status, so a port that is taken does not stop the monitor. */
+async function serveStatus(
+  monitor: Monitor,
+  { host, port, tls }: NonNullable<MonitorConfig['http']>,
+): Promise<void> {
+  const notReadyBecause = () => (monitor.status() === null ? ['The monitor has no fresh samples.'] : [])
+  const pages: OperatorPages = {
+    metrics: () => [],
+    problems: notReadyBecause,
+    notReadyBecause,
+    page: (path, { query }) => {
+      if (path !== '/status') return null
+      const status = monitor.status(query.get('known'))
+      const text = JSON.stringify(status ?? { reasons: notReadyBecause() })
+      return Promise.resolve({ type: 'application/json', text, status: status === null ? 503 : 200 })
+    },
+  }
+  const identity = tls && {
+    ...{
+      key: tls.key,
+      certificates: [tls.certificate],
+      trusted: tls.ca === undefined ? null : [tls.ca],
+      versions: [],
+      ciphers: [],
+    },
+    clientAuth: tls.ca === undefined ? ('none' as const) : ('required' as const),
+    onRefused: (client: string, problem: string) =>
+      log.debug(`Refused the connection of ${client}: ${problem}`),
+  }
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return void (await serveOperatorPages({ host, port }, pages, identity ?? null))
+    } catch (error) {
+      if (attempt === 0)
+        log.error(`Cannot serve the status at ${host}:${port}, retrying: ${(error as Error).message}`)
+      await sleep(nodeClock, listenAgainMs)
+    }
+  }
 }
 
 /** Prints the alerts that the rules would have raised for the recorded topics. */
-async function rehearse(config: MonitorConfig): Promise<void> {
-  const path = rulesFile ?? config.alertsFile
-  const text = path === undefined ? '{}' : decodeText(await readAlerts(path))
-  const { rules } = parseAlertSettings(text, path ?? 'alerts.json')
+async function rehearse(config: MonitorConfig, hours: number, { rules }: AlertSettings): Promise<void> {
   const counts = new Map<string, number>()
   for await (const { rule, state, ts, annotations } of replay(
     config,
     rules,
-    Date.now() - Number(hours) * 3_600_000,
+    Date.now() - hours * 3_600_000,
   )) {
     if (state === 'firing') counts.set(rule, (counts.get(rule) ?? 0) + 1)
     const time = new Date(ts).toISOString().slice(0, 19).replace('T', ' ')
@@ -56,12 +109,33 @@ async function rehearse(config: MonitorConfig): Promise<void> {
   process.exit(0)
 }
 
-/** The file in force may be missing, as while the monitor runs. One that was named for the rehearsal must be there. */
-function readAlerts(path: string): Promise<Buffer> {
-  return nodeDisk.readFile(path).catch(error => {
-    if (rulesFile === undefined && error.code === 'ENOENT') return Buffer.from('{}')
-    throw error
+async function testAlerts(config: MonitorConfig, settings: AlertSettings): Promise<void> {
+  const { lines, isWorking } = await testReceivers(config, settings, {
+    clock: nodeClock,
+    disk: nodeDisk,
+    transport: nodeTransport,
   })
+  console.log(lines.join('\n'))
+  process.exit(isWorking ? 0 : 1)
+}
+
+/** The file in force may be missing, as while the monitor runs. One that was named on the command line must be there. */
+async function readAlerts(config: MonitorConfig, named: string | undefined): Promise<AlertSettings> {
+  const path = named ?? config.alertsFile
+  const read = (file: string) =>
+    nodeDisk.readFile(file).then(decodeText, (error: NodeJS.ErrnoException) => {
+      if (named === undefined && error.code === 'ENOENT') return '{}'
+      throw new ConfigError({
+        key: file,
+        problem: `cannot be read: ${error.message}`,
+        fix: 'name an alerts.json',
+      })
+    })
+  return parseAlertSettings(
+    path === undefined ? '{}' : await read(path),
+    path ?? 'alerts.json',
+    config.restartSeconds,
+  )
 }
 
 background(main(), die)

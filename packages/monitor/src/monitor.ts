@@ -1,96 +1,203 @@
-import { background, type Clock, type Disk, type Log, type Network } from '@vivarium/platform'
-import { Alerter } from './alerts/alerter.ts'
-import type { LogFiles } from './collect/log-files.ts'
+import { join } from 'node:path'
+import { background, sleep, type Timer } from '@vivarium/platform'
+import { Alerter, type AlerterState } from './alerts/alerter.ts'
+import { nodeTransport } from './alerts/node-transport.ts'
+import { Collector } from './collect/collector.ts'
+import type { Position } from './collect/log-follower.ts'
 import type { MonitorConfig } from './config.ts'
-import { KafkaPort } from './kafka-port.ts'
 import { Publisher } from './publish/publisher.ts'
-import { topics } from './records.ts'
+import type { AlertRecord, MonitorStatus } from './records.ts'
+import type { Sample } from './rules/engine.ts'
+import { SavedFile } from './saved-file.ts'
+import { StatusBoard } from './status-board.ts'
+import type { MonitorWorld } from './world.ts'
 
-const dayMs = 24 * 3_600_000
-const keptFor = (days: number) => ({ 'cleanup.policy': 'delete', 'retention.ms': String(days * dayMs) })
-const compacted = { 'cleanup.policy': 'compact' }
+const tickMs = 250
+const reloadMs = 2_000
+/** Interval at which the numbers in firing alerts are brought up to date. */
+const refreshMs = 10_000
+/** The state is saved with each transition of an alert, and at this interval. */
+const saveMs = 30_000
+/** A stop does not wait longer for brokers that are already down. */
+const closeMs = 2_000
+const stateVersion = 4
+const nobodyIsTold =
+  'No receiver is configured, so alerts show on the Alerts page only. Fix: name one in alerts.json, as docs/alerts.md shows'
 
-const specs: readonly { name: string; configs: Record<string, string> }[] = [
-  { name: topics.logs, configs: keptFor(7) },
-  { name: topics.brokerLogs, configs: keptFor(7) },
-  { name: topics.metrics, configs: keptFor(7) },
-  { name: topics.brokers, configs: keptFor(7) },
-  { name: topics.groups, configs: keptFor(7) },
-  { name: topics.alerts, configs: compacted },
-  { name: topics.history, configs: keptFor(30) },
-  { name: topics.silences, configs: compacted },
-  { name: topics.deadLetters, configs: keptFor(7) },
-]
-
-export interface MonitorWorld {
-  clock: Clock
-  disk: Disk
-  network: Network
-  log: Log
-  files: LogFiles
+/** Contents of state.json. Optional fields are missing in the state of earlier releases. */
+interface SavedState extends AlerterState {
+  version: number
+  /** How far the rules have read each log. */
+  positions?: [string, Position][]
+  unpublished?: AlertRecord[]
 }
 
-const patienceMs = 250
+interface Parts {
+  collector: Collector
+  alerter: Alerter
+  publisher: Publisher
+}
 
-/** Follows a cluster's logs and metrics into topics, and raises alerts from these topics. */
+/**
+ * Watches a cluster. Each sample goes two ways: through the rules to the receivers, and into Kafka topics. The first way never waits
+ * for the second.
+ */
 export class Monitor {
   readonly #config: MonitorConfig
   readonly #world: MonitorWorld
-  readonly #kafka: KafkaPort
-  readonly #publisher: Publisher
-  readonly #alerter: Alerter
-  #isStopped = false
+  readonly #fail: (error: Error) => void
+  readonly #saved: SavedFile<SavedState>
+  readonly #board: StatusBoard
+  readonly #stopping = new AbortController()
+  #parts: Parts | null = null
+  #timers: Timer[] = []
 
-  /** `fail` is called when the process should be restarted: its state is in the topics and in one file. */
+  /** `fail` is called for a bug, after which the process should be restarted. */
   constructor(config: MonitorConfig, world: MonitorWorld, fail: (error: Error) => void) {
     this.#config = config
     this.#world = { ...world, log: world.log.named('Monitor') }
-    this.#kafka = new KafkaPort(config)
-    const failOnce = (error: Error) => {
-      if (!this.#isStopped) fail(error)
+    this.#fail = error => {
+      if (!this.#stopping.signal.aborted) fail(error)
     }
-    const alerter = new Alerter(config, this.#world, this.#kafka, failOnce)
-    this.#alerter = alerter
-    this.#publisher = new Publisher(config, this.#world, this.#kafka, {
-      fail: failOnce,
-      late: looks => alerter.takeLate(looks),
-    })
+    this.#saved = new SavedFile(join(config.stateDirectory, 'state.json'), this.#world)
+    this.#board = new StatusBoard(config.cluster, world.clock.wallMs())
   }
 
-  /** Waits until the brokers are up, then watches. */
+  /** Starts to watch, whether or not any server or broker is up. */
   async start(): Promise<void> {
-    const { disk, log } = this.#world
-    await disk.makeDirectory(this.#config.stateDirectory)
-    await this.#untilDone('create the topics', () =>
-      this.#kafka.ensureTopics(specs.map(spec => ({ ...spec, partitions: 1 }))),
+    const { clock, log } = this.#world
+    const parts = this.#assemble(await this.#load())
+    const { collector, alerter, publisher } = parts
+    await alerter.start()
+    if (this.#stopping.signal.aborted) return this.#close(parts)
+    this.#parts = parts
+    if (alerter.notifier.receivers.names.length === 0) log.warn(nobodyIsTold)
+    collector.start()
+    publisher.start()
+    this.#timers = [
+      clock.every(refreshMs, () => this.#refresh(parts)),
+      clock.every(saveMs, () => void this.#save(parts)),
+    ]
+    background(
+      this.#repeat(tickMs, () => alerter.tick()),
+      this.#fail,
     )
-    await this.#untilDone('read what was reported before', () => this.#alerter.start())
-    await this.#untilDone('find out what was published before', () => this.#publisher.start())
+    background(
+      this.#repeat(reloadMs, () => alerter.reload()),
+      this.#fail,
+    )
     const names = this.#config.servers.map(server => server.name)
     log.info(`Watching ${names.join(', ')} and the brokers at ${this.#config.bootstrapServers.join(',')}`)
   }
 
-  async #untilDone(what: string, task: () => Promise<void>): Promise<void> {
-    for (let attempt = 0; ; attempt++) {
-      try {
-        return await task()
-      } catch (error) {
-        if (this.#isStopped) throw error
-        if (attempt % 20 === 0) this.#world.log.warn(`Still trying to ${what}: ${(error as Error).message}`)
-        await this.#pause(patienceMs)
-      }
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    for (const timer of this.#timers) timer.cancel()
+    if (this.#parts !== null) await this.#close(this.#parts)
+  }
+
+  /** The present state; null until every source has been sampled. `known`: the version of an earlier status. */
+  status(known: string | null = null): MonitorStatus | null {
+    const alerter = this.#parts?.alerter
+    return alerter?.isFresh ? this.#board.status(alerter, known) : null
+  }
+
+  #assemble(saved: SavedState | null): Parts {
+    const config = this.#config
+    const world = { transport: nodeTransport, ...this.#world }
+    const fail = this.#fail
+    const alerter: Alerter = new Alerter(
+      config,
+      world,
+      {
+        transitions: alerts => this.#report(publisher, alerts),
+        save: () => this.#save({ collector, alerter, publisher }),
+        health: () => ({
+          scrapeIntervalMs: config.scrapeIntervalMs,
+          logs: Object.fromEntries(collector.logProblems),
+          publishing: publisher.stall,
+          problems: {
+            ...Object.fromEntries(collector.problems),
+            ...(this.#saved.problem !== null && { state: this.#saved.problem }),
+          },
+        }),
+      },
+      saved,
+    )
+    const { silences } = alerter.notifier
+    const publisher = new Publisher(
+      config,
+      world,
+      {
+        silence: (key, silence) =>
+          void (silence === null ? silences.delete(key) : silences.set(key, silence)),
+        reported: alerts => alerter.adopt(alerts),
+        fail,
+      },
+      saved?.unpublished ?? [],
+    )
+    const sample = (found: Sample, { startedMs, isNew }: { startedMs: number; isNew: boolean }) => {
+      if (!alerter.observe(found, startedMs) || found.kind === 'log') return
+      this.#board.add(found)
+      if (isNew) publisher.add(found)
+    }
+    const earlier = { ...alerter.view, positions: new Map(saved?.positions) }
+    const collector = new Collector(
+      config,
+      world,
+      { sample, logGrew: name => publisher.logGrew(name), fail },
+      earlier,
+    )
+    return { collector, alerter, publisher }
+  }
+
+  async #repeat(intervalMs: number, task: () => unknown): Promise<void> {
+    const { clock } = this.#world
+    for (const { signal } = this.#stopping; !signal.aborted; await sleep(clock, intervalMs, signal))
+      await task()
+  }
+
+  #report(publisher: Publisher, transitions: readonly AlertRecord[]): void {
+    for (const { rule, state, annotations } of transitions)
+      this.#world.log.info(`${rule} is ${state}: ${annotations.summary}`)
+    this.#board.addTransitions(transitions)
+    publisher.alerts.add(transitions)
+  }
+
+  #refresh({ alerter: { alerts }, publisher }: Parts): void {
+    if (alerts.length > 0) this.#board.addTransitions([])
+    publisher.alerts.refresh(alerts.filter(({ state }) => state === 'firing'))
+  }
+
+  #save({ collector, alerter, publisher }: Parts): Promise<void> {
+    return this.#saved.write(() => ({
+      version: stateVersion,
+      ...alerter.state,
+      positions: collector.positions,
+      unpublished: publisher.alerts.unpublished,
+    }))
+  }
+
+  async #load(): Promise<SavedState | null> {
+    const { disk, log } = this.#world
+    try {
+      await disk.makeDirectory(this.#config.stateDirectory)
+      const saved = await this.#saved.read()
+      return saved?.version === stateVersion && saved.engine?.view != null ? saved : null
+    } catch (error) {
+      log.warn(`${this.#saved.path} cannot be read; the rules know only what comes from now on`, error)
+      return null
     }
   }
 
-  #pause(ms: number): Promise<void> {
-    return new Promise(resolve => this.#world.clock.after(ms, resolve))
-  }
-
-  async stop(): Promise<void> {
-    this.#isStopped = true
-    background(this.#publisher.stop(), () => {})
-    await this.#alerter.stop()
-    // Does not wait long for brokers that are already down.
-    await Promise.race([this.#kafka.close(), this.#pause(2_000)])
+  async #close(parts: Parts): Promise<void> {
+    const done = new AbortController()
+    const closing = Promise.all([parts.collector.stop(), parts.publisher.stop()])
+    await Promise.all([
+      parts.alerter.stop(),
+      Promise.race([closing, sleep(this.#world.clock, closeMs, done.signal)]),
+    ])
+    done.abort()
+    await this.#save(parts)
   }
 }

@@ -12,9 +12,9 @@ export const topics = {
   deadLetters: 'monitor-dlq',
 } as const
 
-/** One log entry of a coordination server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name. */
+/** One log entry of a ZooKeeper server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name. */
 export interface LogRecord {
-  /** Milliseconds since the Unix epoch, as the server wrote it. */
+  /** Milliseconds since the Unix epoch. docs/alerts.md explains how the time zone of a log is found. */
   ts: number
   server: string
   /** The server's own number; null where the line leaves it empty. */
@@ -38,9 +38,9 @@ export interface LogRecord {
 
 export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only' | 'looking' | 'down'
 
-/** One look at one server. Topic `zookeeper-metrics`, key: the server's name. */
+/** One sample of one server. Topic `zookeeper-metrics`, key: the server's name. */
 export interface MetricsRecord {
-  /** When the look began: milliseconds since the Unix epoch. */
+  /** When the scrape began: milliseconds since the Unix epoch. */
   ts: number
   server: string
   cluster: string
@@ -52,6 +52,8 @@ export interface MetricsRecord {
    * server is down.
    */
   values: Record<string, number>
+  /** The disk with the server's log, if the server is down and on this machine. */
+  disk?: { totalBytes: number; freeBytes: number }
   /** The server's version, such as `3.9.3`. */
   version?: string
   /** Missing if the server does not allow `conf`. Earlier releases left it out. */
@@ -62,7 +64,7 @@ export interface MetricsRecord {
   error?: string
 }
 
-/** Settings that all coordination servers of an ensemble should share. */
+/** Settings that all ZooKeeper servers of an ensemble should share. */
 export interface ServerSettings {
   /** In milliseconds. */
   tickTime: number
@@ -74,8 +76,10 @@ export interface BrokerStatus {
   id: number
   /** `host:port`; null if the broker has been down since the monitor first asked. */
   address: string | null
-  /** Whether the broker answers. */
+  /** Whether the broker answers, and is registered in the cluster. */
   isUp: boolean
+  /** Why it counts as down. */
+  error?: string
   isController: boolean
   /** Partitions that it leads, and partitions that it has a replica of. */
   leads: number
@@ -94,6 +98,12 @@ export interface BrokerStatus {
   lostLogs: number
   /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not tell. */
   remoteStalledSeconds?: number
+  /** How long its reads from remote storage have been failing; missing likewise. */
+  remoteReadFailingSeconds?: number
+  /** Segments in remote storage that belong to no log any more, for the partitions that it leads. */
+  orphanedSegments?: { topic: string; count: number }[]
+  /** Up to five topics to which it has refused writes in the last five minutes. */
+  failingTopics?: string[]
   /** Missing if it has no remote storage, or does not tell. */
   remote?: RemoteStorage
   /** Log directories that the broker has taken offline. */
@@ -138,7 +148,7 @@ export interface BrokerCounters {
   failedReads?: number
 }
 
-/** One look at the brokers. Topic `kafka-metrics`, key: the cluster's name. */
+/** One sample of the brokers. Topic `kafka-metrics`, key: the cluster's name. */
 export interface BrokersRecord {
   ts: number
   cluster: string
@@ -150,10 +160,17 @@ export interface BrokersRecord {
    * Records written to all partitions. Only its growth has a meaning: after a restart, the monitor counts from another number.
    */
   written: number
-  /** Partitions in trouble, each as `topic-partition`: all are counted, the first 20 named. */
+  /**
+   * Partitions in trouble, each as `topic-partition`: all are counted, the first 20 named. A replica on a broker that is down counts
+   * as neither leader nor in sync, even if the metadata still says so.
+   */
   offline: Trouble
   underReplicated: Trouble
   underMinIsr: Trouble
+  /** Partitions with records whose high watermark has not advanced for ten seconds. Earlier releases left it out. */
+  stalled?: Trouble
+  /** Set if no broker has provided metadata. The partitions are then judged by the last known metadata, if there is any. */
+  error?: string
   /** Partitions whose first replica is up but does not lead. */
   notPreferred: number
   /** Partitions with one replica, though there are brokers for more. Earlier releases left it out. */
@@ -182,14 +199,14 @@ export interface Trouble {
  */
 export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' | 'new'
 
-/** One look at a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the group is deleted. */
+/** One sample of a consumer group. Topic `consumer-lag`, key: the group's id. A tombstone follows when the group is deleted. */
 export interface GroupRecord {
   ts: number
   cluster: string
   group: string
   state: string
   members: number
-  /** Records that the group has not read yet. */
+  /** Records that the group has not read yet. Transaction markers and aborted records at its committed offsets do not count. */
   lag: number
   /** How long the oldest of them has waited, at least, in milliseconds; 0 if there is none. Earlier releases left it out. */
   oldestMs?: number
@@ -198,6 +215,8 @@ export interface GroupRecord {
   /** Changes of its members, or of their partitions, that the monitor has seen since its start. Earlier releases left it out. */
   rebalances?: number
   verdict: GroupVerdict
+  /** If the group is stuck: up to five of the committed offsets that do not advance. */
+  stuck?: { topic: string; partition: number; offset: number }[]
   /** Unfinished jobs of a share group that members have or had. Missing for other groups, and if no broker counts them. */
   attempts?: readonly Attempts[]
 }
@@ -250,7 +269,11 @@ export interface AlertRecord {
     /** Tells operators what to do. */
     advice: string
     runbook: string
+    /** Only in notifications: the other alerts of the incident, one on each line. */
+    consequences?: string
   }
+  /** Only in notifications about an incident: the fingerprint of its first alert. Alerts of one incident are sent together. */
+  incident?: string
   /** The measured value; null for rules that measure nothing. */
   value: number | null
   /** When this transition happened: milliseconds since the Unix epoch. */
@@ -262,3 +285,20 @@ export interface AlertRecord {
   /** Time at which it ended; null while it is open. */
   endsAt: number | null
 }
+
+/** The monitor's answer to `GET /status`, which does not depend on Kafka. */
+export interface MonitorStatus {
+  cluster: string
+  /** Time since the oldest of the samples below was taken. */
+  ageMs: number
+  servers: MetricsRecord[]
+  brokers: BrokersRecord | null
+  /** Changes whenever `alerts` or `history` do. With `?known=<version>`, both are left out if they are unchanged. */
+  version: string
+  /** Pending and firing alerts. */
+  alerts?: AlertRecord[]
+  /** The latest transitions. */
+  history?: AlertRecord[]
+}
+
+export const severityRanks: Readonly<Record<Severity, number>> = { info: 0, warning: 1, critical: 2 }

@@ -1,11 +1,24 @@
-import { createHash } from 'node:crypto'
-import { Cluster, offsetsOf, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
+import { Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import type { MonitorConfig } from './config.ts'
-import { type AlertRecord, topics } from './records.ts'
-import { RuleEngine } from './rules/engine.ts'
+import { objectIn } from './publish/connection.ts'
+import {
+  type AlertRecord,
+  type BrokersRecord,
+  type GroupRecord,
+  type LogRecord,
+  type MetricsRecord,
+  topics,
+} from './records.ts'
+import { RuleEngine, type Sample } from './rules/engine.ts'
 import type { Rule } from './rules/rule.ts'
 
 const sources = [topics.logs, topics.brokerLogs, topics.metrics, topics.brokers, topics.groups]
+
+/** The topics have a sample every few seconds. In a longer gap, the monitor did not run, or its clock was set. */
+const gapMs = 20_000
+/** The monitor evaluates its rules between the published samples, too. */
+const stepMs = 1_000
 
 /** Runs rules on the records in the topics since `sinceMs`, and yields the alerts that would have fired and resolved. */
 export async function* replay(
@@ -18,9 +31,8 @@ export async function* replay(
     ...config.client,
     clientId: 'vivarium-replay',
   })
-  const hashOf = (text: string) => createHash('sha1').update(text).digest('hex')
   const names = config.servers.map(({ name }) => name)
-  const engine = new RuleEngine(config.cluster, names, hashOf)
+  const engine = new RuleEngine(config.cluster, names)
   engine.rules = rules
   const streams = await Promise.all(
     sources.map(async topic => {
@@ -29,17 +41,38 @@ export async function* replay(
       return readTopics(cluster, [{ topic, offsets }], { untilEnd: true })
     }),
   )
-  for await (const record of inOrder(streams))
-    for (const alert of evaluate(engine, record))
-      if (alert.state === 'firing' || alert.state === 'resolved') yield alert
+  const maxGapMs = Math.max(gapMs, 2 * config.scrapeIntervalMs)
+  const now = { nowMs: sinceMs, wallMs: Number.NEGATIVE_INFINITY }
+  for await (const record of inOrder(streams)) {
+    const sample = sampleIn(record)
+    if (sample === null) continue
+    const passedMs = record.timestampMs - now.wallMs
+    // A log entry may have been published long after it was written, so only the other samples tell the time.
+    if (Math.abs(passedMs) > maxGapMs && sample.kind !== 'log') {
+      now.nowMs = Math.max(now.nowMs + 1, record.timestampMs)
+      now.wallMs = record.timestampMs
+      engine.wake(now)
+    }
+    while (passedMs <= maxGapMs && record.timestampMs - now.wallMs >= stepMs) {
+      now.nowMs += stepMs
+      now.wallMs += stepMs
+      engine.advance(now)
+      yield* (engine.evaluate() ?? []).filter(({ state }) => state === 'firing' || state === 'resolved')
+    }
+    engine.observe(sample)
+  }
 }
 
-function evaluate(engine: RuleEngine, { topic, key, value }: ReceivedRecord): AlertRecord[] {
-  const content = JSON.parse(value?.toString() ?? 'null')
-  if (topic === topics.groups) return engine.group(key?.toString() ?? '', content)
-  if (content === null) return []
-  if (topic === topics.metrics) return engine.metrics(content)
-  return topic === topics.brokers ? engine.brokers(content) : engine.log(content)
+/** null for a record that the monitor has not written. */
+function sampleIn(received: ReceivedRecord): Sample | null {
+  const { topic, key, value, timestampMs } = received
+  if (topic === topics.groups && value === null) return { kind: 'group', id: String(key), record: null }
+  const record = objectIn<{ ts: number }>(received)
+  if (typeof record?.ts !== 'number') return null
+  if (topic === topics.groups) return { kind: 'group', id: String(key), record: record as GroupRecord }
+  if (topic === topics.metrics) return { kind: 'server', record: record as MetricsRecord }
+  if (topic === topics.brokers) return { kind: 'brokers', record: record as BrokersRecord }
+  return { kind: 'log', record: record as LogRecord, ageMs: Math.max(0, timestampMs - record.ts) }
 }
 
 /** Merges the records of several topics by time. Keeps one batch of each in memory. */

@@ -1,31 +1,45 @@
-import type { Disk } from '@vivarium/platform'
+import type { Disk, Log } from '@vivarium/platform'
 
-/** A small JSON file that keeps state between runs. Writes happen one after another, since they use the same temporary file. */
+/** A JSON file that keeps state between runs. The monitor must go on alerting on a full disk, so a failed write is only reported. */
 export class SavedFile<T> {
   readonly path: string
-  readonly #disk: Disk
-  #writing: Promise<void> = Promise.resolve()
+  /** Why the last write failed; null if it succeeded. */
+  problem: string | null = null
+  /** Resolves when all writes so far have ended. */
+  written: Promise<void> = Promise.resolve()
+  readonly #world: { disk: Disk; log: Log }
+  #isQueued = false
 
-  constructor(path: string, disk: Disk) {
+  constructor(path: string, world: { disk: Disk; log: Log }) {
     this.path = path
-    this.#disk = disk
+    this.#world = world
   }
 
   /** null if there is no file yet. Rejects if it cannot be read. */
   async read(): Promise<T | null> {
     try {
-      return JSON.parse((await this.#disk.readFile(this.path)).toString('utf8')) as T
+      return JSON.parse((await this.#world.disk.readFile(this.path)).toString('utf8')) as T
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
       throw error
     }
   }
 
-  /** Resolves when the content is safely on disk. `content` is called when the write begins. */
+  /** Resolves when the content is on disk, or that has failed. `content` is called when the write begins, so calls can share one. */
   write(content: () => T): Promise<void> {
-    const write = () => this.#disk.replaceFile(this.path, JSON.stringify(content()))
-    // Only the caller of a failed write gets its error.
-    this.#writing = this.#writing.then(write, write)
-    return this.#writing
+    if (this.#isQueued) return this.written
+    this.#isQueued = true
+    this.written = this.written.then(async () => {
+      this.#isQueued = false
+      try {
+        await this.#world.disk.replaceFile(this.path, JSON.stringify(content()))
+        this.problem = null
+      } catch (error) {
+        if (this.problem === null)
+          this.#world.log.error(`${this.path} cannot be written: ${(error as Error).message}`)
+        this.problem = `${this.path} cannot be written: ${(error as Error).message}`
+      }
+    })
+    return this.written
   }
 }

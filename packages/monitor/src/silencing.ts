@@ -12,7 +12,7 @@ export function underMaintenance(key: string): string | null {
   return key.startsWith(maintenance) ? key.slice(maintenance.length) : null
 }
 
-/** Rules whose alerts follow from the absence of any broker or coordination server, and do not name it. */
+/** Rules whose alerts follow from the absence of any broker or ZooKeeper server, and do not name it. */
 const consequences = {
   broker: ['UnderReplicated', 'LeadersNotPreferred', 'LeadersUneven'],
   server: ['QuorumAtRisk', 'LeaderChanged', 'PeerLinkDown', 'ElectionStorm'],
@@ -20,7 +20,7 @@ const consequences = {
 
 /** Rules about data that cannot be read or written while a broker or server is away. Planned work does not silence them. */
 const outages = {
-  broker: ['UnderMinIsr', 'OfflinePartitions', 'NoController'],
+  broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],
   server: ['NoLeader'],
 }
 

@@ -1,20 +1,22 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AlertRecord } from '../src/records.ts'
-import { firingAlerts, type OpenAlerts, openAccordingTo, step } from '../src/rules/lifecycle.ts'
+import { alertsIn, type OpenAlerts, openAccordingTo, step } from '../src/rules/lifecycle.ts'
 import type { Rule } from '../src/rules/rule.ts'
-import { applyGroup, applyMetrics, emptyView, increase } from '../src/rules/view.ts'
-import { Story } from './scenes.ts'
+import { applyMetrics, increase, viewFrom } from '../src/rules/view.ts'
+import { broker, diskWith, Story } from './scenes.ts'
 
 const slow = { name: 'Slow', severity: 'warning', forSeconds: 10, advice: 'Look at its disk.' } as Rule
 const finding = { labels: { server: 's1' }, summary: 'the disk is slow', value: 7 }
+
+const at = (ms: number) => ({ nowMs: ms, wallMs: ms, cluster: 'c' })
 
 /** An alert that is found at 0, 10 and 20 s, and no more at 30 s. */
 function life(): { open: OpenAlerts; said: AlertRecord[] }[] {
   const open: OpenAlerts = {}
   return [0, 10, 20, 30].map(second => {
     const findings = second < 30 ? [finding] : []
-    const said = step(open, [{ rule: slow, findings }], second * 1000, 'c', text => text)
+    const said = step(open, [{ rule: slow, findings }], at(second * 1000))
     return { open: structuredClone(open), said }
   })
 }
@@ -33,15 +35,15 @@ test('an alert is pending for the time of its rule, fires once, and is resolved'
   )
 })
 
-test('only firing alerts of present rules count as firing, with the id under which they were reported', () => {
+test('an open alert has the id under which it was reported', () => {
   const [pending, firing] = life()
-  const now = (open: OpenAlerts, rules: readonly Rule[]) => firingAlerts(open, rules, text => text)
+  const now = (open: OpenAlerts, rules: readonly Rule[]) =>
+    alertsIn(open, rules).filter(({ state }) => state === 'firing')
   assert.deepEqual(now(pending!.open, [slow]), [])
   assert.deepEqual(
     now(firing!.open, [slow]).map(({ id, state, ts }) => [id, state, ts]),
     [[firing!.said[0]!.id, 'firing', 10_000]],
   )
-  assert.deepEqual(now(firing!.open, []), [])
 })
 
 test('an alert stays for a while if its rule says so, and does not fire again when the finding returns', () => {
@@ -49,7 +51,7 @@ test('an alert stays for a while if its rule says so, and does not fire again wh
   const open: OpenAlerts = {}
   const said = [0, 10, 20, 30, 40, 50, 60, 70].flatMap(second => {
     const findings = [20, 30, 50, 60, 70].includes(second) ? [] : [finding]
-    return step(open, [{ rule: patient, findings }], second * 1000, 'c', text => text)
+    return step(open, [{ rule: patient, findings }], at(second * 1000))
   })
   assert.deepEqual(
     said.map(({ state, ts }) => `${ts / 1000} ${state}`),
@@ -57,12 +59,12 @@ test('an alert stays for a while if its rule says so, and does not fire again wh
   )
 })
 
-test('an alert whose rule was switched off ends without advice', () => {
+test('an alert whose rule was disabled ends with the severity with which it fired', () => {
   const { open } = life()[1]!
-  const [ended] = step(open, [], 15_000, 'c', text => text)
+  const [ended] = step(open, [], at(15_000))
   assert.deepEqual(
     [ended!.rule, ended!.state, ended!.severity, ended!.annotations.advice],
-    ['Slow', 'resolved', 'info', ''],
+    ['Slow', 'resolved', 'warning', ''],
   )
 })
 
@@ -73,49 +75,48 @@ test('a monitor without its own state takes up reported alerts, and looks for a 
   assert.ok(before.firing().includes('ServerDown'))
   const reported = before.engine.firing
   const after = new Story()
-  after.engine.resume(reported)
-  after.play(30)
+  after.engine.adopt(reported)
+  after.play(29)
   assert.deepEqual(after.alerts, [])
   after.play(5)
   assert.deepEqual(
     after.alerts.map(({ rule, state }) => `${rule} ${state}`).sort(),
     reported.map(({ rule }) => `${rule} resolved`).sort(),
   )
-  assert.deepEqual(openAccordingTo(after.alerts), {})
+  assert.deepEqual(Object.keys(openAccordingTo(after.alerts, 0)), [])
 })
 
-test('records that arrive twice or late change nothing', () => {
-  const view = emptyView('c', ['s1'])
-  const look = { server: 's1', cluster: 'c', role: 'standalone', scrapeMs: 1 } as const
-  const rejected = (ts: number, connection_rejected: number) =>
-    applyMetrics(view, { ...look, ts, values: { connection_rejected } })
-  rejected(10_000, 5)
-  rejected(20_000, 8)
-  rejected(20_000, 100)
-  rejected(15_000, 100)
-  assert.equal(increase(view, 's1', 'connection_rejected', 60), 3)
-  assert.equal(
-    increase(view, 's1', 'connection_rejected', 10),
-    3,
-    'a value from the very start of the time counts',
+test('a counter rises from the start of a period, and from zero after a restart', () => {
+  const view = viewFrom('c', ['s1'])
+  const sample = { server: 's1', cluster: 'c', role: 'standalone', scrapeMs: 1 } as const
+  const rejected = (ts: number, connection_rejected: number) => {
+    view.nowMs = ts
+    applyMetrics(view, { ...sample, ts, values: { connection_rejected } })
+    return increase(view, 's1', 'connection_rejected', 10)
+  }
+  assert.deepEqual([rejected(10_000, 5), rejected(20_000, 8), rejected(30_000, 2)], [0, 3, 2])
+})
+
+test('an alert about a broker stays open while the broker is down and cannot be examined', () => {
+  const story = new Story()
+  const third = (change: Partial<ReturnType<typeof broker>>) => ({
+    brokers: { brokers: [broker(0), broker(1), { ...broker(2), ...change }] },
+  })
+  story.play(20, third({ disk: diskWith(99) }))
+  story.play(120, third({ isUp: false, disk: null }))
+  assert.deepEqual(story.firing(), ['BrokerDiskFull', 'BrokerDown'])
+  story.play(1)
+  assert.deepEqual(story.firing(), [])
+})
+
+test('groups may have any name, also after the state was saved', () => {
+  const groups = ['constructor', '__proto__'].map(group => ({ group, verdict: 'stuck', lag: 5 }) as const)
+  const before = new Story()
+  before.play(10, { groups })
+  const after = new Story(JSON.parse(JSON.stringify(before.engine.state)))
+  after.play(25)
+  assert.deepEqual(
+    after.engine.firing.map(({ labels }) => labels.group),
+    ['constructor', '__proto__'],
   )
-  rejected(30_000, 2)
-  assert.equal(
-    increase(view, 's1', 'connection_rejected', 10),
-    2,
-    'the server has restarted, and counts from zero',
-  )
-  const group = {
-    ts: 5,
-    cluster: 'c',
-    group: 'g',
-    state: 'Stable',
-    members: 1,
-    lag: 0,
-    verdict: 'keeping-up',
-  } as const
-  applyGroup(view, 'g', group)
-  applyGroup(view, 'g', { ...group, lag: 9 })
-  assert.equal(view.groups.g!.lag, 0)
-  assert.equal(view.nowMs, 30_000)
 })

@@ -9,10 +9,10 @@ const path = fileURLToPath(new URL('../../../docs/alerts.md', import.meta.url))
 const begin =
   '<!-- The rest is made from the rules: UPDATE=1 npm test -- packages/monitor/test/alerts-documentation.test.ts -->'
 
-function describe({ name, severity, forSeconds, keepSeconds, thresholds, advice }: Rule): string {
+function describe({ name, when, severity, forSeconds, keepSeconds, thresholds, advice }: Rule): string {
   const times = { forSeconds, ...(keepSeconds !== undefined && { keepSeconds }) }
   const settings = Object.entries({ ...times, ...thresholds }).map(([key, value]) => `\`${key}\` ${value}`)
-  return `### ${name}\n${advice}\n\n${severity}; ${settings.join(', ')}\n`
+  return `### ${name}\nFires when ${when}.\n\n${advice}\n\n${severity}; ${settings.join(', ')}\n`
 }
 
 test('docs/alerts.md describes every rule as it is', () => {
@@ -20,4 +20,9 @@ test('docs/alerts.md describes every rule as it is', () => {
   const page = `${head}${begin}\n\n${rules.map(describe).join('\n')}`
   if (process.env.UPDATE === '1') writeFileSync(path, page)
   assert.equal(readFileSync(path, 'utf8'), page)
+})
+
+test('the condition of every rule explains each of its thresholds', () => {
+  for (const { name, when, thresholds } of rules)
+    for (const key of Object.keys(thresholds)) assert.ok(when.includes(`\`${key}\``), `${name}.${key}`)
 })

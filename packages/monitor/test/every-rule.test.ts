@@ -113,9 +113,18 @@ const scenes: Record<string, Scene> = {
   MemoryHigh: values({ event_loop_heap_used: 90, event_loop_heap_limit: 100 }),
   DiskFills: { rising: { disk_total_bytes: 0, disk_free_bytes: -0.003 } },
   NotificationRefused: {
-    receivers: { 'hooks.slack.com': { refused: 2, isAway: false, reason: 'it answered 404' } },
+    own: { receivers: { 'hooks.slack.com': { refused: 2, isAway: false, reason: 'it answered 404' } } },
   },
-  ReceiverAway: { receivers: { 'hooks.slack.com': { refused: 0, isAway: true, reason: 'ECONNREFUSED' } } },
+  ReceiverAway: {
+    own: { receivers: { 'hooks.slack.com': { refused: 0, isAway: true, reason: 'ECONNREFUSED' } } },
+  },
+  LogUnreadable: { own: { logs: { 'server-1': '/logs/zk.log does not exist' } } },
+  PublishingStalled: { own: { publishing: { stalledMs: 61_000, reason: 'NOT_ENOUGH_REPLICAS' } } },
+  MonitorDegraded: { own: { problems: { state: 'state.json cannot be written' } } },
+  BrokersUnreachable: { brokers: { brokers: [], error: 'connect ECONNREFUSED 10.0.0.1:9092' } },
+  WritesStalled: { brokers: { stalled: trouble } },
+  RemoteStorageReadsFailing: brokers({ remoteReadFailingSeconds: 90 }),
+  RemoteSegmentsOrphaned: brokers({ orphanedSegments: [{ topic: 'orders', count: 12 }] }),
 }
 
 const calm: Scene = { groups: [{ lag: 0, written: 100 }] }
@@ -182,8 +191,6 @@ for (const { name, forSeconds, keepSeconds = 0, advice } of rules) {
     story.play(70, calm)
     if (usual[name] !== undefined) {
       story.play(25 * 3_600, usual[name], 60)
-      // The rule waits after a pause without records, for which it takes the long steps.
-      story.play(200, usual[name], 10)
     }
     assert.deepEqual(story.firing(), [])
     story.play(seconds, scenes[name], step)

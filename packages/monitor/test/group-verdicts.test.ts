@@ -177,3 +177,33 @@ test('a job that reads for five minutes each hour is not missed in between, but 
   const later = missed.filter(hour => hour > 2)
   assert.ok(later[0]! > 6.3 && later[0]! < 6.5, `${later[0]}`)
 })
+
+test('a member that has retried one record for seven minutes is stuck, even if the other members make progress', () => {
+  for (const stopsAfter of [0, 600]) {
+    const history = new GroupHistory()
+    let verdict = ''
+    for (let second = 0; second <= stopsAfter + 420; second += 5) {
+      const place = (committed: number) => ({ committed, start: 0, end: second + 1 })
+      const partitions = new Map([
+        ['t 0', place(second)],
+        ['t 1', place(Math.min(second, stopsAfter))],
+      ])
+      verdict = history.add({
+        ts: second * 1000,
+        members: 2,
+        partitions,
+        assignments: [['t 0'], ['t 1']],
+      }).verdict
+    }
+    assert.deepEqual([verdict, history.stuck], ['stuck', ['t 1']])
+  }
+})
+
+test('one long gap between commits does not make the next one usual', () => {
+  const committed = (second: number) =>
+    second - Math.max(0, Math.min(second - 600, 420)) - Math.max(0, second - 1_500)
+  assert.deepEqual(
+    verdicts(1_920, second => ({ committed: committed(second), end: 10_000 })),
+    ['new', 'keeping-up', 'stuck', 'keeping-up', 'stuck'],
+  )
+})

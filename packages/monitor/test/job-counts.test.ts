@@ -22,7 +22,9 @@ test('the monitor knows how many jobs of a queue are in hand, and how often they
   await createTopics(cluster, [{ name: 'mails', partitions: 1 }])
   const producer = parts.use(new Producer(cluster))
   await producer.send([{ topic: 'mails', value: 'a' }])
-  const scraper = new GroupScraper('here', cluster, nodeClock, [`http://127.0.0.1:${pages.port}/metrics`])
+  const scraper = new GroupScraper('here', cluster, nodeClock, {
+    pages: [`http://127.0.0.1:${pages.port}/metrics`],
+  })
   for await (const job of new JobQueue(cluster, {
     groupId: 'postmen',
     topics: ['mails'],
@@ -32,7 +34,7 @@ test('the monitor knows how many jobs of a queue are in hand, and how often they
       job.release()
       continue
     }
-    const { groups } = await scraper.look()
+    const { groups } = await scraper.scrape()
     assert.deepEqual(groups[0]!.attempts, [{ attempt: 2, held: 1, released: 0 }])
     break
   }

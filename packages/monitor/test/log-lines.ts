@@ -23,6 +23,7 @@ export function entriesIn(log: string): { text: string; record: LogRecord }[] {
     const stack = more.length === 0 ? {} : { stack: more.join('\n') }
     const record = {
       ...parsed,
+      ts: parsed.writtenMs,
       ...templateOf(parsed.message),
       ...stack,
       server: 'server-2',

@@ -3,10 +3,11 @@ import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from '
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
+import { nodeClock } from '@vivarium/platform/node'
 import { templateOf } from '../src/collect/log-line.ts'
+import { isParsed, LogReader, positionOf } from '../src/collect/log-reader.ts'
 import { nodeLogFiles } from '../src/collect/node-log-files.ts'
-import { LogShipper, publishedAt } from '../src/publish/log-shipper.ts'
-import { type DeadLetter, type LogRecord, topics } from '../src/records.ts'
+import type { DeadLetter, LogRecord } from '../src/records.ts'
 
 const line = (n: number, level = 'INFO ') =>
   `2026-11-24 12:00:${String(n % 60).padStart(2, '0')},123 [myid:2] - ${level} [main:QuorumPeer@1] - message ${n}\n`
@@ -17,22 +18,21 @@ function logFile(t: TestContext): string {
   return join(folder, 'server-2.log')
 }
 
-async function ship(shipper: LogShipper): Promise<(LogRecord | DeadLetter)[]> {
+async function ship(shipper: LogReader): Promise<(LogRecord | DeadLetter)[]> {
   const records: (LogRecord | DeadLetter)[] = []
   for (let quiet = 0; quiet < 5; ) {
-    const { records: some, isCaughtUp } = await shipper.poll()
-    records.push(...some.map(({ value }) => JSON.parse(value!)))
+    const { entries: some, isCaughtUp } = await shipper.poll()
+    records.push(...some.map(({ record }) => record))
     quiet = isCaughtUp && some.length === 0 ? quiet + 1 : 0
   }
   return records
 }
 
 const open = (path: string, last: LogRecord | DeadLetter | undefined = undefined) =>
-  new LogShipper(
-    { name: 'server-2', path, cluster: 'c', topic: topics.logs },
-    nodeLogFiles,
-    last === undefined ? null : publishedAt(last),
-    problem => assert.fail(problem),
+  new LogReader(
+    { name: 'server-2', path, cluster: 'c' },
+    { files: nodeLogFiles, clock: nodeClock },
+    { position: last === undefined ? null : positionOf(last), onGap: problem => assert.fail(problem) },
   )
 
 const messages = (records: readonly (LogRecord | DeadLetter)[]) =>
@@ -56,10 +56,7 @@ test('a line becomes a record with all its fields, a stack trace stays with its 
   const nonsense = logFile(t)
   writeFileSync(nonsense, 'what is this\n')
   const other = open(nonsense)
-  const { records: letters } = await other
-    .poll()
-    .then(async first => (first.records.length > 0 ? first : other.poll()))
-  assert.equal(letters[0]!.topic, topics.deadLetters)
+  assert.deepEqual((await ship(other)).map(isParsed), [false])
   await other.close()
 })
 

@@ -9,6 +9,7 @@ import { type TestContext, test } from 'node:test'
 import { type Clock, silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
 import { bodyFor } from '../src/alerts/forms.ts'
+import { nodeTransport } from '../src/alerts/node-transport.ts'
 import { Outbox } from '../src/alerts/outbox.ts'
 import type { Receiver } from '../src/alerts/receiver.ts'
 import { alert } from './alerts.ts'
@@ -19,7 +20,7 @@ interface Post {
   body: Record<string, never>
 }
 
-/** An outbox whose receiver is a real server. Pauses take a hundredth of their time. */
+/** An outbox whose receiver is a real server. Backoffs take a hundredth of their time, timeouts do not. */
 async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
   const posts: Post[] = []
   let isAway = false
@@ -45,7 +46,10 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
     server.close()
     rmSync(folder, { recursive: true })
   })
-  const clock: Clock = { ...nodeClock, after: (ms, task) => nodeClock.after(ms / 100, task) }
+  const clock: Clock = {
+    ...nodeClock,
+    after: (ms, task) => nodeClock.after(ms < 10_000 ? ms / 100 : ms, task),
+  }
   const newOutbox = () => {
     const { port } = server.address() as AddressInfo
     const to: Receiver = {
@@ -54,7 +58,7 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
       minimum: 'info',
       ...receiver,
     }
-    const world = { disk: nodeDisk, clock, log: silentLog }
+    const world = { disk: nodeDisk, clock, log: silentLog, transport: nodeTransport }
     const made = new Outbox(
       to,
       { name: 'receiver', file: 'outbox.json', path: join(folder, 'outbox.json') },
@@ -122,7 +126,7 @@ test('an alert that a receiver does not accept waits, also through a restart, an
   setAway(false)
   post = asked()
   const next = newOutbox()
-  await next.open([alert({})], '')
+  await next.open(() => [alert({})], '')
   await next.add([alert({})])
   await post
   assert.equal(posts.length, 1)

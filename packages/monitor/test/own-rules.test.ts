@@ -8,6 +8,7 @@ import { silentLog } from '@vivarium/platform'
 import { nodeClock } from '@vivarium/platform/node'
 import { parseAlertSettings } from '../src/alerts/alert-settings.ts'
 import { HeartbeatSender } from '../src/alerts/heartbeat.ts'
+import { nodeTransport } from '../src/alerts/node-transport.ts'
 import { broker, type Scene, Story } from './scenes.ts'
 
 const parse = (settings: object) => parseAlertSettings(JSON.stringify(settings), 'alerts.json')
@@ -84,7 +85,7 @@ test('the monitor shows a service that it works, at the interval of the settings
   await once(server, 'listening')
   let nowMs = 0
   const clock = { ...nodeClock, monotonicMs: () => nowMs }
-  const sender = new HeartbeatSender('c', { clock, log: silentLog })
+  const sender = new HeartbeatSender('c', { clock, log: silentLog, transport: nodeTransport })
   t.after(() => {
     sender.close()
     server.closeAllConnections()
@@ -92,7 +93,7 @@ test('the monitor shows a service that it works, at the interval of the settings
   })
   sender.beat()
   const url = `http://127.0.0.1:${(server.address() as AddressInfo).port}/ping/1`
-  sender.use(parse({ heartbeat: { url, everySeconds: 30 } }).heartbeat)
+  sender.use({ url, everySeconds: 30 })
   const beaten = once(server, 'beat')
   sender.beat()
   await beaten

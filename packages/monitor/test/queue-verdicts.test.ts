@@ -14,10 +14,10 @@ test('a queue is stuck if its workers finish no job, and keeps up when they have
   let aheadMs = 0
   const scraper = new GroupScraper('here', cluster, {
     ...nodeClock,
-    wallMs: () => nodeClock.wallMs() + aheadMs,
+    monotonicMs: () => nodeClock.monotonicMs() + aheadMs,
   })
   const look = async () => {
-    const { groups } = await scraper.look()
+    const { groups } = await scraper.scrape()
     return groups.map(({ group, members, lag, verdict }) => ({ group, members, lag, verdict }))
   }
 

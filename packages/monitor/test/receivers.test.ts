@@ -9,16 +9,17 @@ import { text } from 'node:stream/consumers'
 import { type TestContext, test } from 'node:test'
 import { type Clock, createLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
+import { nodeTransport } from '../src/alerts/node-transport.ts'
 import type { Receiver } from '../src/alerts/receiver.ts'
 import { Receivers } from '../src/alerts/receivers.ts'
 import { alert } from './alerts.ts'
 
-/** Five minutes take 300 ms. */
+/** Five minutes take 300 ms. Timeouts take their real time. */
 const hurry = 1_000
 const clock: Clock = {
   ...nodeClock,
   monotonicMs: () => nodeClock.monotonicMs() * hurry,
-  after: (ms, task) => nodeClock.after(ms / hurry, task),
+  after: (ms, task) => nodeClock.after(ms < 10_000 ? ms / hurry : ms, task),
 }
 
 /** A service like PagerDuty. It answers with `status`, and records the integration key and the place of each alert. */
@@ -69,7 +70,11 @@ async function service(t: TestContext) {
     state,
     pagerDuty: (routingKey: string): Receiver => ({ url, form: 'pagerduty', routingKey, minimum: 'info' }),
     start() {
-      const receivers = new Receivers(directory, { clock, disk: nodeDisk, log }, () => false)
+      const receivers = new Receivers(
+        directory,
+        { clock, disk: nodeDisk, log, transport: nodeTransport },
+        () => false,
+      )
       all.push(receivers)
       return receivers
     },
@@ -84,14 +89,14 @@ test('two PagerDuty services keep separate queues of waiting alerts, also throug
   const { pagerDuty, start, state, taken, told, refused } = await service(t)
   state.status = 503
   const before = start()
-  await before.use([pagerDuty('one')], [])
+  await before.use([pagerDuty('one')], () => [])
   await before.add([about('a')])
-  await before.use([pagerDuty('one'), pagerDuty('two')], [])
+  await before.use([pagerDuty('one'), pagerDuty('two')], () => [])
   await before.add([about('b')])
   await refused()
   await before.close()
   state.status = 202
-  await start().use([pagerDuty('one'), pagerDuty('two')], [about('a'), about('b')])
+  await start().use([pagerDuty('one'), pagerDuty('two')], () => [about('a'), about('b')])
   await told(3)
   assert.deepEqual(taken.sort(), ['one a', 'one b', 'two b'])
 })
@@ -101,7 +106,7 @@ test('alerts that an earlier release stored are delivered, except those that not
   const name = createHash('sha1').update(`pagerduty ${url}`).digest('hex').slice(0, 8)
   const over = { fingerprint: 'over', id: 'over' }
   writeFileSync(join(directory, `outbox-${name}.json`), JSON.stringify([alert(over), about('a')]))
-  await start().use([pagerDuty('one'), pagerDuty('two')], [about('a')])
+  await start().use([pagerDuty('one'), pagerDuty('two')], () => [about('a')])
   await told(2)
   assert.deepEqual(taken.sort(), ['one a', 'two a'])
   assert.ok(!readdirSync(directory).includes(`outbox-${name}.json`))
@@ -110,7 +115,7 @@ test('alerts that an earlier release stored are delivered, except those that not
 test('after a wrong key is corrected, the alerts that still fire are delivered; until then the receiver is reported', async t => {
   const { pagerDuty, start, taken, errors, told, refused } = await service(t)
   const receivers = start()
-  await receivers.use([pagerDuty('revoked')], [])
+  await receivers.use([pagerDuty('revoked')], () => [])
   await receivers.add([about('a')])
   await refused()
   while (Object.keys(receivers.troubles).length === 0) await new Promise(resolve => setImmediate(resolve))
@@ -124,7 +129,7 @@ test('after a wrong key is corrected, the alerts that still fire are delivered; 
   assert.deepEqual(errors, [
     `${name} refuses ServerDown "server-1 is down" (it answered 400: {"message":"Invalid routing key"}); trying again every 5 minutes`,
   ])
-  await receivers.use([pagerDuty('new')], [about('a')])
+  await receivers.use([pagerDuty('new')], () => [about('a')])
   await told(1)
   assert.deepEqual(taken, ['new a'])
   assert.deepEqual(receivers.troubles, {})
@@ -134,7 +139,7 @@ test('a receiver that was repaired gets the refused alert within five minutes', 
   const { pagerDuty, start, state, taken, told, refused } = await service(t)
   state.status = 403
   const receivers = start()
-  await receivers.use([pagerDuty('one')], [])
+  await receivers.use([pagerDuty('one')], () => [])
   await receivers.add([about('a')])
   await refused()
   state.status = 202

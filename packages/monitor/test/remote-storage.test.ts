@@ -27,8 +27,14 @@ test('the monitor knows what a broker keeps in remote storage, and what it pays 
   parts.defer(() => void pages.close())
   const cluster = parts.use(new Cluster({ bootstrapServers: servers.bootstrap }))
   const metrics = new Map([['broker-0', `http://127.0.0.1:${pages.port}/metrics`]])
-  const scraper = new BrokerScraper('test', cluster, nodeClock, metrics)
-  const remote = async () => (await scraper.look()).brokers[0]!.remote
+  const scraper = parts.use(
+    new BrokerScraper({
+      cluster: 'test',
+      client: { bootstrapServers: [servers.bootstrap].flat(), clock: nodeClock },
+      metrics,
+    }),
+  )
+  const remote = async () => (await scraper.scrape())!.brokers[0]!.remote
   assert.deepEqual(await remote(), { storedBytes: 0, waitingBytes: 0, requests: 0 })
 
   const configs = { 'remote.storage.enable': 'true', 'segment.bytes': '1000' }

@@ -14,9 +14,12 @@ async function risksWith(brokers: number, topics: readonly ReturnType<typeof top
   await using servers = await startCluster({ brokers })
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await createTopics(cluster, topics)
-  const scraper = new BrokerScraper('c', cluster, nodeClock, new Map())
+  await using scraper = new BrokerScraper({
+    cluster: 'c',
+    client: { bootstrapServers: servers.bootstrapServers, clock: nodeClock },
+  })
   const look = async () => {
-    const { singleCopy, needAll } = await scraper.look()
+    const { singleCopy, needAll } = (await scraper.scrape())!
     return { singleCopy: singleCopy!.names, needAll: needAll!.names }
   }
   const all = await look()

@@ -1,14 +1,10 @@
 import assert from 'node:assert/strict'
-import { createHash } from 'node:crypto'
 import { test } from 'node:test'
 import type { AlertRecord, LogRecord, MetricsRecord, ServerRole } from '../src/records.ts'
 import { RuleEngine } from '../src/rules/engine.ts'
-import type { Rule } from '../src/rules/rule.ts'
-import { rules } from '../src/rules/rules.ts'
-import { Story, servers as storyServers } from './scenes.ts'
+import { broker, type Scene, Story } from './scenes.ts'
 
 const servers = ['server-1', 'server-2', 'server-3']
-const hashOf = (text: string) => createHash('sha1').update(text).digest('hex').slice(0, 16)
 
 /**
  * Plays an ensemble of Vivarium's servers second by second. `roles` of the three servers: L leader, F follower, D down, K
@@ -17,7 +13,7 @@ const hashOf = (text: string) => createHash('sha1').update(text).digest('hex').s
 function play(
   seconds: string[],
   logs: Record<number, Partial<LogRecord>[]> = {},
-  engine = new RuleEngine('c', servers, hashOf),
+  engine = new RuleEngine('c', servers),
 ): string[] {
   const letters: Record<string, ServerRole> = {
     L: 'leader',
@@ -28,12 +24,17 @@ function play(
   }
   const said: AlertRecord[] = []
   const processes = servers.map(() => ({ startedAt: -10_000, lookings: 1, worstMs: 20 }))
-  for (const server of servers)
-    engine.log({ ts: 1_000_000, level: 'INFO', message: 'Started', server } as LogRecord)
+  const log = (entry: Partial<LogRecord>) =>
+    engine.observe({
+      kind: 'log',
+      record: { level: 'INFO', message: '', server: 'server-1', ...entry } as LogRecord,
+      ageMs: 0,
+    })
+  for (const server of servers) log({ message: 'Started', server })
   for (const [second, roles] of seconds.entries()) {
     const ts = 1_000_000 + second * 1000
-    for (const log of logs[second] ?? [])
-      said.push(...engine.log({ ts, level: 'INFO', message: '', server: 'server-1', ...log } as LogRecord))
+    engine.advance({ nowMs: ts, wallMs: ts })
+    for (const entry of logs[second] ?? []) log(entry)
     const before = seconds[second - 1] ?? roles
     for (const [index, server] of servers.entries()) {
       if (before[index] === 'D') processes[index] = { startedAt: second, lookings: 1, worstMs: 9_000 }
@@ -52,11 +53,12 @@ function play(
         values: 'LF'.includes(roles[index]!) ? { event_loop_heap_used: 1, ...numbers } : {},
         scrapeMs: 1,
       }
-      said.push(...engine.metrics(record))
+      engine.observe({ kind: 'server', record })
     }
+    said.push(...engine.evaluate()!)
   }
   return said
-    .filter(({ state }) => state === 'firing' || state === 'resolved')
+    .filter(({ state, rule }) => rule !== 'NoData' && (state === 'firing' || state === 'resolved'))
     .map(alert => `${Math.floor((alert.ts - 1_000_000) / 1000)} ${alert.rule} ${alert.state}`)
 }
 
@@ -101,7 +103,6 @@ test('a leader that crashes soon after a clean restart raises an alert', () => {
   story.play(60, { ...looks(900_000), logs: [{ message: 'Started' }] })
   story.play(1, { ...looks(900_000), logs: [{ message: 'Stopping: SIGTERM' }] })
   story.play(10, looks(500))
-  const down = { role: 'down', values: {}, error: 'refused' } as const
   story.play(4, { metrics: { 'server-1': { role: 'leader' }, 'server-2': down } })
   assert.ok(story.firing().includes('LeaderChanged'), story.firing().join())
 })
@@ -128,8 +129,8 @@ test('a server that does not return from its restart is down', () => {
 
 test('an ensemble without a leader is reported after ten seconds', () => {
   assert.deepEqual(play([...times(3, 'FLF'), ...times(13, 'KDK')]), [
-    '6 QuorumAtRisk firing',
     '6 ServerDown firing',
+    '6 QuorumAtRisk firing',
     '13 NoLeader firing',
   ])
 })
@@ -164,78 +165,88 @@ test('a change of leaders is reported once, and not again when a follower fails 
   )
 })
 
-test('the same records give the same transitions with the same ids, even if the engine is saved and restored in between', () => {
-  const story = [...times(5, 'FLF'), 'FDF', ...times(6, 'LDF'), ...times(8, 'LFF')]
-  const ids = (run: (engine: RuleEngine, from: number, to: number) => RuleEngine) => {
-    const seen: string[] = []
-    let engine = new RuleEngine('c', servers, hashOf)
-    const record = (from: number, to: number) => {
-      for (let second = from; second < to; second++) {
-        for (const [index, server] of servers.entries()) {
-          const role = ({ L: 'leader', F: 'follower', D: 'down' } as const)[
-            story[second]![index] as 'L' | 'F' | 'D'
-          ]
-          for (const alert of engine.metrics({
-            ts: second * 1000 + index,
-            server,
-            cluster: 'c',
-            role,
-            values: {},
-            scrapeMs: 1,
-          }))
-            seen.push(alert.id)
-        }
-      }
-    }
-    record(0, 7)
-    engine = run(engine, 0, 7)
-    record(7, story.length)
-    return seen
+const down = { role: 'down', values: {}, error: 'refused' } as const
+
+test('the same samples give the same transitions, even if the engine is saved and restored in between', () => {
+  const ids = (isRestored: boolean) => {
+    const before = new Story()
+    before.play(5)
+    before.play(40, { metrics: { 'server-3': down } })
+    const after = isRestored ? new Story(JSON.parse(JSON.stringify(before.engine.state))) : before
+    after.play(10)
+    return [...new Set([...before.alerts, ...after.alerts].map(({ id }) => id))]
   }
-  const straight = ids(engine => engine)
-  const restarted = ids(
-    engine => new RuleEngine('c', servers, hashOf, JSON.parse(JSON.stringify(engine.state))),
-  )
-  assert.deepEqual(restarted, straight)
-  assert.equal(new Set(straight).size, straight.length)
+  assert.equal(ids(false).length, 6)
+  assert.deepEqual(ids(true), ids(false))
 })
 
-test('after a pause of all sources, as in a restart, only a source that stays away is reported', () => {
+test('after a pause of the monitor, only a source that stays silent is reported', () => {
   const story = new Story()
   story.play(60)
-  story.play(600, { silent: [...storyServers, 'brokers'] })
+  story.pause(600)
   story.play(25, { silent: ['server-3'] })
   assert.deepEqual(story.alerts, [])
   story.play(10, { silent: ['server-3'] })
   assert.deepEqual(story.firing(), ['NoData'])
 })
 
-test('verdicts about thousands of groups are evaluated together, and the alerts come with the next look', () => {
-  const engine = new RuleEngine('c', ['server-1'], hashOf)
-  let evaluations = 0
-  const count: Rule = {
-    ...rules[0]!,
-    find: () => {
-      evaluations++
-      return []
-    },
+test('no timestamp in a sample affects the time of the rules', () => {
+  for (const hours of [5, -1]) {
+    const story = new Story()
+    const ts = story.engine.state.view.nowMs + hours * 3_600_000
+    story.play(5, { logs: [{ ts, message: 'fsync-ing the write ahead log took 2345ms' }] })
+    story.play(40, { metrics: { all: { ts }, 'server-3': down } })
+    assert.deepEqual(story.firing().sort(), ['FsyncSlow', 'QuorumAtRisk', 'ServerDown'])
   }
-  engine.rules = [...rules, count]
-  const ts = 1_000_000
-  const group = {
-    ts,
-    cluster: 'c',
-    state: 'Empty',
-    members: 0,
-    lag: 9,
-    written: 9,
-    verdict: 'empty',
-  } as const
-  const found = Array.from({ length: 2_000 }, (_, index) => `group-${index}`).flatMap(id =>
-    engine.group(id, { ...group, group: id }),
-  )
-  assert.ok(evaluations < 5, `${evaluations} evaluations`)
-  const look = { server: 'server-1', cluster: 'c', role: 'standalone', values: {}, scrapeMs: 1 } as const
-  found.push(...engine.metrics({ ...look, ts: ts + 1_000 }))
-  assert.equal(found.filter(({ rule }) => rule === 'GroupEmpty').length, 2_000)
+})
+
+const without = (...ids: number[]): Scene => ({
+  brokers: {
+    brokers: [0, 1, 2].map(id => ({ ...broker(id), ...(ids.includes(id) && { isUp: false, leads: 0 }) })),
+  },
+})
+const logs = (message: string, ...ids: number[]): Scene => ({
+  logs: ids.map(id => ({ server: `broker-${id}`, message })),
+})
+const shuttingDown = '[KafkaServer id=1] shutting down'
+
+test('a broker that crashes right after a graceful restart is down, whether or not its log is read', () => {
+  for (const [isLogged, downSeconds] of [
+    [true, 10],
+    [true, 0],
+    [false, 10],
+  ] as const) {
+    const story = new Story()
+    story.play(5)
+    story.play(1, isLogged ? logs(shuttingDown, 2) : {})
+    story.play(downSeconds, without(2))
+    const leadsNothing = { brokers: { brokers: [broker(0), broker(1), { ...broker(2), leads: 0 }] } }
+    story.play(5, { ...leadsNothing, ...(isLogged && logs('[KafkaServer id=2] started', 2)) })
+    assert.deepEqual(story.alerts, [])
+    story.play(7, without(2))
+    assert.deepEqual(story.firing(), ['BrokerDown'])
+  }
+})
+
+test('one broker has a minute for its restart, but two at the same time do not', () => {
+  for (const [ids, firing] of [
+    [[2], []],
+    [
+      [1, 2],
+      ['BrokerDown', 'BrokerDown'],
+    ],
+  ] as const) {
+    const story = new Story()
+    story.play(5)
+    story.play(1, logs(shuttingDown, ...ids))
+    story.play(20, without(...ids))
+    assert.deepEqual(story.firing(), firing)
+  }
+})
+
+test('WritesFail names the topics', () => {
+  const story = new Story()
+  const brokers = [broker(0), broker(1), { ...broker(2), failingTopics: ['orders'] }]
+  story.play(120, { brokers: { brokers }, brokerRising: { writes: 100, failedWrites: 50 } })
+  assert.match(story.engine.firing[0]!.annotations.summary, /^broker-2 refuses 50 % .*, to orders$/)
 })

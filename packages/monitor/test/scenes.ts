@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import type {
   AlertRecord,
   BrokerCounters,
@@ -7,7 +6,8 @@ import type {
   LogRecord,
   MetricsRecord,
 } from '../src/records.ts'
-import { RuleEngine } from '../src/rules/engine.ts'
+import { RuleEngine, type Sample } from '../src/rules/engine.ts'
+import { healthy, type OwnHealth } from '../src/rules/view.ts'
 
 export const servers = ['server-1', 'server-2', 'server-3'] as const
 type Server = (typeof servers)[number]
@@ -26,8 +26,8 @@ export interface Scene {
   groups?: readonly Partial<GroupRecord>[]
   /** Rebalances of these groups per second. */
   rebalancing?: number
-  /** Problems of receivers. */
-  receivers?: Parameters<RuleEngine['receivers']>[0]
+  /** Problems of the monitor itself. */
+  own?: Partial<OwnHealth>
   /** Sources that send no records. */
   silent?: readonly (Server | 'brokers')[]
 }
@@ -37,7 +37,7 @@ export const startMs = 1_800_000_000_000
 
 const none = { count: 0, names: [] }
 
-/** Feeds the records of a cluster to the rules, whose clock is the time in the records. */
+/** Feeds the samples of a cluster to the rules. */
 export class Story {
   readonly engine: RuleEngine
   readonly alerts: AlertRecord[] = []
@@ -45,15 +45,25 @@ export class Story {
   readonly #risen = new Map<string, number>()
 
   constructor(state: RuleEngine['state'] | null = null) {
-    const hashOf = (text: string) => createHash('sha1').update(text).digest('hex').slice(0, 16)
-    this.engine = new RuleEngine('c', servers, hashOf, state)
+    this.engine = new RuleEngine('c', servers, state)
+    this.#nowMs = Math.max(startMs, this.engine.state.view.nowMs)
+    this.pause(0)
+  }
+
+  /** The monitor does not run for this many seconds. */
+  pause(seconds: number): void {
+    this.#nowMs += seconds * 1000
+    this.engine.wake({ nowMs: this.#nowMs, wallMs: this.#nowMs })
   }
 
   /** Plays the scene for this many seconds. */
   play(seconds: number, scene: Scene = {}, stepSeconds = 1): void {
     for (let passed = 0; passed < seconds; passed += stepSeconds) {
       this.#nowMs += stepSeconds * 1000
-      this.#second(scene, stepSeconds)
+      this.engine.advance({ nowMs: this.#nowMs, wallMs: this.#nowMs })
+      for (const sample of this.#samples(scene, stepSeconds)) this.engine.observe(sample)
+      this.engine.report({ ...healthy, ...scene.own })
+      this.alerts.push(...(this.engine.evaluate() ?? []))
     }
   }
 
@@ -63,7 +73,7 @@ export class Story {
     return [...newest.values()].filter(({ state }) => state === 'firing').map(({ rule }) => rule)
   }
 
-  #second(
+  *#samples(
     {
       metrics = {},
       rising = {},
@@ -72,16 +82,19 @@ export class Story {
       brokerRising = {},
       groups = [],
       rebalancing = 0,
-      receivers = {},
       silent = [],
     }: Scene,
     step: number,
-  ) {
+  ): Generator<Sample> {
     for (const [name, by] of Object.entries(rising))
       this.#risen.set(name, (this.#risen.get(name) ?? 100) + by * step)
     const ts = this.#nowMs
     for (const log of logs)
-      this.#hear(this.engine.log({ ts, level: 'WARN', message: '', server: 'server-2', ...log } as LogRecord))
+      yield {
+        kind: 'log',
+        record: { ts, level: 'WARN', message: '', server: 'server-2', ...log } as LogRecord,
+        ageMs: 0,
+      }
     for (const [index, server] of servers.entries()) {
       if (silent.includes(server)) continue
       const change = { ...metrics.all, ...metrics[server] }
@@ -106,13 +119,15 @@ export class Story {
           ...change.values,
         },
       }
-      this.#hear(this.engine.metrics(record))
+      yield { kind: 'server', record }
     }
     const rebalances = (this.#risen.get('rebalances') ?? 0) + rebalancing * step
     this.#risen.set('rebalances', rebalances)
     for (const group of groups)
-      this.#hear(
-        this.engine.group(group.group ?? 'g', {
+      yield {
+        kind: 'group',
+        id: group.group ?? 'g',
+        record: {
           ts,
           cluster: 'c',
           group: 'g',
@@ -122,16 +137,15 @@ export class Story {
           rebalances: Math.floor(rebalances),
           verdict: 'keeping-up',
           ...group,
-        }),
-      )
-    this.#hear(this.engine.receivers(receivers))
+        },
+      }
     for (const [name, by] of Object.entries(brokerRising))
       this.#risen.set(name, (this.#risen.get(name) ?? 100) + by * step)
     if (silent.includes('brokers')) return
     const record = { ...healthyBrokers(ts), ...brokers }
     const counters = { ...this.#counters(), ...record.brokers[2]?.counters }
     record.brokers = record.brokers.map(one => (one.id === 2 ? { ...one, counters } : one))
-    this.#hear(this.engine.brokers(record))
+    yield { kind: 'brokers', record }
   }
 
   #counters(): BrokerCounters {
@@ -145,10 +159,6 @@ export class Story {
       'failedReads',
     ]
     return Object.fromEntries(names.map(name => [name, this.#risen.get(name) ?? 100]))
-  }
-
-  #hear(alerts: readonly AlertRecord[]): void {
-    this.alerts.push(...alerts)
   }
 }
 

@@ -1,10 +1,5 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { silentLog } from '@vivarium/platform'
-import { nodeClock } from '@vivarium/platform/node'
-import { AlertLog } from '../src/alerts/alert-log.ts'
-import type { KafkaPort } from '../src/kafka-port.ts'
-import type { AlertRecord } from '../src/records.ts'
 import { followsFrom, isSilencedBy, maintenanceKey } from '../src/silencing.ts'
 import { Story } from './scenes.ts'
 
@@ -31,29 +26,6 @@ test('planned work on a broker silences what follows from its absence, and nothi
   ])
   assert.deepEqual(loud(maintenanceKey('broker-1')), ['BrokerDiskFull broker-0', 'OfflinePartitions'])
   assert.deepEqual(loud('BrokerDiskFull'), ['BrokerDown broker-1', 'OfflinePartitions', 'UnderReplicated'])
-})
-
-test('the topic of open alerts gets their newest numbers, but their history does not', async () => {
-  const sent: string[] = []
-  const kafka = {
-    send: async (records: readonly { topic: string; value: string }[]) => {
-      for (const { topic, value } of records) sent.push(`${topic}: ${JSON.parse(value).annotations.summary}`)
-    },
-  } as unknown as KafkaPort
-  const log = new AlertLog(kafka, { clock: nodeClock, log: silentLog })
-  const alert = (summary: string, state = 'firing') =>
-    ({ fingerprint: 'f', state, annotations: { summary } }) as AlertRecord
-  await log.add([alert('100 records wait')])
-  await log.refresh([alert('100 records wait')])
-  await log.refresh([alert('200 records wait')])
-  await log.add([alert('0 records wait', 'resolved')])
-  assert.deepEqual(sent, [
-    'alerts-history: 100 records wait',
-    'alerts: 100 records wait',
-    'alerts: 200 records wait',
-    'alerts-history: 0 records wait',
-    'alerts: 0 records wait',
-  ])
 })
 
 test('alerts follow from the failure of the server or broker that explains them', () => {

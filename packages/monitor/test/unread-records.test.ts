@@ -74,7 +74,7 @@ test('a monitor that has just started knows for how long records have waited', a
   await commitOffsets(cluster, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'billing' })
   const oldestAfter = async (ms: number) => {
     const clock = { ...nodeClock, wallMs: () => nodeClock.wallMs() + ms }
-    const { groups } = await new GroupScraper('c', cluster, clock).look()
+    const { groups } = await new GroupScraper('c', cluster, clock).scrape()
     return groups[0]!.oldestMs! / minuteMs
   }
   const minutes = await oldestAfter(60 * minuteMs)

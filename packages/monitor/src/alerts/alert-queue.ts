@@ -55,7 +55,7 @@ export class AlertQueue {
     return this.#entries.splice(0, this.#entries.length - maxWaiting).length
   }
 
-  /** The alerts for the next post: of one rule, in one state, and no more than `most`. */
+  /** The alerts for the next post: in one state, of one incident or else of one rule, and no more than `most`. */
   next(nowMs: number, most: number, isSilenced: (alert: AlertRecord) => boolean): readonly AlertRecord[] {
     const seen = new Set<string>()
     const ready = this.#entries.filter(({ alert, refusal }) => {
@@ -66,7 +66,9 @@ export class AlertQueue {
     const [first, ...others] = ready.sort((a, b) => urgency(a) - urgency(b))
     if (first === undefined) return []
     const isAlike = ({ alert, isAlone }: Entry) =>
-      !isAlone && alert.rule === first.alert.rule && alert.state === first.alert.state
+      !isAlone &&
+      alert.state === first.alert.state &&
+      (alert.incident ?? alert.rule) === (first.alert.incident ?? first.alert.rule)
     const together = first.isAlone ? [first] : [first, ...others.filter(isAlike)]
     return together.slice(0, most).map(({ alert }) => alert)
   }

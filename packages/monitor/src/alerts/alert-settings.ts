@@ -1,23 +1,15 @@
 import { ConfigError, type Disk, decodeText } from '@vivarium/platform'
 import { z } from 'zod'
 import { parseSettings } from '../cluster-settings.ts'
+import {
+  type HeartbeatSettings,
+  heartbeat as heartbeatSchema,
+  type ReceiverSettings,
+  receiver,
+} from '../receiver-settings.ts'
 import { ownRule, ruleFrom } from '../rules/own-rules.ts'
 import type { Rule } from '../rules/rule.ts'
 import { rules as builtIn, withChanges } from '../rules/rules.ts'
-import type { Receiver } from './receiver.ts'
-
-export const receiver = z
-  .strictObject({
-    url: z.url(),
-    form: z.enum(['alertmanager', 'slack', 'pagerduty']).default('alertmanager'),
-    secret: z.string().min(16, 'is shorter than 16 characters').optional(),
-    routingKey: z.string().optional(),
-    minimum: z.enum(['info', 'warning', 'critical']).default('info'),
-  })
-  .refine(({ form, routingKey }) => form !== 'pagerduty' || routingKey !== undefined, {
-    path: ['routingKey'],
-    error: 'is missing: PagerDuty shows it as the integration key',
-  })
 
 const schema = z.strictObject({
   rules: z
@@ -40,38 +32,34 @@ const schema = z.strictObject({
     })
     .default({}),
   receivers: z.array(receiver).default([]),
-  heartbeat: z.strictObject({ url: z.url(), everySeconds: z.number().min(1).default(60) }).optional(),
+  heartbeat: heartbeatSchema.optional(),
 })
-
-/** A service that raises an alarm when it no longer hears from the monitor. */
-export interface Heartbeat {
-  readonly url: string
-  readonly everySeconds: number
-}
 
 /** Contents of `alerts.json`: changed rules and new ones, receivers, and the service that watches the monitor. */
 export interface AlertSettings {
   rules: readonly Rule[]
-  receivers: readonly Receiver[]
-  heartbeat: Heartbeat | null
+  receivers: readonly ReceiverSettings[]
+  heartbeat: HeartbeatSettings | null
 }
 
 /** Reads the text of an `alerts.json`. Throws ConfigError naming key, problem and fix. */
-export function parseAlertSettings(text: string, path: string): AlertSettings {
+export function parseAlertSettings(text: string, path: string, restartSeconds?: number): AlertSettings {
   const { rules, ownRules, receivers, heartbeat = null } = parseSettings(schema, text, path, 'docs/alerts.md')
   const own = Object.entries(ownRules).map(([name, rule]) => ruleFrom(name, rule))
-  return { rules: [...withChanges(rules, path), ...own], receivers, heartbeat }
+  return { rules: [...withChanges(rules, path, restartSeconds), ...own], receivers, heartbeat }
 }
 
 /** Reads the file again when it has changed. */
 export class AlertSettingsFile {
   readonly #path: string
   readonly #disk: Disk
+  readonly #restartSeconds: number | undefined
   /** The text of the file, or why there is none. */
   #seen: string | null = null
   #wasMissing = false
 
-  constructor(path: string, disk: Disk) {
+  constructor(path: string, disk: Disk, restartSeconds?: number) {
+    this.#restartSeconds = restartSeconds
     this.#path = path
     this.#disk = disk
   }
@@ -97,7 +85,7 @@ export class AlertSettingsFile {
     const seen = problem ?? text
     if (seen === this.#seen) return null
     this.#seen = seen
-    if (problem === null) return parseAlertSettings(text, this.#path)
+    if (problem === null) return parseAlertSettings(text, this.#path, this.#restartSeconds)
     const fix = 'make it a file that the monitor may read; docs/alerts.md shows one'
     throw new ConfigError({ key: this.#path, problem: `cannot be read: ${problem}`, fix })
   }

@@ -1,10 +1,14 @@
 import type { AlertRecord } from '../records.ts'
 
 /** Format in which a receiver expects alerts. */
-export type Form = 'alertmanager' | 'slack' | 'pagerduty'
+export type Form = 'alertmanager' | 'slack' | 'pagerduty' | 'email'
 
-/** The body for alerts of one rule that all fire, or are all resolved. */
-export function bodyFor(form: Form, alerts: readonly AlertRecord[], routingKey: string): unknown {
+/** The body for alerts of one incident or rule that all fire, or are all resolved. */
+export function bodyFor(
+  form: Exclude<Form, 'email'>,
+  alerts: readonly AlertRecord[],
+  routingKey: string,
+): unknown {
   switch (form) {
     case 'alertmanager':
       return alertmanagerBody(alerts)
@@ -13,6 +17,28 @@ export function bodyFor(form: Form, alerts: readonly AlertRecord[], routingKey: 
     case 'pagerduty':
       return pagerDutyBody(alerts[0]!, routingKey)
   }
+}
+
+/** Subject and text of an e-mail about such alerts. */
+export function mailFor(alerts: readonly AlertRecord[]): { subject: string; text: string } {
+  const first = alerts[0]!
+  const isOver = statusOf(first) === 'resolved'
+  const title = `[${isOver ? 'RESOLVED' : 'FIRING'}] ${first.rule} (${first.severity}, ${first.labels.cluster})`
+  const paragraphs = [
+    linesOf(alerts).join('\n'),
+    `Since ${new Date(first.startsAt).toISOString()}${isOver ? `, until ${new Date(first.ts).toISOString()}` : ''}`,
+    ...(isOver ? [] : [first.annotations.advice]),
+  ]
+  const subject = shortened(`${title}: ${first.annotations.summary}`.replace(/\s+/g, ' '), 200)
+  return { subject, text: `${paragraphs.join('\n\n')}\n` }
+}
+
+/** One line for each alert. The first alert of an incident lists all others. */
+function linesOf(alerts: readonly AlertRecord[]): string[] {
+  const { summary, consequences } = alerts[0]!.annotations
+  return consequences === undefined
+    ? alerts.map(({ annotations }) => annotations.summary)
+    : [summary, ...consequences.split('\n')]
 }
 
 /** PagerDuty takes one alert at a time. */
@@ -60,7 +86,7 @@ function slackBody(alerts: readonly AlertRecord[]): unknown {
   const isOver = statusOf(first) === 'resolved'
   const colour = isOver ? 'good' : first.severity === 'critical' ? 'danger' : 'warning'
   const advice = isOver ? '' : `\n${first.annotations.advice}`
-  const lines = alerts.map(({ annotations }) => `• ${slackText(annotations.summary)}`)
+  const lines = linesOf(alerts).map(line => `• ${slackText(line)}`)
   let text = ''
   let shown = 0
   while (shown < lines.length && text.length + lines[shown]!.length < maxSlackText)
@@ -108,7 +134,7 @@ function pagerDutyBody(alert: AlertRecord, routingKey: string): unknown {
       timestamp: new Date(alert.startsAt).toISOString(),
       group: labels.cluster,
       class: alert.rule,
-      custom_details: { ...labels, advice: annotations.advice },
+      custom_details: { ...labels, advice: annotations.advice, consequences: annotations.consequences },
     },
   }
 }

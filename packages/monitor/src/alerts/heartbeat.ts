@@ -1,18 +1,30 @@
 import { background, type Clock, type Log } from '@vivarium/platform'
-import type { Heartbeat } from './alert-settings.ts'
+import { type Endpoint, postJson, type Transport } from './transport.ts'
 
-const timeoutMs = 10_000
+/** A service that raises an alarm when it no longer hears from the monitor. */
+export interface Heartbeat extends Endpoint {
+  readonly everySeconds: number
+}
 
-/** Tells a service at intervals that this monitor works, so that somebody hears of it when the monitor hangs or dies. */
+interface World {
+  clock: Clock
+  log: Log
+  transport: Transport
+}
+
+/** A heartbeat that was not accepted is retried after this time at the latest. */
+const retryMs = 10_000
+
+/** Tells a service at intervals that alerting works, so that somebody hears of it when it does not. */
 export class HeartbeatSender {
   readonly #cluster: string
-  readonly #world: { clock: Clock; log: Log }
+  readonly #world: World
   readonly #closing = new AbortController()
   #settings: Heartbeat | null = null
   #dueMs = 0
   #hasFailed = false
 
-  constructor(cluster: string, world: { clock: Clock; log: Log }) {
+  constructor(cluster: string, world: World) {
     this.#cluster = cluster
     this.#world = world
   }
@@ -22,34 +34,30 @@ export class HeartbeatSender {
     this.#dueMs = 0
   }
 
-  /** Call it once a second while the monitor works. */
+  /** Call it whenever fresh samples have passed through the rules and reached the notifier. */
   beat(): void {
-    const nowMs = this.#world.clock.monotonicMs()
-    if (this.#settings === null || nowMs < this.#dueMs) return
-    const { url, everySeconds } = this.#settings
-    this.#dueMs = nowMs + everySeconds * 1_000
-    background(this.#send(url), error => this.#failed(error.message))
+    const { clock, log } = this.#world
+    const settings = this.#settings
+    if (settings === null || clock.monotonicMs() < this.#dueMs) return
+    this.#dueMs = clock.monotonicMs() + settings.everySeconds * 1_000
+    background(this.#send(settings), error => {
+      this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + retryMs)
+      if (this.#hasFailed || this.#closing.signal.aborted) return
+      this.#hasFailed = true
+      // The rest of a URL is often secret.
+      const { host } = new URL(settings.url)
+      log.warn(
+        `${host} does not accept the heartbeat: ${error.message}. Fix: correct "heartbeat" in alerts.json`,
+      )
+    })
   }
 
-  async #send(url: string): Promise<void> {
-    const signal = AbortSignal.any([this.#closing.signal, AbortSignal.timeout(timeoutMs)])
-    const headers = { 'content-type': 'application/json' }
+  async #send(settings: Heartbeat): Promise<void> {
     const body = JSON.stringify({ cluster: this.#cluster })
-    const response = await fetch(url, { method: 'POST', headers, body, redirect: 'manual', signal })
-    await response.body?.cancel()
-    if (!response.ok) return this.#failed(`it answered ${response.status}`)
+    const { status } = await postJson(settings, { body }, this.#world, this.#closing.signal)
+    if (status >= 300) throw new Error(`it answered ${status}`)
     if (this.#hasFailed) this.#world.log.info('The heartbeat is accepted again')
     this.#hasFailed = false
-  }
-
-  #failed(reason: string): void {
-    if (this.#hasFailed || this.#closing.signal.aborted) return
-    this.#hasFailed = true
-    // The rest of an address is often secret.
-    const { host } = new URL(this.#settings!.url)
-    this.#world.log.warn(
-      `${host} does not accept the heartbeat: ${reason}. Fix: correct "heartbeat" in alerts.json`,
-    )
   }
 
   close(): void {

@@ -1,16 +1,22 @@
-import { background, type Clock, type Disk, type Log } from '@vivarium/platform'
-import type { AlertRecord, Severity } from '../records.ts'
+import { background, backoff, type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
+import { type AlertRecord, severityRanks } from '../records.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
 import { SavedFile } from '../saved-file.ts'
 import { AlertQueue } from './alert-queue.ts'
 import { alertsPerPost } from './forms.ts'
 import { type Receiver, send } from './receiver.ts'
+import type { Transport } from './transport.ts'
 
-const firstRetryMs = 1_000
-const maxRetryMs = 60_000
+const retries = { initialMs: 1_000, maxMs: 10_000 }
 /** Alerts of one rule that follow each other within this time go in one post. */
-const groupWaitMs = 300
-const ranks: Record<Severity, number> = { info: 0, warning: 1, critical: 2 }
+const groupWaitMs = 100
+
+export interface OutboxWorld {
+  disk: Disk
+  clock: Clock
+  log: Log
+  transport: Transport
+}
 
 /**
  * Posts alerts to one receiver, each at least once: undelivered alerts wait in a file, which survives restarts. Silenced alerts
@@ -23,26 +29,27 @@ export class Outbox {
   readonly file: string
   readonly #receiver: Receiver
   readonly #saved: SavedFile<AlertRecord[]>
-  readonly #world: { disk: Disk; clock: Clock; log: Log }
+  readonly #world: OutboxWorld
   readonly #isSilenced: (alert: AlertRecord) => boolean
   #queue = new AlertQueue()
   #delivering: Promise<void> | null = null
   readonly #closing = new AbortController()
-  #retryMs = firstRetryMs
+  #failures = 0
   /** Why the latest post failed; null if the receiver answered it. */
   #failure: string | null = null
-  #endPause = () => {}
+  /** Ends the backoff early. */
+  #wakeUp = new AbortController()
 
   constructor(
     receiver: Receiver,
     { name, file, path }: { name: string; file: string; path: string },
-    world: { disk: Disk; clock: Clock; log: Log },
+    world: OutboxWorld,
     isSilenced: (alert: AlertRecord) => boolean,
   ) {
     this.name = name
     this.file = file
     this.#receiver = receiver
-    this.#saved = new SavedFile(path, world.disk)
+    this.#saved = new SavedFile(path, world)
     this.#world = world
     this.#isSilenced = isSilenced
   }
@@ -50,17 +57,23 @@ export class Outbox {
   /**
    * Loads the alerts that an earlier run left, if necessary from `earlierPath`, the file of an earlier release. Drops those
    * that neither fire nor end, because nothing would ever resolve them. A receiver without a file is new, and gets everything
-   * in `firing`.
+   * in `notified`. `onOpen` is called in the same turn as `notified`, so that no notification falls between the two.
    */
-  async open(firing: readonly AlertRecord[], earlierPath: string): Promise<void> {
+  async open(
+    notified: () => readonly AlertRecord[],
+    earlierPath: string,
+    onOpen: () => void = () => {},
+  ): Promise<void> {
     const left =
-      (await this.#read(this.#saved)) ?? (await this.#read(new SavedFile(earlierPath, this.#world.disk)))
+      (await this.#read(this.#saved)) ?? (await this.#read(new SavedFile(earlierPath, this.#world)))
+    const firing = notified()
     const alive = new Set(
       [...firing, ...(left ?? []).filter(({ state }) => state === 'resolved')].map(nameOf),
     )
     this.#queue = new AlertQueue(
       (left ?? firing).filter(one => alive.has(nameOf(one)) && this.#isWanted(one)),
     )
+    onOpen()
     await this.#save()
     this.deliver()
   }
@@ -74,19 +87,22 @@ export class Outbox {
     }
   }
 
-  /** Resolves when the alerts are on disk. */
+  /** Resolves when the alerts are on disk, or that has failed. */
   async add(alerts: readonly AlertRecord[]): Promise<void> {
     const lost = this.#queue.add(alerts.filter(this.#isWanted), this.#isSilenced)
     if (lost > 0)
       this.#world.log.error(`Too many alerts wait for ${this.name}: the ${lost} oldest are dropped`)
-    await this.#save()
-    this.#endPause()
+    // Delivery does not wait for the disk, which may be full or hang.
+    this.#wakeUp.abort()
     this.deliver()
+    await this.#save()
   }
 
-  /** A receiver gets no alerts about its own failures. */
-  #isWanted = ({ severity, labels }: AlertRecord): boolean =>
-    ranks[severity] >= ranks[this.#receiver.minimum] && labels.receiver !== this.name
+  /** A receiver gets no alerts about its own failures. PagerDuty pages for each alert, so it gets only the first of an incident. */
+  #isWanted = ({ severity, labels, fingerprint, incident = fingerprint }: AlertRecord): boolean =>
+    severityRanks[severity] >= severityRanks[this.#receiver.minimum] &&
+    labels.receiver !== this.name &&
+    (this.#receiver.form !== 'pagerduty' || incident === fingerprint)
 
   /** null while the receiver accepts everything. */
   get trouble(): ReceiverTrouble | null {
@@ -112,8 +128,9 @@ export class Outbox {
   /** Stops at once. An unfinished post is repeated after the next start. */
   async close(): Promise<void> {
     this.#closing.abort()
-    this.#endPause()
+    this.#wakeUp.abort()
     await this.#delivering?.catch(() => {})
+    await this.#saved.written
   }
 
   #save(): Promise<void> {
@@ -127,26 +144,26 @@ export class Outbox {
 
   async #deliverAll(): Promise<void> {
     const { clock, log } = this.#world
-    await this.#pause(groupWaitMs)
+    await sleep(clock, groupWaitMs, this.#closing.signal)
     for (;;) {
       if (this.#isClosed) return
       const together = this.#next()
       if (together.length === 0) return
       this.#queue.posting(together)
-      const { outcome, reason } = await send(this.#receiver, together, clock.wallMs(), this.#closing.signal)
+      const { outcome, reason } = await send(this.#receiver, together, this.#world, this.#closing.signal)
       if (this.#isClosed) return
       if (outcome === 'failed') {
+        const delayMs = backoff(retries, this.#failures++)
+        if (reason !== this.#failure)
+          log.warn(`${this.name} did not take ${together[0]!.rule} (${reason}); retrying`)
         this.#failure = reason
         this.#queue.failed()
-        log.warn(
-          `${this.name} did not take ${together[0]!.rule} (${reason}); trying again in ${this.#retryMs / 1000} s`,
-        )
-        await this.#pause(this.#retryMs)
-        this.#retryMs = Math.min(this.#retryMs * 2, maxRetryMs)
+        this.#wakeUp = new AbortController()
+        await sleep(clock, delayMs, this.#wakeUp.signal)
         continue
       }
       this.#failure = null
-      this.#retryMs = firstRetryMs
+      this.#failures = 0
       if (outcome === 'refused') {
         const aside = this.#queue.refuse(reason, clock.monotonicMs())
         if (aside !== null)
@@ -154,20 +171,8 @@ export class Outbox {
             `${this.name} refuses ${aside.rule} "${aside.annotations.summary}" (${reason}); trying again every 5 minutes`,
           )
       } else this.#queue.accepted()
-      await this.#save()
+      void this.#save()
     }
-  }
-
-  /** Ends early when the outbox is closed or a new alert arrives. */
-  #pause(ms: number): Promise<void> {
-    return new Promise(resolve => {
-      const timer = this.#world.clock.after(ms, () => this.#endPause())
-      this.#endPause = () => {
-        timer.cancel()
-        this.#endPause = () => {}
-        resolve()
-      }
-    })
   }
 }
 

@@ -1,31 +1,26 @@
 import { createHash } from 'node:crypto'
 import { join } from 'node:path'
-import type { Clock, Disk, Log } from '@vivarium/platform'
 import type { AlertRecord } from '../records.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
-import { Outbox } from './outbox.ts'
+import { Outbox, type OutboxWorld } from './outbox.ts'
 import type { Receiver } from './receiver.ts'
 
 /** All receivers of alerts. The list may change at any time. */
 export class Receivers {
   readonly #directory: string
-  readonly #world: { clock: Clock; disk: Disk; log: Log }
+  readonly #world: OutboxWorld
   readonly #isSilenced: (alert: AlertRecord) => boolean
   /** By the receiver's settings and place in the list. */
   readonly #outboxes = new Map<string, Outbox>()
 
-  constructor(
-    directory: string,
-    world: { clock: Clock; disk: Disk; log: Log },
-    isSilenced: (alert: AlertRecord) => boolean,
-  ) {
+  constructor(directory: string, world: OutboxWorld, isSilenced: (alert: AlertRecord) => boolean) {
     this.#directory = directory
     this.#world = world
     this.#isSilenced = isSilenced
   }
 
-  /** Takes a new list. New receivers get the alerts that fire now. */
-  async use(receivers: readonly Receiver[], firing: readonly AlertRecord[]): Promise<void> {
+  /** Takes a new list. New receivers get the alerts that `firing` returns. */
+  async use(receivers: readonly Receiver[], firing: () => readonly AlertRecord[]): Promise<void> {
     const wanted = new Map(named(receivers).map(one => [JSON.stringify(one), one]))
     const files = new Set([...wanted.values()].map(({ file }) => file))
     for (const [key, outbox] of this.#outboxes) {
@@ -33,7 +28,7 @@ export class Receivers {
       await outbox.close()
       this.#outboxes.delete(key)
       // A receiver that is added again later must not get alerts from long ago.
-      if (!files.has(outbox.file)) await this.#world.disk.remove(this.#pathOf(outbox.file))
+      if (!files.has(outbox.file)) await this.#remove(outbox.file)
     }
     const earlier = new Set<string>()
     for (const [key, { receiver, name, file, earlierFile }] of wanted) {
@@ -44,11 +39,17 @@ export class Receivers {
         this.#world,
         this.#isSilenced,
       )
-      this.#outboxes.set(key, outbox)
-      await outbox.open(firing, this.#pathOf(earlierFile))
+      await outbox.open(firing, this.#pathOf(earlierFile), () => this.#outboxes.set(key, outbox))
       if (earlierFile !== file) earlier.add(earlierFile)
     }
-    for (const file of earlier) if (!files.has(file)) await this.#world.disk.remove(this.#pathOf(file))
+    for (const file of earlier) if (!files.has(file)) await this.#remove(file)
+  }
+
+  async #remove(file: string): Promise<void> {
+    const { disk, log } = this.#world
+    await disk
+      .remove(this.#pathOf(file))
+      .catch(error => log.warn(`Could not remove ${this.#pathOf(file)}`, error))
   }
 
   #pathOf(file: string): string {
@@ -93,7 +94,7 @@ interface Named {
   earlierFile: string
 }
 
-function named(receivers: readonly Receiver[]): Named[] {
+export function named(receivers: readonly Receiver[]): Named[] {
   const counts = new Map<string, number>()
   const number = (text: string) => {
     const count = (counts.get(text) ?? 0) + 1
@@ -101,7 +102,7 @@ function named(receivers: readonly Receiver[]): Named[] {
     return count === 1 ? '' : `-${count}`
   }
   return receivers.map(receiver => {
-    const { form, url, routingKey } = receiver
+    const { form, url, routingKey = receiver.to?.join() } = receiver
     const place = `${form} ${url}`
     const own = routingKey === undefined ? place : `${place} ${routingKey}`
     const { host } = new URL(url)

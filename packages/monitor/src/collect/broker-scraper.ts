@@ -1,249 +1,288 @@
-import {
-  type Cluster,
-  errorCodes,
-  KafkaError,
-  type LogDirectory,
-  logDirectories,
-  offsetsOf,
-} from '@vivarium/kafka-client'
-import type { Clock } from '@vivarium/platform'
-import type { BrokerStatus, BrokersRecord, Trouble } from '../records.ts'
-import { counterMetrics, readCounters } from './broker-counters.ts'
+import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
+import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
+import { type Clock, sleep } from '@vivarium/platform'
+import type { BrokerStatus, BrokersRecord } from '../records.ts'
+import { BrokerClients } from './broker-clients.ts'
+import { BrokerMetrics, type Measured, metricsQuery, unmeasured } from './broker-metrics.ts'
+import { BrokerProber, type Probe } from './broker-prober.ts'
 import { CertificateDates } from './certificate-dates.ts'
 import { MinIsr } from './min-isr.ts'
-import { type PageTls, readPage } from './read-page.ts'
+import { healthOf, type Partition, StalledPartitions, trouble } from './partition-health.ts'
+import { type PageTls, type ReadPage, readPage } from './read-page.ts'
 import { SilentTopics } from './silent-topics.ts'
 import { WrittenRecords } from './written-records.ts'
 
-const probeTimeoutMs = 2_000
-const namedAtMost = 20
-/** With fewer brokers, one replica is a choice: two brokers are a test, or about to become more or fewer. */
-const enoughForCopies = 3
+const pageTimeoutMs = 2_000
+/** A scrape waits this long for requests that go to any broker. Their results count for a later scrape. */
+const optionalMs = 500
+/** With this replica id, ListOffsets returns the log end offset instead of the high watermark. */
+const debuggingReplicaId = -2
 
-type Probe = Pick<BrokerStatus, 'isUp' | 'disk' | 'offlineLogDirs'>
+type Details = Measured & Pick<BrokerStatus, 'disk' | 'offlineLogDirs' | 'certificateEndsMs'>
 
-type Measured = Pick<
-  BrokerStatus,
-  'produceMs' | 'fetchMs' | 'queuedMs' | 'lostLogs' | 'remoteStalledSeconds' | 'remote' | 'counters'
->
+export interface BrokerScraperOptions {
+  cluster: string
+  client: ClusterOptions & { bootstrapServers: readonly string[]; clock: Clock; tls?: PageTls | undefined }
+  /** URL of each broker's metrics, by `broker-<id>`. */
+  metrics?: ReadonlyMap<string, string>
+  readPage?: ReadPage | undefined
+  /** The last sample of an earlier run, so that brokers that are down now can be named. */
+  known?: BrokersRecord | null
+}
 
-const noAnswer: Probe = { isUp: false, disk: null, offlineLogDirs: 0 }
-
-const lostLogs = 'vivarium_log_lost'
-const remoteStall = 'vivarium_remote_storage_stalled_seconds'
-const remoteRequests = 'vivarium_remote_storage_requests_total'
-const remoteSize = 'kafka_server_brokertopicmetrics_remotelogsizebytes'
-const remoteLag = 'kafka_server_brokertopicmetrics_remotecopylagbytes'
-const requestTimes = 'kafka_network_requestmetrics_totaltimems'
-const workTimes = 'kafka_network_requestmetrics_localtimems'
-const queueTimes = 'kafka_network_requestmetrics_requestqueuetimems'
-const wantedMetrics = [
-  ...[requestTimes, workTimes, queueTimes, lostLogs, remoteStall, remoteRequests, remoteSize, remoteLag],
-  ...counterMetrics,
-]
-  .map(name => `name[]=${name}`)
-  .join('&')
-
-/** Looks at the brokers of a cluster, and at the state of all partitions. */
-export class BrokerScraper {
-  readonly #cluster: Cluster
+/** Samples the brokers of a cluster and the state of all partitions. Never waits for more than a few timeouts, whatever is down. */
+export class BrokerScraper implements AsyncDisposable {
+  /** Why the metrics of brokers that are up cannot be read, by `broker-<id>`. */
+  readonly problems = new Map<string, string>()
+  readonly #options: BrokerScraperOptions
   readonly #clock: Clock
-  readonly #name: string
-  /** Last known address of each broker: metadata leaves out brokers that are down. */
-  readonly #addresses = new Map<number, string>()
+  readonly #cluster: Cluster
+  readonly #clients: BrokerClients
+  readonly #prober: BrokerProber
   readonly #minIsr: MinIsr
-  readonly #written = new WrittenRecords()
-  #last: BrokersRecord | null = null
-  /** Address of each broker's metrics, by `broker-<id>`. */
-  readonly #metrics: ReadonlyMap<string, string>
-
-  readonly #tls: PageTls
   readonly #certificates: CertificateDates
   readonly #silentTopics: SilentTopics
+  readonly #written = new WrittenRecords()
+  readonly #stalled = new StalledPartitions()
+  readonly #metrics = new Map<number, BrokerMetrics>()
+  readonly #details = new Map<number, Details>()
+  /** null until a broker has provided metadata. */
+  #partitions: Partition[] | null = null
+  #last: BrokersRecord | null
+  #lastProbe = ''
+  #optional: Promise<void> | null = null
   #silent: readonly string[] = []
 
-  /** `tls`: how to connect to brokers and their metrics; missing if the brokers have no TLS. */
-  constructor(
-    name: string,
-    cluster: Cluster,
-    clock: Clock,
-    metrics: ReadonlyMap<string, string>,
-    tls?: PageTls,
-  ) {
-    this.#metrics = metrics
-    this.#tls = tls ?? {}
-    this.#certificates = new CertificateDates(clock, tls)
-    this.#name = name
-    this.#cluster = cluster
-    this.#minIsr = new MinIsr(cluster)
-    this.#silentTopics = new SilentTopics(cluster)
-    this.#clock = clock
+  constructor(options: BrokerScraperOptions) {
+    const { client, known = null } = options
+    this.#options = options
+    this.#clock = client.clock
+    this.#last = known
+    this.#cluster = new Cluster({
+      ...client,
+      connectTimeoutMs: 2_000,
+      requestTimeoutMs: 5_000,
+      retryForMs: 2_000,
+    })
+    this.#clients = new BrokerClients(client)
+    const addresses = (known?.brokers ?? []).flatMap(({ id, address }): [number, string][] =>
+      address === null ? [] : [[id, address]],
+    )
+    this.#prober = new BrokerProber(this.#clients, client.bootstrapServers, addresses)
+    this.#certificates = new CertificateDates(client.clock, client.tls)
+    this.#minIsr = new MinIsr(this.#cluster)
+    this.#silentTopics = new SilentTopics(this.#cluster)
   }
 
-  /** Rejects when no broker has ever answered. */
-  async look(): Promise<BrokersRecord> {
+  /** Probes the brokers. Unless `isDue`, scrapes them only if something has changed or is in trouble, and else returns null. */
+  async scrape(isDue = true): Promise<BrokersRecord | null> {
     const ts = this.#clock.wallMs()
     const startMs = this.#clock.monotonicMs()
-    try {
-      this.#last = await this.#lookAtAll(ts, startMs)
-    } catch (error) {
-      if (this.#last === null || !(error instanceof KafkaError)) throw error
-      const brokers = this.#last.brokers.map(known => ({
-        ...known,
-        ...noAnswer,
-        isController: false,
-        produceMs: null,
-      }))
-      this.#last = { ...this.#last, ts, brokers, scrapeMs: Math.round(this.#clock.monotonicMs() - startMs) }
+    const probe = await this.#prober.probe()
+    const summary = `${probe.controllerId} ${[...probe.up.keys()].sort()}`
+    const isCalm =
+      summary === this.#lastProbe && !this.#stalled.hasSuspects && this.#last?.underReplicated.count === 0
+    if (isCalm && !isDue) return null
+    this.#lastProbe = summary
+    const error = probe.error ?? (await this.#readMetadata(probe))
+    const partitions = this.#partitions ?? []
+    const [ends] = await Promise.all([
+      this.#readOffsets(partitions, probe),
+      ...[...probe.up].map(([id, address]) => this.#readDetails(id, address)),
+    ])
+    const brokers = this.#brokersIn(partitions, probe)
+    if (error === null) await this.#readOptional(partitions, ends, brokers)
+    const nowMs = this.#clock.monotonicMs()
+    const judged = {
+      topics: new Set(partitions.map(({ topic }) => topic)).size,
+      partitions: partitions.length,
+      ...healthOf(partitions, brokers, topic => this.#minIsr.of(topic) ?? 1),
+      stalled: this.#stalled.at(nowMs),
+      silentTopics: trouble(this.#silent.map(name => ({ name }))),
+    }
+    const { error: _, ...earlier } = this.#last ?? {}
+    this.#last = {
+      ...judged,
+      // Without any metadata, the findings of the earlier run still stand.
+      ...(this.#partitions === null && earlier),
+      ts,
+      cluster: this.#options.cluster,
+      brokers,
+      written: this.#written.add(
+        partitions.map(({ name }) => name),
+        ends,
+      ),
+      ...(error !== null && { error }),
+      scrapeMs: Math.round(nowMs - startMs),
     }
     return this.#last
   }
 
-  async #lookAtAll(ts: number, startMs: number): Promise<BrokersRecord> {
-    const topics = await this.#cluster.refresh(null)
-    for (const [id, { host, port }] of this.#cluster.brokers) this.#addresses.set(id, `${host}:${port}`)
-    const partitions = topics.flatMap(({ name, partitions: list }) =>
-      list.map((info, partition) => ({ ...info, topic: name, partition, name: `${name}-${partition}` })),
-    )
-    const ids = new Set([...this.#cluster.brokers.keys(), ...partitions.flatMap(({ replicas }) => replicas)])
-    const brokers = await Promise.all(
-      [...ids]
-        .sort((a, b) => a - b)
-        .map(async id => ({
-          id,
-          address: this.#addresses.get(id) ?? null,
-          ...(await this.#probe(id)),
-          ...(await this.#measured(id)),
-          ...(await this.#certificate(id)),
-          isController: id === this.#cluster.controllerId,
-          leads: partitions.filter(({ leader }) => leader === id).length,
-          holds: partitions.filter(({ replicas }) => replicas.includes(id)).length,
-        })),
-    )
-    const up = new Set(brokers.filter(({ isUp }) => isUp).map(({ id }) => id))
-    const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length)
-    const urgent = new Set(lagging.map(({ topic }) => topic))
-    const readMinIsr = this.#minIsr.refresh(
-      topics.map(({ name }) => name),
-      urgent,
-      startMs,
-    )
-    await this.#orNothing(readMinIsr)
-    const minIsr = (topic: string) => this.#minIsr.of(topic) ?? 1
-    const led = partitions.filter(({ leader }) => up.has(leader))
-    const ends = new Map<string, number>()
-    await this.#orNothing(this.#readEnds(led, ends))
-    await this.#orNothing(this.#findSilent(partitions, ends, ts))
-    const names = partitions.map(({ name }) => name)
-    // A broker that restarts is still one of those that can have copies.
-    const canSpread = brokers.length >= enoughForCopies
-    return {
-      ts,
-      cluster: this.#name,
-      brokers,
-      topics: topics.length,
-      partitions: partitions.length,
-      written: this.#written.add(names, ends),
-      offline: trouble(partitions.filter(({ leader }) => leader < 0)),
-      underReplicated: trouble(lagging),
-      underMinIsr: trouble(lagging.filter(({ topic, isr }) => isr.length < minIsr(topic))),
-      notPreferred: partitions.filter(
-        ({ leader, replicas }) => leader >= 0 && leader !== replicas[0] && up.has(replicas[0]!),
-      ).length,
-      singleCopy: trouble(canSpread ? partitions.filter(({ replicas }) => replicas.length === 1) : []),
-      needAll: trouble(
-        canSpread
-          ? partitions.filter(({ topic, replicas: { length } }) => length > 1 && length <= minIsr(topic))
-          : [],
-      ),
-      silentTopics: trouble(this.#silent.map(name => ({ name }))),
-      scrapeMs: Math.round(this.#clock.monotonicMs() - startMs),
-    }
-  }
-
-  async #findSilent(...look: Parameters<SilentTopics['look']>): Promise<void> {
-    this.#silent = await this.#silentTopics.look(...look)
-  }
-
-  /** Metadata lists a killed broker until its ZooKeeper session expires, so each one is asked. */
-  async #probe(id: number): Promise<Probe> {
-    if (!this.#cluster.brokers.has(id)) return noAnswer
+  /** Prefers the controller, whose metadata is the newest. Returns why that failed, or null. */
+  async #readMetadata({ up, controllerId }: Probe): Promise<string | null> {
     try {
-      const directories = await logDirectories(this.#cluster, id, [], { timeoutMs: probeTimeoutMs })
-      const disks = directories.flatMap(({ totalBytes, freeBytes }) =>
-        totalBytes === null || freeBytes === null || totalBytes === 0 ? [] : [{ totalBytes, freeBytes }],
+      const address = up.get(controllerId) ?? [...up.values()][0]!
+      const { topics } = await this.#clients
+        .at(address)
+        .any(metadata, { topics: null, allowAutoTopicCreation: false })
+      this.#partitions = topics.flatMap(({ name: topic, partitions }) =>
+        partitions
+          .toSorted((a, b) => a.partitionIndex - b.partitionIndex)
+          .map(({ partitionIndex: partition, leaderId: leader, replicaNodes: replicas, isrNodes: isr }) => ({
+            ...{ topic: topic!, partition, name: `${topic}-${partition}` },
+            ...{ leader, replicas, isr },
+          })),
       )
-      const [fullest = null] = disks.sort((a, b) => a.freeBytes / a.totalBytes - b.freeBytes / b.totalBytes)
-      const isOffline = ({ error }: LogDirectory) => error?.code === errorCodes.KAFKA_STORAGE_ERROR
-      return { isUp: true, disk: fullest, offlineLogDirs: directories.filter(isOffline).length }
-    } catch (error) {
-      // A broker that refuses the request is up; one that does not answer is down.
-      const isUp = !(error instanceof KafkaError && error.isRetriable)
-      return { isUp, disk: null, offlineLogDirs: 0 }
-    }
-  }
-
-  /** Reads metrics as Prometheus would, so it also gets request times from Apache's brokers with the JMX exporter. */
-  async #measured(id: number): Promise<Measured> {
-    const url = this.#metrics.get(`broker-${id}`)
-    if (url === undefined) return { produceMs: null, lostLogs: 0 }
-    try {
-      const page = `${url}?${wantedMetrics}`
-      const lines = (await readPage(page, this.#tls, probeTimeoutMs)).split('\n')
-      const read = (name: string, ...labels: string[]) => {
-        const line = lines.find(text => text.startsWith(name) && labels.every(label => text.includes(label)))
-        return line === undefined ? null : Number(line.split(' ').at(-1))
-      }
-      const sum = (name: string) =>
-        lines
-          .filter(text => text.startsWith(`${name}{`))
-          .reduce((total, text) => total + Number(text.split(' ').at(-1)), 0)
-      const remoteStalledSeconds = read(`${remoteStall} `)
-      const requests = read(`${remoteRequests} `)
-      const remote = { storedBytes: sum(remoteSize), waitingBytes: sum(remoteLag) }
-      return {
-        ...(remoteStalledSeconds !== null && { remoteStalledSeconds }),
-        ...(requests !== null && { remote: { ...remote, requests } }),
-        fetchMs: read(`${workTimes}{`, 'request="FetchConsumer"', 'quantile="0.99"') ?? 0,
-        produceMs: read(`${requestTimes}{`, 'request="Produce"', 'quantile="0.99"'),
-        queuedMs: Math.max(
-          ...['Produce', 'FetchConsumer'].map(
-            kind => read(`${queueTimes}{`, `request="${kind}"`, 'quantile="0.99"') ?? 0,
-          ),
-        ),
-        lostLogs: read(`${lostLogs} `) ?? 0,
-        counters: readCounters(lines),
-      }
-    } catch {
-      // `#probe` finds out whether the broker is up.
-      return { produceMs: null, lostLogs: 0 }
-    }
-  }
-
-  async #certificate(id: number): Promise<Pick<BrokerStatus, 'certificateEndsMs'>> {
-    const address = this.#cluster.brokers.get(id)
-    const certificateEndsMs = address === undefined ? null : await this.#certificates.endOf(address)
-    return certificateEndsMs === null ? {} : { certificateEndsMs }
-  }
-
-  /** Ignores a broker that fails during a look, and keeps the earlier values, so that the rest of the look is still reported. */
-  async #orNothing(reading: Promise<void>): Promise<void> {
-    try {
-      await reading
+      return null
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
+      return error.message
     }
   }
 
-  async #readEnds(
-    partitions: readonly { topic: string; partition: number }[],
-    ends: Map<string, number>,
+  #brokersIn(partitions: readonly Partition[], { up, down, controllerId, error }: Probe): BrokerStatus[] {
+    const earlier = new Map(this.#last?.brokers.map(broker => [broker.id, broker]))
+    const holders = partitions.flatMap(({ replicas }) => replicas)
+    const ids = new Set([
+      ...up.keys(),
+      ...holders,
+      ...(error === null && this.#partitions !== null ? [] : earlier.keys()),
+    ])
+    // A broker without replicas that has left is no longer part of the cluster, unless monitor.json names it.
+    for (const id of down.keys())
+      if (this.#options.metrics?.has(`broker-${id}`)) ids.add(id)
+      else if (!ids.has(id)) this.#prober.addresses.delete(id)
+    return [...ids]
+      .sort((a, b) => a - b)
+      .map(id => {
+        const isUp = up.has(id)
+        if (!isUp) this.problems.delete(`broker-${id}`)
+        const holds = holders.filter(holder => holder === id).length
+        return {
+          id,
+          address: this.#prober.addresses.get(id) ?? null,
+          isUp,
+          ...(!isUp && { error: down.get(id) ?? 'it is not registered in ZooKeeper' }),
+          isController: isUp && id === controllerId,
+          leads: partitions.filter(({ leader }) => leader === id).length,
+          holds: this.#partitions === null ? (earlier.get(id)?.holds ?? 0) : holds,
+          ...((isUp && this.#details.get(id)) || { ...unmeasured, disk: null, offlineLogDirs: 0 }),
+        }
+      })
+  }
+
+  /** A detail that cannot be read keeps its earlier value, so that a timeout resolves no alert. */
+  async #readDetails(id: number, address: string): Promise<void> {
+    const at = address.lastIndexOf(':')
+    const [disks, measured, certificateEndsMs] = await Promise.all([
+      orNull(this.#readDisks(address)),
+      this.#readMetrics(id),
+      this.#certificates.endOf({
+        host: address.slice(0, at).replace(/^\[|\]$/g, ''),
+        port: Number(address.slice(at + 1)),
+      }),
+    ])
+    const { disk = null, offlineLogDirs = 0, certificateEndsMs: _, ...before } = this.#details.get(id) ?? {}
+    this.#details.set(id, {
+      ...(disks ?? { disk, offlineLogDirs }),
+      ...(measured ?? { ...unmeasured, ...before }),
+      ...(certificateEndsMs !== null && { certificateEndsMs }),
+    })
+  }
+
+  async #readDisks(address: string): Promise<Pick<BrokerStatus, 'disk' | 'offlineLogDirs'>> {
+    const { results } = await this.#clients.at(address).any(describeLogDirs, { topics: [] })
+    const [disk = null] = results
+      .filter(({ totalBytes, usableBytes }) => totalBytes > 0 && usableBytes >= 0)
+      .map(({ totalBytes, usableBytes }) => ({ totalBytes, freeBytes: usableBytes }))
+      .sort((a, b) => a.freeBytes / a.totalBytes - b.freeBytes / b.totalBytes)
+    const offline = results.filter(result => result.errorCode === errorCode.KAFKA_STORAGE_ERROR)
+    return { disk, offlineLogDirs: offline.length }
+  }
+
+  async #readMetrics(id: number): Promise<Measured | null> {
+    const { metrics, client, readPage: read = readPage } = this.#options
+    const name = `broker-${id}`
+    const url = metrics?.get(name)
+    if (url === undefined) return unmeasured
+    const reader = this.#metrics.get(id) ?? new BrokerMetrics()
+    this.#metrics.set(id, reader)
+    try {
+      const page = await read(`${url}?${metricsQuery}`, client.tls ?? {}, pageTimeoutMs)
+      this.problems.delete(name)
+      return reader.read(page, this.#clock.monotonicMs())
+    } catch (error) {
+      this.problems.set(name, `The metrics of ${name} cannot be read: ${(error as Error).message}`)
+      return null
+    }
+  }
+
+  /** Returns the high watermarks of the partitions whose leaders answer. */
+  async #readOffsets(partitions: readonly Partition[], { up }: Probe): Promise<Map<string, number>> {
+    const highWatermarks = new Map<string, number>()
+    const logEnds = new Map<string, number>()
+    const readFrom = async (address: string, led: readonly Partition[]) => {
+      const topics = [...Map.groupBy(led, ({ topic }) => topic)].map(([name, list]) => ({
+        name,
+        partitions: list.map(({ partition }) => ({ partitionIndex: partition, timestamp: -1 })),
+      }))
+      for (const [replicaId, offsets] of [
+        [-1, highWatermarks],
+        [debuggingReplicaId, logEnds],
+      ] as const) {
+        const answer = await this.#clients.at(address).any(listOffsets, { replicaId, topics })
+        for (const { name, partitions: found } of answer.topics)
+          for (const { partitionIndex, errorCode: code, offset } of found)
+            if (code === errorCode.NONE) offsets.set(`${name}-${partitionIndex}`, offset)
+      }
+    }
+    const byLeader = [...Map.groupBy(partitions, ({ leader }) => up.get(leader))]
+    await Promise.all(
+      byLeader.map(([address, led]) => (address === undefined ? null : orNull(readFrom(address, led)))),
+    )
+    this.#stalled.add(highWatermarks, logEnds, this.#clock.monotonicMs())
+    return highWatermarks
+  }
+
+  async #readOptional(
+    partitions: readonly Partition[],
+    ends: ReadonlyMap<string, number>,
+    brokers: readonly BrokerStatus[],
   ): Promise<void> {
-    for (const { topic, partition, offset } of await offsetsOf(this.#cluster, partitions, 'latest'))
-      ends.set(`${topic}-${partition}`, offset)
+    if (this.#optional !== null) return
+    const down = brokers.filter(({ isUp }) => !isUp).map(({ id }) => id)
+    for (const id of down) this.#cluster.suspect(id)
+    const read = async () => {
+      const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length)
+      const topicsOf = (list: readonly Partition[]) => new Set(list.map(({ topic }) => topic))
+      await orNull(
+        this.#minIsr.refresh([...topicsOf(partitions)], topicsOf(lagging), this.#clock.monotonicMs()),
+      )
+      this.#silent =
+        (await orNull(this.#silentTopics.look(partitions, ends, this.#clock.wallMs()))) ?? this.#silent
+    }
+    const done = new AbortController()
+    this.#optional = read().finally(() => {
+      this.#optional = null
+      done.abort()
+    })
+    await Promise.race([
+      this.#optional,
+      sleep(this.#clock, this.#last === null ? 10 * optionalMs : optionalMs, done.signal),
+    ])
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await Promise.all([this.#cluster.close(), this.#clients.close()])
   }
 }
 
-function trouble(partitions: readonly { name: string }[]): Trouble {
-  return { count: partitions.length, names: partitions.slice(0, namedAtMost).map(({ name }) => name) }
+/** A broker can fail in the middle of a scrape. The next probe reports that. */
+async function orNull<T>(request: Promise<T>): Promise<T | null> {
+  try {
+    return await request
+  } catch (error) {
+    if (!(error instanceof KafkaError)) throw error
+    return null
+  }
 }

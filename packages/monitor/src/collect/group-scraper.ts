@@ -1,149 +1,215 @@
-import {
-  type Cluster,
-  describeGroup,
-  findGroups,
-  groupProgress,
-  KafkaError,
-  offsetsOf,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import type { Clock } from '@vivarium/platform'
 import type { Attempts, GroupRecord } from '../records.ts'
 import { GroupHistory, type Place } from '../rules/group-history.ts'
+import { type GroupOffsets, keyOf, readGroups, readOffsets } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
-import { type PageTls, readPage } from './read-page.ts'
+import { type PageTls, type ReadPage, readPage } from './read-page.ts'
+import { ReadableOffsets } from './readable-offsets.ts'
 import { RebalanceCount } from './rebalance-count.ts'
 
 const pageTimeoutMs = 2_000
 const minuteMs = 60_000
+const maxStuckNamed = 5
 /**
- * The first look at a group asks where its partitions ended at these times before, and so learns for how long its records have waited:
- * 1, 2, 4, 8 … minutes, and 6 days.
+ * The first sample of a group asks where its partitions ended at these times before, and so learns for how long its records have
+ * waited: 1, 2, 4, 8 … minutes, and 6 days.
  */
 const earlierMs = Array.from({ length: 14 }, (_, power) => 2 ** power * minuteMs).reverse()
 
-/** Looks at all consumer groups and judges their progress. */
+interface Watched {
+  history: GroupHistory
+  rebalances: RebalanceCount
+  /** The positions of the last sample, by partition. null before the first one. */
+  positions: ReadonlyMap<string, number> | null
+}
+
+interface Ends {
+  starts: ReadonlyMap<string, number>
+  ends: ReadonlyMap<string, number>
+}
+
+export interface GroupScraperOptions {
+  /** URLs of the brokers' metrics. */
+  pages?: readonly string[]
+  tls?: PageTls | undefined
+  readPage?: ReadPage | undefined
+  /** The last samples of an earlier run. */
+  known?: readonly GroupRecord[]
+}
+
+/** Samples all consumer groups and judges their progress. Reads the offsets of each partition once, however many groups there are. */
 export class GroupScraper {
   readonly #cluster: Cluster
   readonly #clock: Clock
   readonly #name: string
-  readonly #histories = new Map<string, GroupHistory>()
-  readonly #rebalances = new Map<string, RebalanceCount>()
-  /** Addresses of the brokers' metrics. */
-  readonly #pages: readonly string[]
-  readonly #tls: PageTls
+  readonly #options: GroupScraperOptions
+  readonly #readable: ReadableOffsets
+  /** The group with the oldest sample comes first. */
+  readonly #watched = new Map<string, Watched>()
 
-  constructor(
-    name: string,
-    cluster: Cluster,
-    clock: Clock,
-    pages: readonly string[] = [],
-    tls: PageTls = {},
-  ) {
+  constructor(name: string, cluster: Cluster, clock: Clock, options: GroupScraperOptions = {}) {
     this.#name = name
     this.#cluster = cluster
     this.#clock = clock
-    this.#pages = pages
-    this.#tls = tls
+    this.#options = options
+    this.#readable = new ReadableOffsets(cluster)
+    for (const { group, stuck } of options.known ?? []) this.#watched.set(group, watch(stuck))
   }
 
-  /** Every group as it is now, and the ids of those that are gone since the last call. */
-  async look(): Promise<{ groups: GroupRecord[]; gone: string[] }> {
-    const found = await findGroups(this.#cluster, { mayBePartial: true })
-    const ids = new Set(found.map(({ groupId }) => groupId))
-    const gone = [...this.#histories.keys()].filter(id => !ids.has(id))
-    for (const id of gone) {
-      this.#histories.delete(id)
-      this.#rebalances.delete(id)
+  /** The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker answers. */
+  async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[] }> {
+    const ts = this.#clock.wallMs()
+    const nowMs = this.#clock.monotonicMs()
+    const { groups, deleted } = await readGroups(this.#cluster, [...this.#watched.keys()])
+    for (const id of deleted) this.#watched.delete(id)
+    const partitions = await this.#existing(
+      groups.flatMap(({ committed, members }) => [
+        ...committed,
+        ...members.flatMap(member => member.partitions),
+      ]),
+    )
+    const all = [...partitions.values()]
+    const [starts, ends, jobs] = await Promise.all([
+      readOffsets(this.#cluster, all, 'earliest'),
+      readOffsets(this.#cluster, all, 'latest'),
+      groups.some(({ type }) => type === 'share') ? this.#countJobs() : null,
+    ])
+    // A lag of which a part is unknown would look smaller than it is.
+    const complete = groups
+      .map(group => ({
+        group,
+        positions: this.#positionsOf(group, ends).filter(one => partitions.has(keyOf(one))),
+      }))
+      .filter(({ positions }) => positions.every(one => starts.has(keyOf(one)) && ends.has(keyOf(one))))
+    const resting = complete.flatMap(({ group, positions }) => {
+      const before = this.#watched.get(group.groupId)?.positions ?? null
+      return positions
+        .map(position => ({ ...position, end: ends.get(keyOf(position))!, isFirst: before === null }))
+        .filter(
+          one =>
+            one.offset < one.end &&
+            (one.isFirst || one.end - one.offset === 1 || before!.get(keyOf(one)) === one.offset),
+        )
+    })
+    const [earlier] = await Promise.all([
+      this.#earlierEnds(
+        resting.filter(({ isFirst }) => isFirst),
+        { ts, nowMs },
+      ),
+      this.#readable.examine(resting.filter(one => one.offset >= starts.get(keyOf(one))!)),
+    ])
+    const records = complete.map(({ group, positions }) => {
+      const record = this.#judge(group, positions, { starts, ends }, earlier, { ts, nowMs })
+      return jobs !== null && group.type === 'share'
+        ? { ...record, attempts: jobs.get(group.groupId) ?? [] }
+        : record
+    })
+    return { groups: records, deleted }
+  }
+
+  /** Committed offsets can outlive their topic. */
+  async #existing(partitions: readonly TopicPartition[]): Promise<Map<string, TopicPartition>> {
+    if (partitions.length === 0) return new Map()
+    const topics = await this.#cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
+    const counts = new Map(topics.map(({ name, partitions: { length } }) => [name, length]))
+    return new Map(
+      partitions
+        .filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
+        .map(one => [keyOf(one), one]),
+    )
+  }
+
+  /**
+   * The committed offsets. An assigned partition without one counts from where it ended when it was first seen, so that a member
+   * that fails on its very first record has a lag. Not so if the group never commits: it keeps its offsets elsewhere.
+   */
+  #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
+    if (committed.length === 0 || type === 'share') return [...committed]
+    const positions = new Map(committed.map(position => [keyOf(position), position]))
+    const before = this.#watched.get(groupId)?.positions
+    for (const partition of members.flatMap(member => member.partitions)) {
+      const key = keyOf(partition)
+      if (!positions.has(key))
+        positions.set(key, { ...partition, offset: before?.get(key) ?? ends.get(key) ?? 0 })
     }
-    const groups: GroupRecord[] = []
-    const jobs = found.some(({ type }) => type === 'share') ? await this.#countJobs() : null
-    // One after another, to keep the load on the brokers low.
-    for (const { groupId: id, type } of found) {
-      try {
-        const group = await this.#lookAt(id)
-        const isCounted = jobs !== null && type === 'share'
-        groups.push(isCounted ? { ...group, attempts: jobs.get(id) ?? [] } : group)
-      } catch (error) {
-        // The group's coordinator is changing, or a partition has no leader: the next look will include the group.
-        if (!(error instanceof KafkaError)) throw error
-      }
+    return [...positions.values()]
+  }
+
+  #judge(
+    { groupId, type, state, members }: GroupOffsets,
+    positions: readonly PartitionOffset[],
+    { starts, ends }: Ends,
+    earlier: ReadonlyMap<string, NonNullable<Place['earlier']>>,
+    { ts, nowMs }: { ts: number; nowMs: number },
+  ): GroupRecord {
+    const partitions = new Map(
+      positions.map((position): [string, Place] => {
+        const key = keyOf(position)
+        const start = starts.get(key)!
+        const end = Math.max(position.offset, start, ends.get(key)!)
+        return [
+          key,
+          {
+            committed: position.offset,
+            start,
+            end,
+            next: this.#readable.of(position),
+            earlier: earlier.get(key) ?? [],
+          },
+        ]
+      }),
+    )
+    const watched = this.#watched.get(groupId) ?? watch()
+    this.#watched.delete(groupId)
+    this.#watched.set(groupId, watched)
+    watched.positions = new Map(positions.map(position => [keyOf(position), position.offset]))
+    const assignments = type === 'share' ? [] : members.map(member => member.partitions.map(keyOf))
+    const { verdict, lag, oldestMs } = watched.history.add({
+      ts: nowMs,
+      members: members.length,
+      partitions,
+      assignments,
+    })
+    const stuckKeys = new Set(watched.history.stuck.slice(0, maxStuckNamed))
+    const stuck = positions
+      .filter(one => stuckKeys.has(keyOf(one)))
+      .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+    const written = [...partitions.values()].reduce((sum, { end }) => sum + end, 0)
+    return {
+      ...{ ts, cluster: this.#name, group: groupId, state, members: members.length },
+      ...{ lag, oldestMs, written, rebalances: watched.rebalances.add(state, members), verdict },
+      ...(verdict === 'stuck' && { stuck }),
     }
-    return { groups, gone }
   }
 
   /** The unfinished jobs of all share groups; null if no broker counts them. */
   async #countJobs(): Promise<ReadonlyMap<string, readonly Attempts[]> | null> {
-    const answers = await Promise.allSettled(
-      this.#pages.map(url => readPage(`${url}?${jobsQuery}`, this.#tls, pageTimeoutMs)),
-    )
+    const { pages: urls = [], tls = {}, readPage: read = readPage } = this.#options
+    const answers = await Promise.allSettled(urls.map(url => read(`${url}?${jobsQuery}`, tls, pageTimeoutMs)))
     // Members have no jobs of a broker that does not answer.
     const pages = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
     return pages.some(countsJobs) ? jobCounts(pages) : null
   }
 
-  async #lookAt(id: string): Promise<GroupRecord> {
-    const ts = this.#clock.wallMs()
-    const { state, members } = await describeGroup(this.#cluster, id)
-    const committed = await groupProgress(this.#cluster, id)
-    const existing = new Set((await this.#cluster.refresh(committed.map(p => p.topic))).map(t => t.name))
-    const places = committed.filter(({ topic }) => existing.has(topic))
-    const [starts, ends] = await Promise.all([
-      this.#offsets(places, 'earliest'),
-      this.#offsets(places, 'latest'),
-    ])
-    const partitions = new Map<string, Place>(
-      places.map(place => {
-        const key = keyOf(place)
-        const committed = place.offset
-        const start = starts.get(key) ?? 0
-        return [key, { committed, start, end: Math.max(committed, start, ends.get(key) ?? 0) }]
-      }),
+  /** Where these partitions ended at earlier times of the monotonic clock. */
+  async #earlierEnds(
+    lagging: readonly TopicPartition[],
+    { ts, nowMs }: { ts: number; nowMs: number },
+  ): Promise<Map<string, NonNullable<Place['earlier']>>> {
+    const unique = new Map(lagging.map(partition => [keyOf(partition), partition]))
+    const found = await Promise.all(
+      earlierMs.map(ms => readOffsets(this.#cluster, [...unique.values()], ts - ms)),
     )
-    if (!this.#histories.has(id)) await this.#addEarlierEnds(places, partitions, ts)
-    const history = this.#histories.get(id) ?? new GroupHistory()
-    this.#histories.set(id, history)
-    const { verdict, lag, oldestMs } = history.add({ ts, members: members.length, partitions })
-    const rebalances = this.#rebalances.get(id) ?? new RebalanceCount()
-    this.#rebalances.set(id, rebalances)
-    const written = [...partitions.values()].reduce((sum, { end }) => sum + end, 0)
-    return {
-      ...{ ts, cluster: this.#name, group: id, state, members: members.length },
-      ...{ lag, oldestMs, written, rebalances: rebalances.add(state, members), verdict },
-    }
-  }
-
-  async #addEarlierEnds(
-    places: readonly TopicPartition[],
-    partitions: ReadonlyMap<string, Place>,
-    nowMs: number,
-  ): Promise<void> {
-    const late = places.filter(place => {
-      const { committed, end } = partitions.get(keyOf(place))!
-      return committed < end
-    })
-    if (late.length === 0) return
-    const looks = await Promise.all(
-      earlierMs.map(async ms => ({ ts: nowMs - ms, ends: await this.#offsets(late, nowMs - ms) })),
-    )
-    for (const place of late) {
-      const key = keyOf(place)
-      partitions.get(key)!.earlier = looks.flatMap(({ ts, ends }) => {
-        const end = ends.get(key)
-        return end === undefined ? [] : [{ ts, end }]
-      })
-    }
-  }
-
-  async #offsets(
-    places: readonly TopicPartition[],
-    at: 'earliest' | 'latest' | number,
-  ): Promise<Map<string, number>> {
-    const found = await offsetsOf(this.#cluster, places, at)
-    return new Map(found.map(place => [keyOf(place), place.offset]))
+    const endsOf = (key: string) =>
+      found.flatMap((ends, index) =>
+        ends.has(key) ? [{ ts: nowMs - earlierMs[index]!, end: ends.get(key)! }] : [],
+      )
+    return new Map([...unique.keys()].map(key => [key, endsOf(key)]))
   }
 }
 
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
+function watch(stuck: GroupRecord['stuck'] = []): Watched {
+  const history = new GroupHistory(new Map(stuck.map(position => [keyOf(position), position.offset])))
+  return { history, rebalances: new RebalanceCount(), positions: null }
 }

@@ -4,6 +4,8 @@ export interface LogFiles {
   open(path: string): Promise<LogFile | null>
   /** Paths of rotated files of `path` (names that begin with its name), least recently changed first. */
   rotated(path: string): Promise<string[]>
+  /** null if there is no such file. Lets readers skip a file that has not changed, so it must be cheap. */
+  stat?(path: string): { inode: string; sizeBytes: number; modifiedMs: number } | null
   /** Size of the disk that the file is on; null if there is no such file. */
   disk(path: string): Promise<{ totalBytes: number; freeBytes: number } | null>
 }

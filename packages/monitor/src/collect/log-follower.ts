@@ -39,9 +39,14 @@ export class LogFollower {
   #queue: string[] = []
   #quietPolls = 0
   readonly #quietPollsToFinish: number
+  #maxBacklogBytes: number
+  /** Inode, size and modification time of the file when there was nothing left to do. */
+  #restingAt: string | null = null
+  /** Whether the last attempt to open the log found no file. */
+  isMissing = false
 
   /**
-   * `position` is where an earlier follower stopped, null for the beginning. `quietPolls`: polls without a new byte
+   * `position` is where an earlier follower stopped, null for the beginning, or for the last `maxBacklogBytes`. `quietPolls`: polls without a new byte
    * after which the last entry counts as whole.
    */
   constructor(options: {
@@ -49,6 +54,7 @@ export class LogFollower {
     files: LogFiles
     position: Position | null
     quietPolls: number
+    maxBacklogBytes?: number
     onGap: (problem: string) => void
   }) {
     this.#path = options.path
@@ -56,10 +62,19 @@ export class LogFollower {
     this.#resumeAt = options.position
     this.#quietPollsToFinish = options.quietPolls
     this.#onGap = options.onGap
+    this.#maxBacklogBytes = options.maxBacklogBytes ?? Number.POSITIVE_INFINITY
+  }
+
+  get hasOpenEntry(): boolean {
+    return this.#assembler.hasOpenEntry
   }
 
   /** Reads the next chunk. `isCaughtUp` is true when there is nothing more to read for now. */
   async poll(): Promise<{ batch: Batch | null; isCaughtUp: boolean }> {
+    const stat = this.#files.stat?.(this.#path)
+    const version = stat == null ? null : `${stat.inode} ${stat.sizeBytes} ${stat.modifiedMs}`
+    if (version !== null && version === this.#restingAt) return { batch: null, isCaughtUp: true }
+    this.#restingAt = null
     if (this.#file === null && !(await this.#openNext())) return { batch: null, isCaughtUp: true }
     const file = this.#file!
     if (await this.#isRewritten(file)) {
@@ -82,6 +97,7 @@ export class LogFollower {
         await this.#leave()
         return { batch: null, isCaughtUp: false }
       }
+      this.#restingAt = version
     }
     return { batch: null, isCaughtUp: true }
   }
@@ -99,6 +115,7 @@ export class LogFollower {
     if (this.#resumeAt !== null) {
       const at = this.#resumeAt
       const found = await this.#findAgain(at)
+      this.isMissing = found === 'not yet'
       if (found === 'not yet') return false
       this.#resumeAt = null
       if (found === null) {
@@ -113,17 +130,27 @@ export class LogFollower {
     }
     const path = this.#queue.shift() ?? this.#path
     const file = await this.#files.open(path)
+    this.isMissing = file === null
     if (file === null) return false
     const id = await identify(file)
     if (id === null) {
       await file.close()
       return false
     }
-    this.#begin(file, id, 0)
+    this.#begin(file, id, await this.#firstOffsetIn(file))
     return true
   }
 
+  /** The start of the first line within the backlog. */
+  async #firstOffsetIn(file: LogFile): Promise<number> {
+    const from = (await file.size()) - this.#maxBacklogBytes
+    if (from <= 0) return 0
+    const count = await file.read(this.#buffer, from)
+    return from + this.#buffer.subarray(0, count).indexOf(0x0a) + 1
+  }
+
   #begin(file: LogFile, id: string, offset: number): void {
+    this.#maxBacklogBytes = Number.POSITIVE_INFINITY
     this.#file = file
     this.#id = id
     this.#assembler = new EntryAssembler(offset)
@@ -161,6 +188,7 @@ export class LogFollower {
   async #isLeftBehind(file: LogFile): Promise<boolean> {
     if (this.#queue.length > 0) return true
     const current = await this.#files.open(this.#path)
+    this.isMissing = current === null
     if (current === null) return false
     const isOther = current.inode !== file.inode
     await current.close()

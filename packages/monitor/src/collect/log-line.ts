@@ -1,8 +1,10 @@
-/** Reads Apache ZooKeeper's log layout, of logback (3.8 and newer) and log4j (before). */
+/** Parses the log layouts of ZooKeeper and Kafka, of their common distributions, and of container runtimes. */
 import { createHash } from 'node:crypto'
 
 export interface LogLine {
-  ts: number
+  /** The written time, read as if it were UTC. `isZoned`: the line names its zone, so this is the true time. */
+  writtenMs: number
+  isZoned: boolean
   myid: number | null
   level: string
   thread: string
@@ -11,42 +13,116 @@ export interface LogLine {
   message: string
 }
 
-const start = /^\[?(\d{4})-(\d\d)-(\d\d)[ T](\d\d):(\d\d):(\d\d)[,.](\d{3})\]?/
-// The thread's name may hold anything, colons and brackets included; it ends before the class and its line.
-const rest =
-  /^ (?:\[myid:(\d*)\] )?- (TRACE|DEBUG|INFO|WARN|ERROR|FATAL) +\[(.*?):([\w$.]+)@(\d+|\?)\] - (.*)$/s
+const time = /^\[?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:[,.](\d{1,9}))?(Z|[+-]\d\d:?\d\d)?\]?/
+const level = '(?<level>TRACE|DEBUG|INFO|WARN|ERROR|FATAL)'
+/** At least one dot, so that the first word of a message does not pass for a logger. */
+const logger = '(?<logger>[\\w$]+(?:\\.[\\w$]+)+)'
+/** Names of threads contain anything, colons and brackets included. */
+const thread = '\\[(?<thread>.{1,300}?)\\]'
+
+/** The text after the time. The first layout that matches counts. */
+const layouts = [
+  // Apache ZooKeeper, with logback (3.8 and newer) or log4j.
+  ` (?:\\[myid:(?<myid>\\d*)\\] )?- ${level} +\\[(?<thread>.{0,300}?):(?<logger>[\\w$.]+)@(?<line>\\d+|\\?)\\] - (?<message>.*)`,
+  // Pulsar, and logback's default.
+  ` ${thread} ${level} +(?<logger>[\\w$.]+) +- (?<message>.*)`,
+  // Strimzi.
+  ` ${level} +(?<message>.*) \\((?<logger>[\\w$.]+)\\) ${thread}`,
+  // Kafka, and the ZooKeeper that comes with it.
+  ` ${level} +(?<message>.*) \\((?<logger>[\\w$.]+)\\)`,
+  // HBase.
+  ` ${level} +${thread} ${logger}: (?<message>.*)`,
+  // Hadoop.
+  ` ${level} +${logger}: (?<message>.*)`,
+  ` ${level} +(?<message>.*)`,
+].map(layout => new RegExp(`^${layout}$`, 's'))
+
+/** Kubernetes: time, stream, and whether the line is partial or full. */
+const criPrefix = /^(\d{4}-\S+) std(?:out|err) [PF] /
+
+/** Removes what Docker or Kubernetes have put around a line. `time` is theirs. */
+export function unwrap(text: string): { text: string; time: string | null } {
+  const cri = criPrefix.exec(text)
+  if (cri !== null) return { text: text.slice(cri[0].length), time: cri[1]! }
+  const { log, time: at } = text.startsWith('{"log":') ? jsonIn(text) : {}
+  if (typeof log !== 'string') return { text: text.replace(/^\uFEFF/, ''), time: null }
+  return { text: log.replace(/\r?\n$/, ''), time: typeof at === 'string' ? at : null }
+}
 
 /** Whether a line begins a new entry; all others continue the entry before them. */
 export function beginsEntry(line: string): boolean {
-  return start.test(line)
+  const { text } = unwrap(line)
+  return time.test(text) || text.startsWith('{"')
 }
 
-/** Null if the line is not of the layout. Times are in this machine's time zone, as the layout does not name one. */
-export function parseLogLine(text: string): LogLine | null {
-  const time = start.exec(text)
-  if (time === null) return null
-  const found =
-    text[0] === '[' ? kafkaFields(text.slice(time[0].length)) : rest.exec(text.slice(time[0].length))
-  if (found === null) return null
-  const [year, month, day, hour, minute, second, ms] = time.slice(1).map(Number) as number[]
-  const [, myid, level, thread, className, line, message] = found
-  return {
-    ts: new Date(year!, month! - 1, day, hour, minute, second, ms).getTime(),
-    myid: myid === undefined || myid === '' ? null : Number(myid),
-    level: level!,
-    thread: thread!,
-    class: className!,
-    line: line === '?' ? 0 : Number(line),
-    message: message!,
+/** null if the line has none of the layouts. */
+export function parseLogLine(line: string): LogLine | null {
+  const { text, time: outer } = unwrap(line)
+  const parsed = text.startsWith('{"') ? parseJson(text) : parseText(text)
+  return parsed === null ? null : { ...parsed, ...timeIn(outer ?? '') }
+}
+
+function parseText(text: string): LogLine | null {
+  const written = timeIn(text)
+  if (written === null) return null
+  const rest = text.replace(time, '')
+  for (const layout of layouts) {
+    const fields = layout.exec(rest)?.groups
+    if (fields !== undefined) return lineOf(written, fields)
+  }
+  return null
+}
+
+const pinoLevels = ['TRACE', 'DEBUG', 'INFO', 'WARN', 'ERROR', 'FATAL']
+
+/** One JSON object on each line, with the field names of Logstash, ECS or pino. */
+function parseJson(text: string): LogLine | null {
+  const json = jsonIn(text)
+  const field = (...names: string[]) => names.map(name => json[name]).find(value => typeof value === 'string')
+  const written =
+    typeof json.time === 'number'
+      ? { writtenMs: json.time, isZoned: true }
+      : timeIn(field('@timestamp', 'timestamp', 'time') ?? '')
+  const named = typeof json.level === 'number' ? pinoLevels[json.level / 10 - 1] : field('level', 'log.level')
+  const message = field('message', 'msg')
+  if (written === null || named === undefined || message === undefined) return null
+  return lineOf(written, {
+    level: named.toUpperCase(),
+    message,
+    logger: field('logger_name', 'log.logger', 'logger', 'name'),
+    thread: field('thread_name', 'process.thread.name', 'thread'),
+  })
+}
+
+function jsonIn(text: string): Record<string, unknown> {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return {}
   }
 }
 
-/** A broker names neither thread nor line: `[time] LEVEL message (logger)`. Returns the fields in ZooKeeper's order. */
-function kafkaFields(text: string): (string | undefined)[] | null {
-  const found = / (TRACE|DEBUG|INFO|WARN|ERROR|FATAL) (.*?)(?: \(([\w$.]+)\))?$/s.exec(text)
-  if (found === null) return null
-  const [, level, message, logger = ''] = found
-  return [text, undefined, level, '', logger.slice(logger.lastIndexOf('.') + 1), '?', message]
+type Written = Pick<LogLine, 'writtenMs' | 'isZoned'>
+
+function timeIn(text: string): Written | null {
+  const [, date, clock, fraction = '', zone] = time.exec(text) ?? []
+  const offset = zone?.replace(/(\d\d)(\d\d)$/, '$1:$2') ?? 'Z'
+  const writtenMs = Date.parse(`${date}T${clock}.${fraction.padEnd(3, '0').slice(0, 3)}${offset}`)
+  return date === undefined || Number.isNaN(writtenMs) ? null : { writtenMs, isZoned: zone !== undefined }
+}
+
+function lineOf(written: Written, fields: Readonly<Record<string, string | undefined>>): LogLine {
+  const { myid = '', logger: name = '', line = '?' } = fields
+  return {
+    ...written,
+    myid: myid === '' ? null : Number(myid),
+    level: fields.level!,
+    thread: fields.thread ?? '',
+    // Where there is a line number, the layout has abbreviated the name already.
+    class: fields.line === undefined ? name.slice(name.lastIndexOf('.') + 1) : name,
+    line: line === '?' ? 0 : Number(line),
+    message: fields.message!,
+  }
 }
 
 // Zxids, names of groups and topics, addresses, paths, UUIDs, names with a number (partitions, servers), numbers. Earlier

@@ -1,4 +1,4 @@
-import { type Cluster, describeTopicConfigs } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 
 const key = 'min.insync.replicas'
 /** How long the value of a topic is remembered whose replicas are not all in sync, and that of any other. */
@@ -32,7 +32,7 @@ export class MinIsr {
       ...topics.filter(name => !urgent.has(name) && isDue(name, ageMs)).slice(0, topicsAtOnce),
     ]
     if (due.length === 0) return
-    for (const [name, [entry]] of await describeTopicConfigs(this.#cluster, due, [key]))
+    for (const [name, [entry]] of await new Admin(this.#cluster).describeTopicConfigs(due, [key]))
       this.#known.set(name, { value: Number(entry?.value ?? 1), readMs: nowMs })
   }
 }

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { open, readdir, stat, statfs } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import type { LogFile, LogFiles } from './log-files.ts'
@@ -27,6 +28,12 @@ export const nodeLogFiles: LogFiles = {
       if (details?.isFile()) found.push({ path: join(dirname(path), name), changedMs: details.mtimeMs })
     }
     return found.sort((a, b) => a.changedMs - b.changedMs).map(f => f.path)
+  },
+  stat: path => {
+    const found = statSync(path, { throwIfNoEntry: false })
+    return found === undefined
+      ? null
+      : { inode: String(found.ino), sizeBytes: found.size, modifiedMs: found.mtimeMs }
   },
   disk: async path => {
     const disk = await orNull(statfs(path))

@@ -8,6 +8,8 @@ export interface PageTls {
   key?: string | undefined
 }
 
+export type ReadPage = typeof readPage
+
 /** Longer pages are refused. */
 const maxBytes = 64 * 1024 * 1024
 

@@ -1,4 +1,5 @@
-import { type Cluster, offsetsOf, type TopicPartition } from '@vivarium/kafka-client'
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 
 const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs

@@ -1,80 +1,112 @@
+import { type Clock, type Log, sleep } from '@vivarium/platform'
 import type { LogFiles } from '../collect/log-files.ts'
-import { LogFollower } from '../collect/log-follower.ts'
-import { parseLogLine, templateOf } from '../collect/log-line.ts'
-import type { Outgoing } from '../kafka-port.ts'
+import type { Position } from '../collect/log-follower.ts'
+import { isParsed, LogReader, type LogSource, positionOf } from '../collect/log-reader.ts'
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
+import { type Connection, objectIn } from './connection.ts'
 
-/** Place of the last published entry. Reading continues there, so that no entry is lost or published twice. */
-export interface Published {
-  file: string
-  offset: number
-}
+/** Records read from the end of each topic at a start, to find out what has been published. */
+const firstTail = 1_000
+const deepestTail = 1_000_000
+const quietMs = 250
+/** The shipper checks its file at least this often. */
+const idleMs = 3_000
 
 /**
- * Turns one server's log file into records. Each record contains its place in the file. After a crash, the topic itself shows
- * which entries have been published, so no second record of progress can disagree with it.
+ * Publishes one log file. The file is its buffer, and the topic shows how far it has got: each record contains its position in the
+ * file. So no entry is lost or published twice, whenever the monitor or the brokers fail.
  */
 export class LogShipper {
-  readonly #server: { name: string; path: string; cluster: string; topic: string }
-  readonly #follower: LogFollower
-  #last: Published | null
+  readonly #source: LogSource & { topic: string }
+  readonly #connection: Connection
+  readonly #world: { files: LogFiles; clock: Clock; log: Log }
+  #wakeUp = new AbortController()
 
   constructor(
-    server: { name: string; path: string; cluster: string; topic: string },
-    files: LogFiles,
-    published: Published | null,
-    onGap: (problem: string) => void,
+    source: LogSource & { topic: string },
+    connection: Connection,
+    world: { files: LogFiles; clock: Clock; log: Log },
   ) {
-    this.#server = server
-    this.#last = published
-    this.#follower = new LogFollower({ path: server.path, files, position: published, quietPolls: 2, onGap })
+    this.#source = source
+    this.#connection = connection
+    this.#world = world
+    connection.signal.addEventListener('abort', () => this.wake())
   }
 
-  /** The next records, and whether there is nothing more for now. They must be sent before the next call. */
-  async poll(): Promise<{ records: Outgoing[]; isCaughtUp: boolean }> {
-    const { batch, isCaughtUp } = await this.#follower.poll()
-    if (batch === null) return { records: [], isCaughtUp }
-    const last = this.#last
-    // Reading starts at the entry that was published last, which must not be published again.
-    const fresh = batch.entries.filter(
-      entry => last === null || last.file !== batch.file || entry.offset > last.offset,
-    )
-    const newest = fresh.at(-1)
-    if (newest !== undefined) this.#last = { file: batch.file, offset: newest.offset }
-    return { records: fresh.map(entry => this.#record(batch.file, entry)), isCaughtUp }
+  /** Call it when the file has grown. */
+  wake(): void {
+    this.#wakeUp.abort()
   }
 
-  #record(
-    file: string,
-    entry: { offset: number; head: string; more: string[]; isTruncated: boolean },
-  ): Outgoing {
-    const { name: server, path, cluster } = this.#server
-    const source = { kind: 'file' as const, file: `${path}#${file}`, offset: entry.offset }
-    const parsed = parseLogLine(entry.head)
-    if (parsed === null) {
-      const letter: DeadLetter = {
-        ts: Date.now(),
-        server,
-        cluster,
-        reason: 'the line has neither the layout of ZooKeeper nor that of Kafka',
-        raw: [entry.head, ...entry.more].join('\n'),
-        source,
+  /** Resolves when the connection is closed. */
+  async run(): Promise<void> {
+    await this.#connection.retry(`publish the log of ${this.#source.name}`, async () => {
+      const position = await this.#findPublished()
+      const reader = new LogReader(this.#source, this.#world, {
+        position,
+        onGap: gap => this.#world.log.warn(gap),
+      })
+      try {
+        await this.#ship(reader)
+      } finally {
+        await reader.close()
       }
-      return { topic: topics.deadLetters, key: server, value: JSON.stringify(letter) }
+    })
+  }
+
+  async #ship(reader: LogReader): Promise<void> {
+    const { name, topic } = this.#source
+    while (!this.#connection.signal.aborted) {
+      this.#wakeUp = new AbortController()
+      // A file that cannot be read is reported by the LogWatcher, and no reason to search the topic again.
+      const { entries, isCaughtUp } = await reader.poll().catch(() => ({ entries: [], isCaughtUp: true }))
+      const records = entries.map(({ record }) => ({
+        topic: isParsed(record) ? topic : topics.deadLetters,
+        key: name,
+        value: JSON.stringify(record),
+      }))
+      await this.#connection.send(`log ${name}`, records)
+      if (isCaughtUp)
+        await sleep(this.#world.clock, reader.hasOpenEntry ? quietMs : idleMs, this.#wakeUp.signal)
     }
-    const record: LogRecord = { ...parsed, server, cluster, ...templateOf(parsed.message), source }
-    if (entry.more.length > 0) record.stack = entry.more.join('\n')
-    if (entry.isTruncated) record.truncated = true
-    return { topic: this.#server.topic, key: server, value: JSON.stringify(record) }
   }
 
-  close(): Promise<void> {
-    return this.#follower.close()
+  /** The position of the newest published entry, from the ends of the topics. */
+  async #findPublished(): Promise<Position | null> {
+    const [entry, letter] = await Promise.all([
+      this.#newestIn(this.#source.topic, deepestTail),
+      this.#newestIn(topics.deadLetters, firstTail * 10),
+    ])
+    if (entry === null || letter === null) return (entry ?? letter)?.position ?? null
+    // Within one file the higher offset is newer; between two files, the one that was published last.
+    const isSameFile = entry.position.file === letter.position.file
+    const isEntryNewer = isSameFile
+      ? entry.position.offset > letter.position.offset
+      : entry.timestampMs >= letter.timestampMs
+    return (isEntryNewer ? entry : letter).position
   }
-}
 
-/** Place of a published record in the log file. */
-export function publishedAt(record: LogRecord | DeadLetter): Published {
-  const { file, offset } = record.source
-  return { file: file.slice(file.lastIndexOf('#') + 1), offset }
+  async #newestIn(
+    topic: string,
+    deepest: number,
+  ): Promise<{ position: Position; timestampMs: number } | null> {
+    const key = Buffer.from(this.#source.name)
+    for (let last = firstTail; last <= deepest; last *= 10) {
+      let count = 0
+      let newest = null
+      for await (const records of this.#connection.tail(topic, last)) {
+        count += records.length
+        const found = records.findLast(
+          one => one.key?.equals(key) && typeof objectIn<LogRecord>(one)?.source?.file === 'string',
+        )
+        if (found !== undefined)
+          newest = {
+            position: positionOf(objectIn(found) as LogRecord | DeadLetter),
+            timestampMs: found.timestampMs,
+          }
+      }
+      if (newest !== null || count < last) return newest
+    }
+    return null
+  }
 }

@@ -1,4 +1,4 @@
-import type { BrokerCounters } from '../records.ts'
+import type { BrokerCounters, BrokerStatus } from '../records.ts'
 import { isUnsettled } from './presence.ts'
 import { type Finding, type Rule, rule } from './rule.ts'
 import { increase, type View } from './view.ts'
@@ -8,10 +8,10 @@ const minutes10 = 600
 
 /** A rule about a number of each broker that is up, from the broker's own metrics. */
 function brokersWhose(
-  declared: Pick<Rule, 'name' | 'severity' | 'forSeconds' | 'advice'> & {
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
     threshold: number
     read: (name: string, counters: BrokerCounters, view: View) => number | undefined
-    says: (value: number) => string
+    says: (value: number, broker: BrokerStatus) => string
   },
 ): Rule {
   const { threshold, read, says, ...rest } = declared
@@ -19,11 +19,12 @@ function brokersWhose(
     ...rest,
     thresholds: { above: threshold },
     find: (view, { above }) =>
-      (view.brokers?.brokers ?? []).flatMap(({ id, isUp, counters = {} }): Finding[] => {
+      (view.brokers?.brokers ?? []).flatMap((broker): Finding[] => {
+        const { id, isUp, counters = {} } = broker
         const name = `broker-${id}`
         const value = isUp ? read(name, counters, view) : undefined
         if (value === undefined || !(value > above)) return []
-        return [{ labels: { broker: name }, summary: `${name} ${says(value)}`, value }]
+        return [{ labels: { broker: name }, summary: `${name} ${says(value, broker)}`, value }]
       }),
   })
 }
@@ -43,6 +44,7 @@ const times = (count: number) => (count === 1 ? 'once' : `${count} times`)
 export const brokerRules: readonly Rule[] = [
   brokersWhose({
     name: 'UncleanElection',
+    when: 'the controller has made more than `above` unclean leader elections within 5 minutes',
     severity: 'critical',
     forSeconds: 0,
     threshold: 0,
@@ -53,18 +55,20 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'IsrShrinks',
+    when: 'a broker has shrunk ISRs more than `above` times within 10 minutes in which no broker was down',
     severity: 'warning',
     forSeconds: 60,
     threshold: 20,
     // Replicas leave whenever a broker stops.
     read: (name, _, view) =>
       isUnsettled(view, minutes10) ? undefined : increase(view, name, 'isrShrinks', minutes10),
-    says: count => `saw replicas fall behind ${times(count)} in ten minutes, though no broker was away`,
+    says: count => `saw replicas fall behind ${times(count)} in ten minutes, though no broker was down`,
     advice:
       'A follower is too slow at times: look for long pauses, a busy disk or a busy network. Writes with acks=all wait each time.',
   }),
   brokersWhose({
     name: 'BrokerBusy',
+    when: 'the busy share of the request or network threads of a broker exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 300,
     threshold: 0.7,
@@ -77,16 +81,19 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'WritesFail',
+    when: 'a broker has refused at least 10 batches within 5 minutes, and their share exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0.01,
     read: failing('failedWrites', 'writes'),
-    says: ratio => `refuses ${percent(ratio)} of the batches that producers send`,
+    says: (ratio, { failingTopics = [] }) =>
+      `refuses ${percent(ratio)} of the batches that producers send${failingTopics.length === 0 ? '' : `, to ${failingTopics.join(', ')}`}`,
     advice:
       'The log of the producers says why: too large, not allowed, or too few replicas in sync. Programs that ignore the error lose records.',
   }),
   brokersWhose({
     name: 'ReadsFail',
+    when: 'a broker has failed at least 10 partition fetches within 5 minutes, and their share exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0.01,
@@ -96,6 +103,7 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'LogCleanerStuck',
+    when: 'a broker has more than `above` uncleanable partitions',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0,
@@ -105,6 +113,7 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'LogCleanerDead',
+    when: 'more than `above` log cleaner threads of a broker have died',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0,
@@ -116,6 +125,7 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'CompactionBehind',
+    when: 'the uncompacted part of a compacted log exceeds `above` percent',
     severity: 'warning',
     forSeconds: 3_600,
     threshold: 90,
@@ -126,6 +136,7 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'TransactionStuck',
+    when: 'a broker has more than `above` partitions with a transaction that has outlived its maximum timeout',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0,
@@ -137,16 +148,18 @@ export const brokerRules: readonly Rule[] = [
   }),
   brokersWhose({
     name: 'SessionLost',
+    when: 'the ZooKeeper session of a broker has expired more than `above` times within 5 minutes',
     severity: 'critical',
     forSeconds: 0,
     threshold: 0,
     read: (name, _, view) => increase(view, name, 'zookeeperExpires', minutes5),
     says: count => `lost its ZooKeeper session ${times(count)} in five minutes`,
     advice:
-      'The cluster took the broker for dead, and its partitions got other leaders. Look for pauses of the broker, and at its network to the coordination servers.',
+      'The cluster took the broker for dead, and its partitions got other leaders. Look for pauses of the broker, and at its network to the ZooKeeper servers.',
   }),
   rule({
     name: 'TwoControllers',
+    when: 'more than one broker reports that it is the active controller',
     severity: 'critical',
     // A controller that was replaced notices that when it next asks ZooKeeper.
     forSeconds: 60,

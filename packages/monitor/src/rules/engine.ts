@@ -1,5 +1,14 @@
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
-import { firingAlerts, type HashOf, type OpenAlerts, openAccordingTo, step } from './lifecycle.ts'
+import { dictionary } from './dictionary.ts'
+import {
+  alertsIn,
+  type Moment,
+  type OpenAlert,
+  type OpenAlerts,
+  openAccordingTo,
+  sinceOf,
+  step,
+} from './lifecycle.ts'
 import type { Rule } from './rule.ts'
 import { rules } from './rules.ts'
 import {
@@ -7,113 +16,120 @@ import {
   applyGroup,
   applyLog,
   applyMetrics,
-  emptyView,
-  type ReceiverTrouble,
+  isServing,
+  type OwnHealth,
+  sampleTimes,
   type View,
+  viewFrom,
 } from './view.ts'
 
-/** The whole state of the engine, saved together with the offsets at which it was reached. */
+/** The whole state of the engine, as it is saved. */
 export interface EngineState {
   view: View
   open: OpenAlerts
-  /** Time of the last evaluation, which is missing in states of earlier releases. */
-  evaluatedMs?: number
 }
 
+/** An observation of the cluster. */
+export type Sample =
+  | { kind: 'server'; record: MetricsRecord }
+  | { kind: 'brokers'; record: BrokersRecord }
+  /** null: the group was deleted. */
+  | { kind: 'group'; id: string; record: GroupRecord | null }
+  /** `ageMs`: how long ago the entry was written. */
+  | { kind: 'log'; record: LogRecord; ageMs: number }
+
+/** After a pause, the rules wait this long at most for a sample of every source. */
+const warmUpMs = 10_000
+/** Alerts that were adopted stay open at least this long: enough to sample every consumer group. */
+const adoptedMs = 30_000
+
 /**
- * Verdicts about groups that follow one another more closely are evaluated together. Otherwise thousands of groups, each evaluated with
- * all others, would occupy the monitor for minutes.
+ * Applies the rules to samples and returns the transitions of alerts. Pure. Time comes from `advance` alone, never from a sample,
+ * so no timestamp can stop it.
  */
-const groupsTogetherMs = 500
-
-/** Long enough for a verdict about every consumer group. */
-const lookMs = 30_000
-
-/** Applies the rules to the topics: takes records and returns changes of alerts. Pure; its clock is the time in the records. */
 export class RuleEngine {
   /** May be replaced at any time. */
   rules: readonly Rule[] = rules
-  readonly #hashOf: HashOf
-  readonly #state: EngineState
-  /** Whether the rules only observe for now, and the time from which they judge. */
-  #isLooking = false
-  #judgesFromMs = 0
+  readonly state: EngineState
+  #adoptedUntilMs = 0
 
-  constructor(cluster: string, servers: readonly string[], hashOf: HashOf, saved: EngineState | null = null) {
-    this.#hashOf = hashOf
-    // An earlier release may have saved fewer things.
-    const view = { ...emptyView(cluster, servers), ...saved?.view, expected: [...servers] }
-    this.#state = { view, open: saved?.open ?? {}, evaluatedMs: saved?.evaluatedMs ?? 0 }
+  constructor(cluster: string, servers: readonly string[], saved: EngineState | null = null) {
+    this.state = { view: viewFrom(cluster, servers, saved?.view), open: dictionary(saved?.open) }
   }
 
-  get state(): EngineState {
-    return this.#state
-  }
-
-  /** The alerts that fire now. */
   get firing(): AlertRecord[] {
-    return firingAlerts(this.#state.open, this.rules, this.#hashOf)
+    return this.alerts.filter(({ state }) => state === 'firing')
   }
 
-  /**
-   * Takes up the alerts that were reported, so that the engine notices when open ones end. The rules only observe for some time
-   * first: without any data, they would resolve every alert.
-   */
-  resume(reported: readonly AlertRecord[]): void {
-    this.#state.open = openAccordingTo(reported)
-    this.#isLooking = Object.keys(this.#state.open).length > 0
+  /** Pending and firing alerts. */
+  get alerts(): AlertRecord[] {
+    return alertsIn(this.state.open, this.rules)
   }
 
-  log(record: LogRecord): AlertRecord[] {
-    // Most entries matter to no rule, and the next look at a server advances the clock.
-    return applyLog(this.#state.view, record, this.rules) ? this.#evaluate() : []
+  advance({ nowMs, wallMs }: Moment): void {
+    Object.assign(this.state.view, { nowMs, wallMs })
   }
 
-  metrics(record: MetricsRecord): AlertRecord[] {
-    applyMetrics(this.#state.view, record)
-    this.#state.view.silentSince = null
-    return this.#evaluate()
-  }
-
-  brokers(record: BrokersRecord): AlertRecord[] {
-    applyBrokers(this.#state.view, record)
-    return this.#evaluate()
-  }
-
-  /** null: the group is gone. */
-  group(id: string, record: GroupRecord | null): AlertRecord[] {
-    const { view, evaluatedMs = 0 } = this.#state
-    applyGroup(view, id, record)
-    // The next look at a server, a second later at most, covers the rest.
-    return view.nowMs - evaluatedMs < groupsTogetherMs ? [] : this.#evaluate()
-  }
-
-  /** Called when no record has arrived for too long, which no record can report. */
-  silence(nowMs: number): AlertRecord[] {
-    const { view } = this.#state
-    view.silentSince ??= view.nowMs
-    view.nowMs = Math.max(view.nowMs, nowMs)
-    return this.#evaluate()
-  }
-
-  /** Sets the problems of receivers, which are not in any topic. */
-  receivers(troubles: Readonly<Record<string, ReceiverTrouble>>): AlertRecord[] {
-    this.#state.view.receivers = troubles
-    return this.#evaluate()
-  }
-
-  #evaluate(): AlertRecord[] {
-    const { view, open } = this.#state
-    this.#state.evaluatedMs = view.nowMs
-    if (this.#isLooking) {
-      this.#isLooking = false
-      this.#judgesFromMs = view.nowMs + lookMs
-    }
-    if (view.nowMs < this.#judgesFromMs) return []
-    // Nothing was observed during a pause, so the pause does not count towards `forSeconds`.
+  /** Like `advance`, after a time in which the monitor did not run. That time counts neither for `forSeconds` nor as grace period. */
+  wake(now: Moment): void {
+    const { view, open } = this.state
+    const pauseMs = now.nowMs - view.nowMs
     for (const alert of Object.values(open))
-      if (alert.state === 'pending') alert.startsAt = Math.max(alert.startsAt, view.wokeMs)
-    const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
-    return step(open, found, view.nowMs, view.cluster, this.#hashOf)
+      if (alert.state === 'pending') alert.sinceMs = sinceOf(alert) + pauseMs
+    for (const absence of Object.values(view.presence.away)) absence.sinceMs += pauseMs
+    this.advance(now)
+    view.wokeMs = now.nowMs
   }
+
+  /** Takes over alerts that an earlier monitor reported, so that they are resolved some day. Returns those that were new. */
+  adopt(reported: readonly AlertRecord[]): AlertRecord[] {
+    const { view, open } = this.state
+    const unknown = reported.filter(
+      ({ fingerprint, state }) =>
+        !(fingerprint in open) || (state === 'firing' && open[fingerprint]!.state === 'pending'),
+    )
+    Object.assign(open, openAccordingTo(unknown, view.nowMs))
+    if (unknown.length > 0) this.#adoptedUntilMs = view.nowMs + adoptedMs
+    return unknown
+  }
+
+  /** Returns whether the rules should be evaluated soon. Most log entries matter to none. */
+  observe(sample: Sample): boolean {
+    const { view } = this.state
+    const ts = view.nowMs
+    if (sample.kind === 'log') return applyLog(view, { ...sample.record, ts: ts - sample.ageMs }, this.rules)
+    if (sample.kind === 'server') applyMetrics(view, { ...sample.record, ts })
+    else if (sample.kind === 'brokers') applyBrokers(view, { ...sample.record, ts })
+    else applyGroup(view, sample.id, sample.record && { ...sample.record, ts })
+    return true
+  }
+
+  /** Sets the problems of the monitor itself. */
+  report(own: OwnHealth): void {
+    this.state.view.own = own
+  }
+
+  /** Returns the transitions; null after a pause, while the view is still that from before it. */
+  evaluate(): AlertRecord[] | null {
+    const { view, open } = this.state
+    const isWarm = [...sampleTimes(view).values()].every(ts => ts >= view.wokeMs)
+    if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
+    const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
+    return step(open, found, view, alert => view.nowMs < this.#adoptedUntilMs || isOutOfSight(view, alert))
+  }
+}
+
+/**
+ * Whether the subject of an alert cannot be examined now. Its alert then stays open: a disk is not less full because its broker has
+ * crashed.
+ */
+function isOutOfSight(view: View, { rule, labels: { server, broker, group } }: OpenAlert): boolean {
+  if (group !== undefined) return view.groups[group]?.verdict === 'new' && rule !== 'GroupEmpty'
+  const name = server ?? broker
+  if (name === undefined) return false
+  const isServer = view.expected.includes(name)
+  const isWatched = isServer || view.brokers?.brokers.some(({ id }) => `broker-${id}` === name)
+  if (isWatched !== true) return false
+  if (name in view.presence.away) return true
+  return isServer && rule !== 'ServerDown' && !isServing(view.servers[name])
 }

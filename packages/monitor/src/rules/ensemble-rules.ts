@@ -11,35 +11,10 @@ const restartSeconds = 30
 /** Rules about the ensemble as a whole. */
 export const ensembleRules: readonly Rule[] = [
   rule({
-    name: 'NoData',
-    severity: 'critical',
-    forSeconds: 0,
-    thresholds: { seconds: 30 },
-    advice:
-      'Other alerts cannot be trusted while this one fires. Look at the log of the monitor, then at the brokers, which store what it collects.',
-    find: (view, { seconds }) => {
-      const { silentSince, nowMs, wokeMs, servers, brokers } = view
-      if (silentSince !== null) {
-        // BrokerDown already reports the reason why nothing is stored.
-        if (brokers?.brokers.some(({ isUp }) => !isUp)) return []
-        const summary = 'The monitor is blind: no record arrives in its topics'
-        return [{ labels: { source: 'all' }, summary, value: null }]
-      }
-      const sources = view.expected.map(name => ({ name, ts: servers[name]?.ts }))
-      sources.push({ name: 'brokers', ts: brokers?.ts })
-      return sources
-        .filter(({ ts }) => ts !== undefined && nowMs - Math.max(ts, wokeMs) > seconds * 1000)
-        .map(({ name }) => ({
-          labels: { source: name },
-          summary: `Nothing is known of ${name} any more`,
-          value: null,
-        }))
-    },
-  }),
-  rule({
     name: 'ServerDown',
+    when: 'a ZooKeeper server does not answer `srvr` within 2 seconds, unless it was shut down gracefully less than `restartSeconds` seconds ago',
     severity: 'critical',
-    // Three looks without an answer: a restart that takes a second raises no alert.
+    // Three probes without an answer: a restart that takes a second raises no alert.
     forSeconds: 3,
     thresholds: { restartSeconds },
     advice:
@@ -56,6 +31,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'LeaderChanged',
+    when: 'another ZooKeeper server has become the leader, unless the former one was restarted gracefully within `restartSeconds` seconds',
     severity: 'warning',
     // The log may show a moment later that the former leader was told to stop.
     forSeconds: 1,
@@ -69,23 +45,31 @@ export const ensembleRules: readonly Rule[] = [
       // A restart after which it led again is not the reason.
       const sinceMs = Math.max(ledUntilMs, ts - limits.restartSeconds * 1000)
       if (hasRestarted(view.presence, from, sinceMs)) return []
-      return [{ labels: { from, to }, summary: `${to} leads now; before it was ${from}`, value: null }]
+      return [
+        { labels: { from, to }, summary: `ZooKeeper leader changed from ${from} to ${to}`, value: null },
+      ]
     },
   }),
   rule({
     name: 'NoLeader',
+    when: 'no server of an ensemble reports the role of leader',
     severity: 'critical',
     // An election takes a few seconds when a leader is restarted.
     forSeconds: 10,
     advice:
       'Nothing can be written. Brokers keep serving, but cannot replace a failed partition leader. Start servers until a majority is up.',
-    find: view =>
-      view.expected.length < 2 || leaders(view).length > 0 || !isComplete(view)
-        ? []
-        : [{ labels: {}, summary: 'No server leads: nothing can be written', value: 0 }],
+    find: view => {
+      const { expected, presence } = view
+      if (expected.length < 2 || leaders(view).length > 0 || !isComplete(view)) return []
+      // The ensemble may be starting together with the monitor.
+      if (expected.some(name => presence.away[name]?.isStarting && isRestarting(view, name, restartSeconds)))
+        return []
+      return [{ labels: {}, summary: 'ZooKeeper has no leader: no znode can be written', value: 0 }]
+    },
   }),
   rule({
     name: 'TwoLeaders',
+    when: 'more than one server reports the role of leader',
     severity: 'critical',
     forSeconds: 30,
     advice:
@@ -98,6 +82,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'QuorumAtRisk',
+    when: 'no more servers are serving than the quorum needs, not counting a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
     forSeconds: 3,
     thresholds: { restartSeconds },
@@ -113,12 +98,14 @@ export const ensembleRules: readonly Rule[] = [
       const returning = expected.filter(isReturning).length
       const needed = Math.floor(expected.length / 2) + 1
       if (expected.length < 3 || up + returning > needed || !isComplete(view)) return []
-      const summary = `${up} of ${expected.length} servers are up and ${needed} are needed: one more failure stops all writes`
+      const effect = up < needed ? 'the quorum is lost' : 'one more failure stops all writes'
+      const summary = `${up} of ${expected.length} servers are up and ${needed} are needed: ${effect}`
       return [{ labels: {}, summary, value: up }]
     },
   }),
   rule({
     name: 'ElectionStorm',
+    when: 'a server has taken part in at least `elections` elections within `withinSeconds` seconds',
     severity: 'critical',
     forSeconds: 0,
     // Restarting every server one after another causes up to three elections.
@@ -137,6 +124,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'FollowerBehind',
+    when: 'the zxid of a server is more than `transactions` transactions behind the newest',
     severity: 'warning',
     forSeconds: 120,
     thresholds: { transactions: 10_000 },
@@ -158,6 +146,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'FollowerNotSynced',
+    when: 'all servers answer, but the leader reports fewer synced followers than there are',
     severity: 'warning',
     forSeconds: 120,
     advice:
@@ -175,6 +164,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'FollowerLeft',
+    when: 'a follower has lost its leader at least `times` times within `withinSeconds` seconds, without an election',
     severity: 'warning',
     // The leader may turn out to have failed.
     forSeconds: 5,
@@ -199,6 +189,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'VersionsDiffer',
+    when: 'the servers report different versions',
     severity: 'info',
     forSeconds: 3_600,
     advice: 'Normal during an upgrade. Afterwards, one server was forgotten.',
@@ -210,6 +201,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'SettingsDiffer',
+    when: 'the servers report different values of `tickTime`, or different voters',
     severity: 'warning',
     forSeconds: 900,
     advice:
@@ -226,7 +218,7 @@ export const ensembleRules: readonly Rule[] = [
   }),
 ]
 
-/** Whether each server has been looked at since the start. */
+/** Whether each server has been probed since the start. */
 function isComplete(view: View): boolean {
   return view.expected.every(server => view.servers[server] !== undefined)
 }

@@ -3,11 +3,13 @@ import { Absences } from './absences.ts'
 import { Arrivals } from './arrivals.ts'
 import { Progress } from './progress.ts'
 
-/** One look at a group: its committed offsets and the ends of the partitions. */
+/** One sample of a group: its committed offsets and the ends of the partitions. */
 export interface GroupLook {
   ts: number
   members: number
   partitions: ReadonlyMap<string, Place>
+  /** The partitions of each member. */
+  assignments?: readonly (readonly string[])[]
 }
 
 export interface Place {
@@ -15,7 +17,9 @@ export interface Place {
   /** Offset of the first record that still exists. */
   start: number
   end: number
-  /** Its end at earlier times, oldest first. Only the first look needs them. */
+  /** Offset of the first record that consumers get, if transaction markers or aborted records are at `committed`. */
+  next?: number | undefined
+  /** Its end at earlier times, oldest first. Only the first sample needs them. */
   earlier?: readonly { ts: number; end: number }[]
 }
 
@@ -27,19 +31,19 @@ interface PartitionPast {
 /** Consumers commit every five seconds by default, so a shorter silence means nothing. */
 const judgedAfterMs = 25_000
 /**
- * Shortest silence after which a group can count as stuck. Java's consumers may work on one batch for this long
+ * Shortest silence after which a group or a member can count as stuck. Java's consumers may work on one batch for this long
  * (`max.poll.interval.ms`).
  */
-const groupPatienceMs = 5 * 60_000
+const minGroupGapMs = 5 * 60_000
 /** The same for one partition: a member may work on one for a long time while its others wait. */
-const partitionPatienceMs = 10 * 60_000
+const minPartitionGapMs = 10 * 60_000
 
 /**
  * Judges a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten thousand records, or a
  * minute without a commit, is normal for one group and a disaster for another.
  */
 export class GroupHistory {
-  readonly #group = new Progress(groupPatienceMs)
+  readonly #group = new Progress(minGroupGapMs)
   #partitions = new Map<string, PartitionPast>()
   #committed = new Map<string, number>()
   #firstMs: number | null = null
@@ -47,6 +51,18 @@ export class GroupHistory {
   #commitsWithoutMembers = 0
   #hadMembers = true
   readonly #absences = new Absences()
+  /** The committed offsets that do not advance, by partition. */
+  #stuck: ReadonlyMap<string, number>
+
+  /** `stuck`: what an earlier run of the monitor has found. It holds until those offsets advance. */
+  constructor(stuck: ReadonlyMap<string, number> = new Map()) {
+    this.#stuck = stuck
+  }
+
+  /** The partitions at which the group is stuck. */
+  get stuck(): string[] {
+    return [...this.#stuck.keys()]
+  }
 
   /** `oldestMs`: how long the oldest unread record has waited, at least; 0 if there is none. */
   add(look: GroupLook): { verdict: GroupVerdict; lag: number; oldestMs: number } {
@@ -59,12 +75,12 @@ export class GroupHistory {
     const known = new Map<string, PartitionPast>()
     for (const [key, place] of partitions) {
       // Retention may have deleted records that the group never read: these do not count as waiting.
-      const unread = Math.max(place.committed, place.start)
+      const unread = Math.min(place.end, Math.max(place.committed, place.start, place.next ?? 0))
       const waiting = place.end - unread
       const before = this.#committed.get(key)
       const isCommit = before !== undefined && before !== place.committed
       const partition = this.#partitions.get(key) ?? {
-        progress: new Progress(partitionPatienceMs),
+        progress: new Progress(minPartitionGapMs),
         arrivals: arrivalsSince(place, unread),
       }
       const { progress, arrivals } = partition
@@ -83,7 +99,23 @@ export class GroupHistory {
     this.#hadMembers = look.members > 0
     this.#absences.add(ts, look.members > 0)
     this.#group.add({ ts, waiting: lag, written }, hasMoved)
+    this.#stuck = new Map(this.#findStuck(look).map(key => [key, partitions.get(key)!.committed]))
     return { verdict: this.#judge(look, lag), lag, oldestMs: Math.round(oldestMs) }
+  }
+
+  #findStuck({ ts, partitions, assignments = [] }: GroupLook): string[] {
+    const isStuckMember = (keys: readonly string[]) => {
+      const own = keys.flatMap(key => this.#partitions.get(key)?.progress ?? [])
+      const waitingSinceMs = Math.min(...own.map(progress => progress.waitingSinceMs ?? ts))
+      const sinceMs = Math.max(waitingSinceMs, ...own.map(({ committedMs }) => committedMs ?? 0))
+      return ts - sinceMs > Math.max(minGroupGapMs, ...own.map(({ usualGapMs }) => usualGapMs))
+    }
+    const ofStuckMembers = new Set(assignments.filter(isStuckMember).flat())
+    return [...this.#partitions].flatMap(([key, { progress }]) => {
+      const isStill = this.#stuck.get(key) === partitions.get(key)!.committed
+      const isStuck = isStill || this.#group.isStuck || progress.isStuck || ofStuckMembers.has(key)
+      return isStuck && progress.waitingSinceMs !== null ? [key] : []
+    })
   }
 
   #judge({ ts, members }: GroupLook, lag: number): GroupVerdict {
@@ -91,9 +123,9 @@ export class GroupHistory {
     if (members === 0 && this.#absences.isUsual(ts)) return 'keeping-up'
     const isUsed = members > 0 || (this.#commitsWithoutMembers > 0 && !this.#group.isStuck)
     if (!isUsed) return 'empty'
+    if (this.#stuck.size > 0) return 'stuck'
     if (ts - this.#firstMs! < judgedAfterMs) return 'new'
     const all = [this.#group, ...[...this.#partitions.values()].map(({ progress }) => progress)]
-    if (all.some(progress => progress.isStuck)) return 'stuck'
     return all.some(progress => progress.isFallingBehind) ? 'falling-behind' : 'keeping-up'
   }
 }

@@ -1,7 +1,7 @@
 import type { BrokerStatus, GroupRecord, Severity } from '../records.ts'
 import { findingAbout, type OneOrMany } from './layout-rules.ts'
 import { isRestarting } from './presence.ts'
-import { type Finding, type Rule, rule } from './rule.ts'
+import { type Finding, fullRatio, type Rule, rule } from './rule.ts'
 import type { View } from './view.ts'
 
 /** How long a broker may be down during a restart. */
@@ -9,8 +9,8 @@ const restartSeconds = 60
 
 /** A rule about partitions in trouble: one alert for all, which names some of them. */
 function partitionsIn(
-  kind: 'offline' | 'underReplicated' | 'underMinIsr',
-  declared: Pick<Rule, 'name' | 'severity' | 'forSeconds' | 'advice'> & { says: OneOrMany },
+  kind: 'offline' | 'underReplicated' | 'underMinIsr' | 'stalled',
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & { says: OneOrMany },
 ): Rule {
   const { says, ...rest } = declared
   return rule({
@@ -18,8 +18,10 @@ function partitionsIn(
     thresholds: { restartSeconds },
     find: (view, limits) => {
       const trouble = view.brokers?.[kind]
-      if (trouble === undefined || trouble.count === 0 || isAnyRestarting(view, limits.restartSeconds))
-        return []
+      if (trouble === undefined || trouble.count === 0) return []
+      // A planned restart explains trouble that begins with it, but does not end an alert.
+      if (isAnyRestarting(view, limits.restartSeconds))
+        return [{ ...findingAbout(trouble, says), isExcused: true }]
       return [findingAbout(trouble, says)]
     },
   })
@@ -31,13 +33,20 @@ function isAnyRestarting(view: View, seconds: number): boolean {
 
 /** A rule about each broker by itself. */
 function brokersThat(
-  declared: Pick<Rule, 'name' | 'severity' | 'forSeconds' | 'advice'> & {
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
     thresholds?: { above: number }
     measure: (broker: BrokerStatus) => number
+    urgentFrom?: number
     says: (value: number, broker: BrokerStatus) => string
   },
 ): Rule {
-  const { measure, says, thresholds = { above: 0 }, ...rest } = declared
+  const {
+    measure,
+    says,
+    urgentFrom = Number.POSITIVE_INFINITY,
+    thresholds = { above: 0 },
+    ...rest
+  } = declared
   return rule({
     ...rest,
     thresholds,
@@ -46,13 +55,21 @@ function brokersThat(
         const value = measure(broker)
         if (!(value > above)) return []
         const name = `broker-${broker.id}`
-        return [{ labels: { broker: name }, summary: `${name} ${says(value, broker)}`, value }]
+        return [
+          {
+            labels: { broker: name },
+            summary: `${name} ${says(value, broker)}`,
+            value,
+            isUrgent: value >= urgentFrom,
+          },
+        ]
       }),
   })
 }
 
 function groupsThat(
   name: string,
+  when: string,
   severity: Severity,
   forSeconds: number,
   isSo: (group: GroupRecord) => boolean,
@@ -61,6 +78,7 @@ function groupsThat(
 ): Rule {
   return rule({
     name,
+    when,
     severity,
     forSeconds,
     advice,
@@ -79,6 +97,7 @@ function groupsThat(
 export const kafkaRules: readonly Rule[] = [
   rule({
     name: 'BrokerDown',
+    when: 'a broker does not answer a metadata request within 3 seconds or is not registered, unless it was shut down gracefully less than `restartSeconds` seconds ago',
     severity: 'critical',
     forSeconds: 5,
     thresholds: { restartSeconds },
@@ -88,14 +107,28 @@ export const kafkaRules: readonly Rule[] = [
       (view.brokers?.brokers ?? [])
         .map(broker => ({ ...broker, name: `broker-${broker.id}` }))
         .filter(({ isUp, name }) => !isUp && !isRestarting(view, name, limits.restartSeconds))
-        .map(({ name, holds }) => ({
+        .map(({ name, holds, error }) => ({
           labels: { broker: name },
-          summary: `${name} does not answer; it has replicas of ${holds} partitions`,
+          summary: `${name} is down${error === undefined ? '' : ` (${error})`}; it has replicas of ${holds} partitions`,
           value: 1,
         })),
   }),
   rule({
+    name: 'BrokersUnreachable',
+    when: 'no bootstrap server answers, and the monitor knows no broker yet',
+    severity: 'critical',
+    // The brokers may be starting together with the monitor.
+    forSeconds: 20,
+    advice:
+      'The monitor has never reached a broker of this cluster. Start the brokers, or check `bootstrapServers` and `client` in monitor.json.',
+    find: ({ brokers }) =>
+      brokers?.error === undefined || brokers.brokers.length > 0
+        ? []
+        : [{ labels: {}, summary: `No broker is reachable: ${brokers.error}`, value: null }],
+  }),
+  rule({
     name: 'NoController',
+    when: 'brokers are up, but none of them is the controller',
     severity: 'critical',
     forSeconds: 30,
     advice:
@@ -108,21 +141,33 @@ export const kafkaRules: readonly Rule[] = [
   }),
   partitionsIn('offline', {
     name: 'OfflinePartitions',
+    when: 'a partition has no leader that is up, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
-    forSeconds: 30,
+    forSeconds: 15,
     says: ['cannot be read or written', 'cannot be read or written'],
     advice:
       'No in-sync replica is up. Start the brokers that have them. Allow unclean.leader.election only if losing records is better than waiting.',
   }),
   partitionsIn('underMinIsr', {
     name: 'UnderMinIsr',
+    when: 'a partition has fewer live in-sync replicas than `min.insync.replicas`, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
-    forSeconds: 60,
+    forSeconds: 10,
     says: ['refuses writes with acks=all', 'refuse writes with acks=all'],
     advice: 'Fewer replicas are in sync than min.insync.replicas asks for. Start the missing brokers.',
   }),
+  partitionsIn('stalled', {
+    name: 'WritesStalled',
+    when: 'the high watermark of a partition has stayed behind its log end offset, unchanged, for 10 seconds, except during a graceful restart of up to `restartSeconds` seconds',
+    severity: 'critical',
+    forSeconds: 5,
+    says: ['does not acknowledge writes with acks=all', 'do not acknowledge writes with acks=all'],
+    advice:
+      'A follower that still counts as in sync has stopped fetching. Check the network between the brokers, and ZooKeeper, without which the leader cannot shrink the ISR.',
+  }),
   partitionsIn('underReplicated', {
     name: 'UnderReplicated',
+    when: 'a replica is down or not in sync, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'warning',
     forSeconds: 30,
     says: ['has fewer replicas in sync than it should', 'have fewer replicas in sync than they should'],
@@ -130,6 +175,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'OfflineLogDir',
+    when: 'a broker has more than `above` offline log directories',
     severity: 'critical',
     forSeconds: 0,
     measure: ({ offlineLogDirs }) => offlineLogDirs,
@@ -138,6 +184,8 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'BrokerDiskFull',
+    when: 'the used share of the fullest log directory of a broker exceeds `above` (0 to 1); at once from 0.99',
+    urgentFrom: fullRatio,
     severity: 'critical',
     forSeconds: 10,
     thresholds: { above: 0.85 },
@@ -148,6 +196,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'RecordsLost',
+    when: 'a broker reports more than `above` partitions whose log it has lost',
     severity: 'critical',
     forSeconds: 0,
     measure: ({ lostLogs }) => lostLogs,
@@ -157,6 +206,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'RequestsWait',
+    when: 'the 99th percentile of the request queue time of a broker exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 120,
     thresholds: { above: 500 },
@@ -167,6 +217,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'SlowWrites',
+    when: 'the 99th percentile of the total time of produce requests exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 300,
     thresholds: { above: 500 },
@@ -177,24 +228,28 @@ export const kafkaRules: readonly Rule[] = [
   }),
   brokersThat({
     name: 'SlowReads',
+    when: 'the 99th percentile of the local time of consumer fetches exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 300,
     thresholds: { above: 500 },
     measure: ({ fetchMs }) => fetchMs ?? 0,
     says: ms => `works ${Math.round(ms)} ms on one of a hundred reads, not counting the wait for new records`,
     advice:
-      'Consumers that read old records make the disk busy: look for a group that began anew. Otherwise look for a failing disk, or move partitions to other brokers.',
+      'Consumers that read old records make the disk busy: look for a group whose offsets were reset. Otherwise look for a failing disk, or move partitions to other brokers.',
   }),
   groupsThat(
     'ConsumerStuck',
+    'a group with a lag of more than `records` records has a member without a commit for 5 minutes, or a partition without one for 10, and for 3 times their usual gap; until 3 gaps are known, for at least 6 minutes',
     'critical',
     30,
     ({ verdict }) => verdict === 'stuck',
-    ({ lag }) => `does not move, and ${lag} records wait for it`,
+    ({ lag, stuck: [first] = [] }) =>
+      `is stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
     'A member has partitions but commits nothing. Look for a record that it fails on again and again.',
   ),
   groupsThat(
     'ConsumerFallingBehind',
+    'the lag of a group exceeds `records` records, and has grown by more than 3 % of the arriving records over several minutes',
     'warning',
     // The verdict itself takes minutes.
     60,
@@ -204,6 +259,7 @@ export const kafkaRules: readonly Rule[] = [
   ),
   rule({
     name: 'ConsumerLag',
+    when: 'a group with members has a lag of more than `records` records, or its oldest unread record has waited more than `minutes` minutes',
     severity: 'warning',
     forSeconds: 60,
     // The backlog of a consumer that reads in batches goes up and down.
@@ -226,6 +282,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   groupsThat(
     'GroupEmpty',
+    'a group with a lag of more than `records` records has had no members for longer than usual',
     'warning',
     300,
     ({ verdict }) => verdict === 'empty',
@@ -234,22 +291,24 @@ export const kafkaRules: readonly Rule[] = [
   ),
   rule({
     name: 'OffsetRewound',
+    when: 'within `withinSeconds` seconds, the committed offsets of a group went back by more than `records` records',
     severity: 'info',
     forSeconds: 0,
     thresholds: { records: 0, withinSeconds: 300 },
     advice:
-      'Its consumers read those records again. Somebody moved the group, or a consumer began anew because its offset no longer existed.',
+      'Its consumers read those records again. Somebody reset its offsets, or auto.offset.reset applied because an offset no longer existed.',
     find: ({ rewinds, nowMs }, limits) =>
       Object.entries(rewinds)
         .filter(([, { ts, records }]) => records > limits.records && nowMs - ts < limits.withinSeconds * 1000)
         .map(([group, { records }]) => ({
           labels: { group },
-          summary: `Group ${group} was moved back by ${records} records`,
+          summary: `Group ${group} was reset backwards by ${records} records`,
           value: records,
         })),
   }),
   rule({
     name: 'RebalanceStorm',
+    when: 'within `withinSeconds` seconds, a group has rebalanced more than `rebalances` times, and more than `perMember` times for each member',
     severity: 'warning',
     forSeconds: 0,
     // A deployment replaces each member, which takes up to three rebalances.
@@ -263,12 +322,13 @@ export const kafkaRules: readonly Rule[] = [
         const value = recent.length
         if (value <= Math.max(limits.rebalances, members * limits.perMember)) return []
         const minutes = limits.withinSeconds / 60
-        const summary = `Group ${group} distributed its partitions anew ${value} times in ${minutes} minutes`
+        const summary = `Group ${group} rebalanced ${value} times in ${minutes} minutes`
         return [{ labels: { group }, summary, value }]
       }),
   }),
   rule({
     name: 'TopicSilent',
+    when: 'a topic gets no record for 10 minutes, but got at least 10 in the same minutes of each of the last 6 days',
     severity: 'info',
     forSeconds: 0,
     advice:

@@ -15,7 +15,7 @@ export function findingAbout({ count, names }: Trouble, [one, many]: OneOrMany):
 /** A rule about partitions whose settings are risky, whether or not all brokers are up. */
 function partitionsWith(
   kind: 'singleCopy' | 'needAll',
-  { says, ...rest }: Pick<Rule, 'name' | 'advice'> & { says: OneOrMany },
+  { says, ...rest }: Pick<Rule, 'name' | 'when' | 'advice'> & { says: OneOrMany },
 ): Rule {
   return rule({
     ...rest,
@@ -32,6 +32,7 @@ function partitionsWith(
 export const layoutRules: readonly Rule[] = [
   partitionsWith('singleCopy', {
     name: 'SingleCopy',
+    when: 'a partition has one replica in a cluster of at least 3 brokers',
     says: [
       'is lost if one disk fails, because it has no second replica',
       'are lost if one disk fails, because they have no second replica',
@@ -41,15 +42,17 @@ export const layoutRules: readonly Rule[] = [
   }),
   partitionsWith('needAll', {
     name: 'NoSpareReplica',
+    when: '`min.insync.replicas` of a replicated partition equals its number of replicas, in a cluster of at least 3 brokers',
     says: [
-      'refuses writes with acks=all whenever a broker is away: min.insync.replicas is as high as the number of replicas',
-      'refuse writes with acks=all whenever a broker is away: min.insync.replicas is as high as the number of replicas',
+      'refuses writes with acks=all whenever a broker is down: min.insync.replicas is as high as the number of replicas',
+      'refuse writes with acks=all whenever a broker is down: min.insync.replicas is as high as the number of replicas',
     ],
     advice:
       'Each restart of a broker stops their producers. Lower min.insync.replicas of the topics to one less than their replicas, or give them one more replica.',
   }),
   rule({
     name: 'LeadersNotPreferred',
+    when: 'the share of partitions whose preferred replica is up but does not lead exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 1_800,
     thresholds: { above: 0.1 },
@@ -65,6 +68,7 @@ export const layoutRules: readonly Rule[] = [
   }),
   rule({
     name: 'LeadersUneven',
+    when: 'a broker leads at least `partitions` partitions, and more than `timesMean` times the mean',
     severity: 'info',
     forSeconds: 1_800,
     thresholds: { timesMean: 1.5, partitions: 30 },
@@ -84,6 +88,7 @@ export const layoutRules: readonly Rule[] = [
   }),
   rule({
     name: 'DisksUneven',
+    when: 'the used share of the disk of a broker exceeds `above` (0 to 1), and `timesMean` times the mean',
     severity: 'info',
     forSeconds: 1_800,
     thresholds: { timesMean: 1.5, above: 0.5 },

@@ -1,126 +1,155 @@
-import type { AlertRecord, AlertState } from '../records.ts'
+import type { AlertRecord, AlertState, Severity } from '../records.ts'
+import { type Dictionary, dictionary } from './dictionary.ts'
+import { hashOf } from './hash.ts'
 import type { Finding, Rule } from './rule.ts'
 
-/** An alert that is not over. Plain data, so that it can be saved. */
+/** One instant on both clocks. */
+export interface Moment {
+  /** Rule time, which follows the monitor's monotonic clock. All durations are measured in it. */
+  nowMs: number
+  /** Wall time, for timestamps that leave the monitor. */
+  wallMs: number
+}
+
+/** An alert that is not over, as it is saved. Optional fields are missing in the state of earlier releases. */
 export interface OpenAlert {
   rule: string
   labels: Record<string, string>
   state: 'pending' | 'firing'
+  /** Wall times. */
   startsAt: number
   firedAt: number | null
-  /** Time of the last finding. Earlier releases left it out. */
+  /** Rule times of the first and of the latest finding. */
+  sinceMs?: number
   foundAt?: number
-  /** The latest summary. */
+  /** From the latest finding. */
   summary: string
+  value?: number | null
+  /** The severity with which it fired, so that its resolution reaches the same receivers. */
+  severity?: Severity
 }
 
-export type OpenAlerts = Record<string, OpenAlert>
+/** By fingerprint. */
+export type OpenAlerts = Dictionary<OpenAlert>
 
-/** Replaces a rule that was switched off while its alert was open. */
-const retired = { severity: 'info', forSeconds: 0, keepSeconds: 0, advice: '' } as const
+/** Replaces a rule that was disabled while its alert was open. */
+const retired = { severity: 'info', advice: '' } as const
 
-/** Returns the same hash for the same text on every run. */
-export type HashOf = (text: string) => string
+export function sinceOf({ sinceMs, startsAt }: OpenAlert): number {
+  return sinceMs ?? startsAt
+}
 
 /**
  * inactive → pending → firing → resolved: compares the findings of the rules with the open alerts. Returns the transitions and
- * updates `open`. Deterministic; `nowMs` is the time in the records, so that reading the same records again gives the same
- * transitions with the same ids.
+ * updates `open`. A firing alert without a finding stays open while `isUnknown` says that nobody can tell.
  */
 export function step(
   open: OpenAlerts,
   found: readonly { rule: Rule; findings: readonly Finding[] }[],
-  nowMs: number,
-  cluster: string,
-  hashOf: HashOf,
+  { nowMs, wallMs, cluster }: Moment & { cluster: string },
+  isUnknown: (alert: OpenAlert) => boolean = () => false,
 ): AlertRecord[] {
   const transitions: AlertRecord[] = []
   const seen = new Set<string>()
   for (const { rule, findings } of found) {
-    for (const finding of findings) {
-      const labels = { cluster, ...finding.labels }
+    for (const { labels: own, summary, value, isExcused, isUrgent } of findings) {
+      const labels = { cluster, ...own }
       const fingerprint = hashOf(`${rule.name} ${JSON.stringify(Object.entries(labels).sort())}`)
+      if (isExcused && open[fingerprint]?.state !== 'firing') continue
       seen.add(fingerprint)
-      const alert: OpenAlert = open[fingerprint] ?? {
+      const isNew = !(fingerprint in open)
+      open[fingerprint] ??= {
         rule: rule.name,
         labels,
         state: 'pending',
-        startsAt: nowMs,
+        startsAt: wallMs,
+        sinceMs: nowMs,
         firedAt: null,
-        summary: '',
+        summary,
       }
-      const isNew = open[fingerprint] === undefined
-      open[fingerprint] = alert
-      alert.summary = finding.summary
-      alert.foundAt = nowMs
-      if (alert.state === 'pending' && nowMs - alert.startsAt >= rule.forSeconds * 1000) {
-        alert.state = 'firing'
-        alert.firedAt = nowMs
-        transitions.push(transition(fingerprint, alert, 'firing', rule, finding, nowMs, hashOf))
-      } else if (isNew) {
-        transitions.push(transition(fingerprint, alert, 'pending', rule, finding, nowMs, hashOf))
-      }
+      const alert = Object.assign(open[fingerprint], { summary, value, foundAt: nowMs })
+      const isDue =
+        alert.state === 'pending' && (isUrgent || nowMs - sinceOf(alert) >= rule.forSeconds * 1000)
+      if (isDue) Object.assign(alert, { state: 'firing', firedAt: wallMs, severity: rule.severity })
+      if (isDue || isNew) transitions.push(recordOf(fingerprint, alert, alert.state, rule, wallMs))
     }
   }
   for (const [fingerprint, alert] of Object.entries(open)) {
     if (seen.has(fingerprint)) continue
-    const rule = found.find(one => one.rule.name === alert.rule)?.rule ?? { ...retired, name: alert.rule }
-    const { keepSeconds = 0 } = rule
+    const rule = found.find(one => one.rule.name === alert.rule)?.rule
     alert.foundAt ??= nowMs
-    if (alert.state === 'firing' && nowMs - alert.foundAt < keepSeconds * 1000) continue
+    const isKept =
+      rule !== undefined && (nowMs - alert.foundAt < (rule.keepSeconds ?? 0) * 1000 || isUnknown(alert))
+    if (alert.state === 'firing' && isKept) continue
     delete open[fingerprint]
-    const state: AlertState = alert.state === 'firing' ? 'resolved' : 'inactive'
-    const finding = { labels: alert.labels, summary: alert.summary, value: null }
-    transitions.push(transition(fingerprint, alert, state, rule, finding, nowMs, hashOf))
+    const state = alert.state === 'firing' ? 'resolved' : 'inactive'
+    transitions.push(recordOf(fingerprint, { ...alert, value: null }, state, rule ?? retired, wallMs))
   }
   return transitions
 }
 
-/** The alerts that fire, each as it was reported when it began to fire. */
-export function firingAlerts(open: OpenAlerts, rules: readonly Rule[], hashOf: HashOf): AlertRecord[] {
-  return Object.entries(open).flatMap(([fingerprint, alert]) => {
-    const rule = rules.find(({ name }) => name === alert.rule)
-    if (alert.state !== 'firing' || rule === undefined) return []
-    const finding = { labels: alert.labels, summary: alert.summary, value: null }
-    return [transition(fingerprint, alert, 'firing', rule, finding, alert.firedAt!, hashOf)]
-  })
+/** The open alerts, each with the id of its latest transition and its latest summary. */
+export function alertsIn(open: OpenAlerts, rules: readonly Rule[]): AlertRecord[] {
+  const byName = new Map(rules.map(rule => [rule.name, rule]))
+  return Object.entries(open).map(([fingerprint, alert]) =>
+    recordOf(
+      fingerprint,
+      alert,
+      alert.state,
+      byName.get(alert.rule) ?? retired,
+      alert.firedAt ?? alert.startsAt,
+    ),
+  )
 }
 
 /** Rebuilds the open alerts from the reported ones, for a monitor that has lost its own state. */
-export function openAccordingTo(reported: readonly AlertRecord[]): OpenAlerts {
-  const open: OpenAlerts = {}
-  for (const { fingerprint, rule, labels, state, startsAt, firedAt, annotations } of reported)
+export function openAccordingTo(reported: readonly AlertRecord[], nowMs: number): OpenAlerts {
+  const open: OpenAlerts = dictionary()
+  for (const { fingerprint, rule, labels, state, startsAt, firedAt, severity, annotations } of reported)
     if (state === 'firing' || state === 'pending')
-      open[fingerprint] = { rule, labels, state, startsAt, firedAt, summary: annotations.summary }
+      open[fingerprint] = {
+        rule,
+        labels,
+        state,
+        startsAt,
+        firedAt,
+        severity,
+        sinceMs: nowMs,
+        summary: annotations.summary,
+      }
   return open
 }
 
-function transition(
+/** The resolution of an alert that fires. */
+export function resolutionOf(alert: AlertRecord, wallMs: number): AlertRecord {
+  const id = idOf(alert.fingerprint, alert.startsAt, 'resolved')
+  return { ...alert, id, state: 'resolved', value: null, ts: wallMs, endsAt: wallMs }
+}
+
+function idOf(fingerprint: string, startsAt: number, state: AlertState): string {
+  return hashOf(`${fingerprint} ${startsAt} ${state}`)
+}
+
+function recordOf(
   fingerprint: string,
   alert: OpenAlert,
   state: AlertState,
-  rule: Pick<Rule, 'name' | 'severity' | 'advice'>,
-  finding: Finding,
-  nowMs: number,
-  hashOf: HashOf,
+  { severity, advice }: Pick<Rule, 'severity' | 'advice'>,
+  wallMs: number,
 ): AlertRecord {
-  const isOver = state === 'resolved' || state === 'inactive'
+  const { rule, labels, summary, value = null, startsAt, firedAt } = alert
   return {
-    id: hashOf(`${fingerprint} ${alert.startsAt} ${state}`),
+    id: idOf(fingerprint, startsAt, state),
     fingerprint,
-    rule: rule.name,
+    rule,
     state,
-    severity: rule.severity,
-    labels: alert.labels,
-    annotations: {
-      summary: finding.summary,
-      advice: rule.advice,
-      runbook: `docs/alerts.md#${rule.name.toLowerCase()}`,
-    },
-    value: finding.value,
-    ts: nowMs,
-    startsAt: alert.startsAt,
-    firedAt: alert.firedAt,
-    endsAt: isOver ? nowMs : null,
+    severity: alert.severity ?? severity,
+    labels,
+    annotations: { summary, advice, runbook: `docs/alerts.md#${rule.toLowerCase()}` },
+    value,
+    ts: wallMs,
+    startsAt,
+    firedAt,
+    endsAt: state === 'resolved' || state === 'inactive' ? wallMs : null,
   }
 }

@@ -2,6 +2,8 @@ import type { LogRecord, Severity } from '../records.ts'
 
 /** Raises an alert when a server logs many entries of one kind within a time. */
 export interface LogPattern {
+  /** Describes the entries that match, for the documentation. */
+  entry: string
   severity: Severity
   /** Time for which that must last; zero if missing. */
   forSeconds?: number
@@ -33,6 +35,7 @@ export function statementsOf({ message: said, stack = '' }: LogRecord): string[]
 /** ZooKeeper's messages that deserve an alert, as Apache's servers write them. */
 export const logPatterns: Readonly<Record<string, LogPattern>> = {
   FsyncSlow: {
+    entry: '"fsync-ing the write ahead log"',
     severity: 'warning',
     atLeast: 1,
     withinSeconds: 60,
@@ -42,6 +45,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'A write to disk took longer than fsync.warningthresholdms, and every client waited for it. Put the transaction log (dataLogDir) on a disk of its own.',
   },
   SessionExpiryBurst: {
+    entry: '"Expiring session"',
     severity: 'warning',
     atLeast: 3,
     withinSeconds: 60,
@@ -51,6 +55,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Clients have not been heard from for their session timeout. Either they stall (garbage collection, overload) or the network does.',
   },
   TooManyConnections: {
+    entry: '"Too many connections"',
     severity: 'warning',
     atLeast: 1,
     withinSeconds: 60,
@@ -60,6 +65,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'One address has as many connections as maxClientCnxns allows. Look for a client that opens sessions without closing them, or raise the limit.',
   },
   PeerLinkDown: {
+    entry: '"Cannot open channel to" or "Connection broken for id"',
     severity: 'warning',
     // While a server restarts, the other servers log this, too.
     forSeconds: 60,
@@ -71,10 +77,12 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Servers need each other at their election and quorum ports. Start the server that is named, or look at the network between the two.',
   },
   QuorumLost: {
+    entry: '"Shutdown called" for lack of followers',
     severity: 'critical',
     // When a whole ensemble is stopped, its leader logs this, too, before it ends.
     isAboutThisRun: true,
-    forSeconds: 3,
+    // By then it is known whether the followers were stopped.
+    forSeconds: 6,
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/^Shutdown called\..*([Nn]ot sufficient|[Nn]o quorum|quorum is lost)/),
@@ -83,6 +91,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Writes stopped until another leader was elected. Find out why the followers left: their logs say.',
   },
   ElectionNoise: {
+    entry: '"Have smaller server identifier"',
     severity: 'info',
     atLeast: 100,
     withinSeconds: 60,
@@ -92,6 +101,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'A few of these belong to every election. So many mean that two servers connect to each other again and again: compare their server lists.',
   },
   ClientAhead: {
+    entry: '"Refusing session … as it has seen zxid"',
     severity: 'critical',
     // A server that has just started lags for a moment, and its clients move on.
     forSeconds: 60,
@@ -104,6 +114,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'If all servers refuse them, the ensemble has lost data: do not delete anything, and compare the newest zxid of every server. If it is only this one, it is far behind the others.',
   },
   LogTruncated: {
+    entry: '"Truncating log to get in sync"',
     severity: 'info',
     atLeast: 1,
     withinSeconds: 300,
@@ -112,7 +123,10 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     advice: 'Normal after a leader failed in the middle of a write. The writes were never acknowledged.',
   },
   DataUnreadable: {
+    entry: '"Severe unrecoverable error", "Unable to load database" or "invalid snapshot"',
     severity: 'critical',
+    // The server exits, and one notification reports both.
+    forSeconds: 2,
     atLeast: 1,
     withinSeconds: 300,
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),
@@ -121,6 +135,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'A file in dataDir is damaged or missing. Keep a copy, then see "Damaged data" in docs/operations.md.',
   },
   DigestMismatch: {
+    entry: '"Digests are not matching"',
     severity: 'critical',
     atLeast: 1,
     withinSeconds: 300,
@@ -130,6 +145,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'The replicas have diverged. Stop this server, move its dataDir away, and start it: it copies everything from the leader.',
   },
   ProcessPause: {
+    entry: '"Detected pause in JVM or host machine"',
     severity: 'warning',
     atLeast: 1,
     withinSeconds: 60,
@@ -139,14 +155,16 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Sessions expire when a server stands still. Look for garbage collection, swapping, or a busy host.',
   },
   AuthenticationFailures: {
+    entry: '"failed to SASL authenticate"',
     severity: 'warning',
     atLeast: 5,
     withinSeconds: 60,
     matches: message(/failed to SASL authenticate/),
-    says: count => `refused ${count} logins in the last minute`,
+    says: count => `had ${count} authentication failures in the last minute`,
     advice: 'A client has the wrong password or ticket, or somebody is guessing. The log names the address.',
   },
   QuotaExceeded: {
+    entry: '"Quota exceeded"',
     severity: 'warning',
     atLeast: 1,
     withinSeconds: 60,
@@ -156,6 +174,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'A path holds more znodes or bytes than its quota allows. Delete some, or raise it with setquota in zkCli.sh.',
   },
   ForeignBytes: {
+    entry: '"Len error"',
     severity: 'warning',
     atLeast: 10,
     withinSeconds: 60,
@@ -165,6 +184,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
       'Something else than a ZooKeeper client connects to the client port, such as a port scanner or a misconfigured load balancer.',
   },
   ErrorBurst: {
+    entry: 'an entry of level ERROR or FATAL',
     severity: 'warning',
     atLeast: 5,
     withinSeconds: 60,

@@ -12,6 +12,7 @@ export function logRule(name: string, pattern: LogPattern): Rule {
   const { severity, advice, forSeconds = 0, atLeast, withinSeconds, isAboutThisRun, says, matches } = pattern
   return rule({
     name,
+    when: `a server or broker has logged ${pattern.entry} at least \`atLeast\` times within \`withinSeconds\` seconds`,
     severity,
     advice,
     forSeconds,

@@ -6,6 +6,7 @@ import { type Rule, rule } from './rule.ts'
 export const noveltyRules: readonly Rule[] = [
   rule({
     name: 'NewError',
+    when: 'after `learnedHours` hours of learning, a new kind of error was logged within `withinSeconds` seconds, and at least `settledSeconds` seconds after the last restart',
     severity: 'info',
     // If the error follows from the failure or the restart of a server, that is known by then.
     forSeconds: 15,
@@ -34,6 +35,7 @@ export const noveltyRules: readonly Rule[] = [
   }),
   rule({
     name: 'Unusual',
+    when: 'the log entries of one kind, or the requests to a server, in one minute exceed twice the usual maximum, at least `settledSeconds` seconds after the last restart',
     severity: 'info',
     forSeconds: 0,
     advice:

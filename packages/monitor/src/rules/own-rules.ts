@@ -82,13 +82,23 @@ export function ruleFrom(name: string, own: OwnRule): Rule {
     const { log, times: atLeast, withinSeconds } = own
     return logRule(name, {
       ...{ severity, forSeconds, advice, atLeast, withinSeconds },
+      entry: String(log),
       matches: record => statementsOf(record).some(text => log.test(text)),
       says: (count, last) =>
         `logged this ${count === 1 ? 'once' : `${count} times`} in ${withinSeconds} s: ${last}`,
     })
   }
   const { keepSeconds } = own
-  return { name, severity, forSeconds, keepSeconds, advice, thresholds: {}, find: view => findIn(view, own) }
+  return {
+    name,
+    when: 'as alerts.json says',
+    severity,
+    forSeconds,
+    keepSeconds,
+    advice,
+    thresholds: {},
+    find: view => findIn(view, own),
+  }
 }
 
 function findIn(view: View, own: Exclude<OwnRule, { log: RegExp }>): Finding[] {
@@ -115,7 +125,7 @@ function findIn(view: View, own: Exclude<OwnRule, { log: RegExp }>): Finding[] {
 
 function inServers(view: View, name: string, own: Limits): Finding[] {
   const servers = serving(view)
-  const isKnown = servers.some(({ values }) => values[name] !== undefined)
+  const isKnown = servers.some(({ values }) => Object.hasOwn(values, name))
   // A misspelt rule would never fire. Some values only the leader has, so all must be there.
   if (servers.length === view.expected.length && !isKnown) {
     const similar = nearest(name, Object.keys(servers[0]!.values))
@@ -123,7 +133,7 @@ function inServers(view: View, name: string, own: Limits): Finding[] {
     return [{ labels: { value: name }, summary: `No server has the value ${name}${hint}`, value: null }]
   }
   return servers.flatMap(({ server, values }) =>
-    beyond(own, { server }, `${server}: ${name}`, values[name] ?? null),
+    beyond(own, { server }, `${server}: ${name}`, Object.hasOwn(values, name) ? values[name]! : null),
   )
 }
 

@@ -1,100 +1,155 @@
 import type { BrokerStatus, LogRecord, MetricsRecord } from '../records.ts'
+import { type Dictionary, dictionary } from './dictionary.ts'
 
-/** Which servers and brokers are away, and whether this may be a clean restart. By name; plain data. */
-export interface Presence {
-  away: Record<string, { sinceMs: number; isRestart: boolean }>
-  /** Time at which each last logged that it was told to stop. */
-  stops: Record<string, number>
-  /** Time at which each was last seen to be back, and whether that was a clean restart. */
-  starts: Record<string, { ts: number; isRestart: boolean }>
-  /** Servers and brokers whose log the monitor reads. */
-  logged: Record<string, true>
-  /**
-   * The process of each server, as of the last look with numbers. A server tells none while it looks for a leader, or if it dies during
-   * the look. Missing in states of earlier releases.
-   */
-  processes?: Record<string, { startedMs: number; isVivarium: boolean }>
+interface Absence {
+  sinceMs: number
+  /** Whether it began with a graceful shutdown. */
+  isRestart: boolean
+  /** Whether it has been down since the monitor started, or has logged its start since. */
+  isStarting?: boolean
 }
 
-/** Longest time that a process may need to stop. */
+/** Which servers and brokers are down, and whether that may be a planned restart. By name. */
+export interface Presence {
+  away: Dictionary<Absence>
+  /** When the running process logged that it is shutting down. Removed when its successor is up. */
+  stops: Dictionary<number>
+  /** When each was last seen to be back, and whether that was a planned restart. */
+  starts: Dictionary<{ ts: number; isRestart: boolean }>
+  /** Servers and brokers whose log the monitor reads. */
+  logged: Dictionary<true>
+  /** The process of each server, as of the last sample with values. A server reports none during an election. */
+  processes: Dictionary<{ startedMs: number; isVivarium: boolean }>
+  /** Brokers that have led a partition since they were last down. */
+  hasLed: Dictionary<true>
+}
+
+export function presenceFrom(saved: Partial<Presence> = {}): Presence {
+  return {
+    away: dictionary(saved.away),
+    stops: dictionary(saved.stops),
+    starts: dictionary(saved.starts),
+    logged: dictionary(saved.logged),
+    processes: dictionary(saved.processes),
+    hasLed: dictionary(saved.hasLed),
+  }
+}
+
+/** Longest time that a graceful shutdown may take. */
 const stoppingMs = 5 * 60_000
-/** Messages of Vivarium's coordination servers and of all brokers. Apache's coordination servers log nothing when they stop. */
+/** Grace period of a process that is starting: together with the monitor, or according to its log. */
+const startingMs = 12_000
+/** Grace period while several of a kind are down. */
+const togetherMs = 4_000
+/** Messages of Vivarium's ZooKeeper servers and of all brokers. Apache's ZooKeeper servers log nothing when they stop. */
 const stopping = /^Stopping: SIG|^shutting down: shutdown$|^\[KafkaServer id=\d+\] shutting down/
+const started = /^\[KafkaServer id=\d+\] started/
 
 /** Only Vivarium's servers have this value. */
 const ownValue = 'event_loop_heap_used'
 
-export function noteStop(presence: Presence, { server, message, ts }: LogRecord): void {
+/** Returns whether the entry announces a graceful shutdown. */
+export function noteLogEntry(presence: Presence, { server, message, ts }: LogRecord): boolean {
   presence.logged[server] = true
-  if (!stopping.test(message)) return
-  presence.stops[server] = ts
   const absence = presence.away[server]
-  if (absence !== undefined) absence.isRestart = true
+  // The restart is over, even if no probe sees the broker before it crashes.
+  if (started.test(message)) {
+    delete presence.stops[server]
+    if (absence !== undefined && absence.sinceMs < ts)
+      presence.away[server] = { sinceMs: ts, isRestart: false, isStarting: true }
+  }
+  if (!stopping.test(message)) return false
+  presence.stops[server] = ts
+  // The log is read a moment after the probe has failed. An entry from long before belongs to an earlier process.
+  if (absence !== undefined && absence.sinceMs - ts < stoppingMs) absence.isRestart = true
+  return true
 }
 
-/** `before`: the look before this one. */
+/** `before`: the previous sample of this server. `isFirst`: there was none since the monitor started. */
 export function followServer(
   presence: Presence,
   record: MetricsRecord,
   before: MetricsRecord | undefined,
+  isFirst: boolean,
 ): void {
   const { server, ts, role, values } = record
-  presence.processes ??= {}
   const { startedMs = 0, isVivarium = false } = presence.processes[server] ?? {}
   if ('uptime' in values || ownValue in values)
     presence.processes[server] = { startedMs: ts - (values.uptime ?? ts), isVivarium: ownValue in values }
-  const saysWhenItStops = presence.logged[server] === true && isVivarium
-  // A stop before the start of this process says nothing about its end.
-  const isToldToStop = wasToldToStop(presence, server, ts) && presence.stops[server]! >= startedMs
-  const isRestart = isToldToStop || !saysWhenItStops
+  const announcesStops = presence.logged[server] === true && isVivarium
+  const isAnnounced = isStopping(presence, server, ts) && presence.stops[server]! >= startedMs
+  const isRestart = isAnnounced || !announcesStops
   if (role === 'down') {
-    presence.away[server] ??= { sinceMs: ts, isRestart }
+    presence.away[server] ??= {
+      sinceMs: ts,
+      isRestart: isRestart && !(isFirst && !isAnnounced),
+      isStarting: isFirst,
+    }
     return
   }
-  // A server that was down for less than the time between two looks shows a lower uptime.
+  // A server that was down for less than the time between two probes shows a lower uptime.
   const isNewProcess = (values.uptime ?? Number.POSITIVE_INFINITY) < (before?.values.uptime ?? 0)
-  if (server in presence.away || isNewProcess)
-    presence.starts[server] = { ts, isRestart: presence.away[server]?.isRestart ?? isRestart }
-  delete presence.away[server]
+  if (server in presence.away || isNewProcess) noteReturn(presence, server, ts, isRestart)
 }
 
-export function followBroker(presence: Presence, { id, isUp, leads }: BrokerStatus, ts: number): void {
-  const name = `broker-${id}`
-  if (isUp) {
-    const absence = presence.away[name]
-    if (absence !== undefined) presence.starts[name] = { ts, isRestart: absence.isRestart }
-    delete presence.away[name]
+export function followBroker(presence: Presence, broker: BrokerStatus, ts: number, isFirst: boolean): void {
+  const name = `broker-${broker.id}`
+  if (broker.isUp) {
+    if (name in presence.away) noteReturn(presence, name, ts, false)
+    if (broker.leads > 0) presence.hasLed[name] = true
     return
   }
-  // A broker hands over its partitions before it stops. If its log is not known, that is the only sign.
-  const isCrash = presence.logged[name] === true || leads > 0
-  presence.away[name] ??= { sinceMs: ts, isRestart: wasToldToStop(presence, name, ts) || !isCrash }
+  // Without its log, the only sign of a graceful shutdown is that the broker has handed over its partitions.
+  const hasHandedOver =
+    !(name in presence.logged) && name in presence.hasLed && broker.leads === 0 && !isFirst
+  const isRestart = isStopping(presence, name, ts) || hasHandedOver
+  presence.away[name] ??= { sinceMs: ts, isRestart, isStarting: isFirst }
+  delete presence.hasLed[name]
 }
 
-function wasToldToStop({ stops }: Presence, name: string, ts: number): boolean {
-  return ts - (stops[name] ?? 0) < stoppingMs
+function noteReturn({ away, starts, stops }: Presence, name: string, ts: number, isRestart: boolean): void {
+  const absence = away[name]
+  starts[name] = { ts, isRestart: absence === undefined ? isRestart : isPlanned(absence) }
+  delete away[name]
+  delete stops[name]
 }
 
-/** Whether a server or broker has been away for less than `seconds`, probably because it is being restarted. */
-export function isRestarting(
-  view: { presence: Presence; nowMs: number },
-  name: string,
-  seconds: number,
-): boolean {
-  const absence = view.presence.away[name]
-  return absence?.isRestart === true && view.nowMs - absence.sinceMs < seconds * 1000
+function isPlanned({ isRestart, isStarting }: Absence): boolean {
+  return isRestart || isStarting === true
 }
 
-/** Whether a server or broker has come back from a clean restart since `sinceMs`. */
+function isStopping({ stops }: Presence, name: string, ts: number): boolean {
+  return name in stops && ts - stops[name]! < stoppingMs
+}
+
+interface Present {
+  presence: Presence
+  nowMs: number
+  /** Names of the ZooKeeper servers. */
+  expected: readonly string[]
+}
+
+/**
+ * Whether a server or broker is down within the grace period of a planned restart. A rolling restart takes down one at a time, so
+ * the period is short if another of its kind is down, too.
+ */
+export function isRestarting({ presence, nowMs, expected }: Present, name: string, seconds: number): boolean {
+  const absence = presence.away[name]
+  if (absence === undefined || !isPlanned(absence)) return false
+  const isPeer = (other: string) => other !== name && expected.includes(other) === expected.includes(name)
+  const isAlone = !Object.keys(presence.away).some(isPeer)
+  const restartMs = absence.isRestart ? (isAlone ? seconds * 1000 : togetherMs) : 0
+  const graceMs = Math.min(seconds * 1000, Math.max(restartMs, absence.isStarting ? startingMs : 0))
+  return nowMs - absence.sinceMs < graceMs
+}
+
+/** Whether a server or broker has come back from a planned restart since `sinceMs`. */
 export function hasRestarted({ starts }: Presence, name: string, sinceMs: number): boolean {
   const start = starts[name]
   return start?.isRestart === true && start.ts >= sinceMs
 }
 
-/** Whether any server or broker is away, or has started in the last `seconds`. Logs contain many rare entries then. */
-export function isUnsettled(
-  { presence: { away, starts }, nowMs }: { presence: Presence; nowMs: number },
-  seconds: number,
-): boolean {
+/** Whether any server or broker is down, or has started in the last `seconds`. Logs contain many rare entries then. */
+export function isUnsettled({ presence: { away, starts }, nowMs }: Present, seconds: number): boolean {
   return Object.keys(away).length > 0 || Object.values(starts).some(({ ts }) => nowMs - ts < seconds * 1000)
 }

@@ -1,55 +1,63 @@
 import { Backlog, type Point } from './backlog.ts'
 
-/** A silence is unusual if it is longer than the longest pause between commits by this factor. */
+/** A gap between commits is unusual if it is longer than the longest usual one by this factor. */
 const tolerance = 3
-/** With fewer pauses between commits, their usual length is unknown. */
-const knownPauses = 3
-/** While that length is unknown, a silence must last this long. */
-const unknownPauseMs = 15 * 60_000
+/** With fewer gaps between commits, their usual length is unknown. */
+const knownGaps = 3
+/** While that length is unknown, a gap must last this long: a minute more than Java's default `max.poll.interval.ms`. */
+const unknownGapMs = 6 * 60_000
 
 /** Judges a group, or one of its partitions, by the rhythm of its own commits. */
 export class Progress {
-  readonly #patienceMs: number
+  readonly #minGapMs: number
   readonly #backlog = new Backlog()
-  #hasCommitted = false
+  /** Time of the last commit; null if none was seen. */
+  committedMs: number | null = null
   /** Time since which records have waited without a commit; null while no records wait. */
-  #waitingSinceMs: number | null = null
-  #longestPauseMs = 0
-  #pauses = 0
+  waitingSinceMs: number | null = null
+  #longestGapMs = 0
+  /** The last gap that counted as stuck. It becomes usual only if it happens again. */
+  #outlierMs = 0
+  #gaps = 0
   #nowMs = 0
 
-  /** `patienceMs`: a shorter silence never counts, however frequent the commits were before. */
-  constructor(patienceMs: number) {
-    this.#patienceMs = patienceMs
+  /** `minGapMs`: a shorter gap never counts, however frequent the commits were before. */
+  constructor(minGapMs: number) {
+    this.#minGapMs = minGapMs
   }
 
   add(now: Point, isCommit: boolean): void {
     const { ts, waiting } = now
     this.#nowMs = ts
     if (isCommit) {
-      // The length of the pause before the first commit is unknown.
-      if (this.#hasCommitted) {
-        // If nothing waited at the last look, the new records were read at once.
-        this.#longestPauseMs = Math.max(this.#longestPauseMs, ts - (this.#waitingSinceMs ?? ts))
-        this.#pauses++
-      }
-      this.#hasCommitted = true
+      // If nothing waited at the last sample, the new records were read at once.
+      this.#learn(ts - (this.waitingSinceMs ?? ts))
+      this.committedMs = ts
       this.#backlog.add(now)
     }
     if (waiting === 0) {
-      this.#waitingSinceMs = null
+      this.waitingSinceMs = null
       this.#backlog.clear()
-    } else if (isCommit) this.#waitingSinceMs = ts
-    else this.#waitingSinceMs ??= ts
+    } else if (isCommit) this.waitingSinceMs = ts
+    else this.waitingSinceMs ??= ts
+  }
+
+  #learn(gapMs: number): void {
+    const isOutlier = gapMs > Math.max(this.#minGapMs, this.usualGapMs)
+    this.#longestGapMs = Math.max(this.#longestGapMs, isOutlier ? Math.min(gapMs, this.#outlierMs) : gapMs)
+    if (isOutlier) this.#outlierMs = gapMs
+    // The gap before the first commit may have begun earlier.
+    if (this.committedMs !== null) this.#gaps++
+  }
+
+  /** The longest gap between commits that is no surprise. */
+  get usualGapMs(): number {
+    return Math.max(this.#gaps < knownGaps ? unknownGapMs : 0, this.#longestGapMs * tolerance)
   }
 
   get isStuck(): boolean {
-    if (this.#waitingSinceMs === null) return false
-    const usualMs = Math.max(
-      this.#pauses < knownPauses ? unknownPauseMs : 0,
-      this.#longestPauseMs * tolerance,
-    )
-    return this.#nowMs - this.#waitingSinceMs > Math.max(this.#patienceMs, usualMs)
+    if (this.waitingSinceMs === null) return false
+    return this.#nowMs - this.waitingSinceMs > Math.max(this.#minGapMs, this.usualGapMs)
   }
 
   get isFallingBehind(): boolean {

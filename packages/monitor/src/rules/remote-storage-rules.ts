@@ -3,6 +3,7 @@ import { type Rule, rule } from './rule.ts'
 export const remoteStorageRules: readonly Rule[] = [
   rule({
     name: 'RemoteStorageStalled',
+    when: 'a broker has failed to copy segments to remote storage for more than `aboveSeconds` seconds',
     severity: 'critical',
     forSeconds: 0,
     thresholds: { aboveSeconds: 300 },
@@ -16,5 +17,39 @@ export const remoteStorageRules: readonly Rule[] = [
         const summary = `${broker} has not been able to use remote storage for ${minutes} minutes`
         return [{ labels: { broker }, summary, value: remoteStalledSeconds }]
       }),
+  }),
+  rule({
+    name: 'RemoteStorageReadsFailing',
+    when: 'a broker has failed to read from remote storage for more than `aboveSeconds` seconds',
+    severity: 'critical',
+    forSeconds: 0,
+    thresholds: { aboveSeconds: 60 },
+    advice:
+      'Consumers of old records are stalled. `/health` of the broker names the partition and the error. Check the credentials, the bucket policy or the mount, and whether objects were deleted.',
+    find: ({ brokers }, { aboveSeconds }) =>
+      (brokers?.brokers ?? []).flatMap(({ id, remoteReadFailingSeconds: value = 0 }) => {
+        if (!(value > aboveSeconds)) return []
+        const broker = `broker-${id}`
+        const summary = `${broker} has failed to read from remote storage for ${Math.round(value)} seconds`
+        return [{ labels: { broker }, summary, value }]
+      }),
+  }),
+  rule({
+    name: 'RemoteSegmentsOrphaned',
+    when: 'remote storage holds at least one segment of a topic that belongs to none of its logs',
+    severity: 'critical',
+    forSeconds: 0,
+    // Only leaders report them, and a new leader needs some time to list the bucket.
+    keepSeconds: 600,
+    advice:
+      'A lost disk or an unclean leader election has cut these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/tiered-storage.md.',
+    find: ({ brokers }) => {
+      const orphans = (brokers?.brokers ?? []).flatMap(({ orphanedSegments = [] }) => orphanedSegments)
+      return [...Map.groupBy(orphans, ({ topic }) => topic)].map(([topic, parts]) => {
+        const value = parts.reduce((sum, { count }) => sum + count, 0)
+        const summary = `Remote storage holds ${value} segments of ${topic} that are no longer part of its log`
+        return { labels: { topic }, summary, value }
+      })
+    },
   }),
 ]

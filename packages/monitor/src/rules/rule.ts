@@ -7,13 +7,22 @@ export interface Finding {
   labels: Record<string, string>
   summary: string
   value: number | null
+  /** The problem is expected for now: it keeps a firing alert open, but starts none. */
+  isExcused?: boolean
+  /** The alert fires without waiting for `forSeconds`. */
+  isUrgent?: boolean
 }
+
+/** From this used share on, a disk is not filling up any more, but full. */
+export const fullRatio = 0.99
 
 /** Numbers by name, which `alerts.json` may change. */
 export type Thresholds = Readonly<Record<string, number>>
 
 export interface Rule {
   readonly name: string
+  /** The condition in words, with the unit of each threshold. */
+  readonly when: string
   readonly severity: Severity
   /** How long a finding must hold before the alert fires. */
   readonly forSeconds: number

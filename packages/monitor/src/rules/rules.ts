@@ -5,8 +5,8 @@ import { ensembleRules } from './ensemble-rules.ts'
 import { kafkaRules } from './kafka-rules.ts'
 import { layoutRules } from './layout-rules.ts'
 import { logRules } from './log-rules.ts'
+import { monitorRules } from './monitor-rules.ts'
 import { noveltyRules } from './novelty-rules.ts'
-import { receiverRules } from './receiver-rules.ts'
 import { remoteStorageRules } from './remote-storage-rules.ts'
 import type { Rule } from './rule.ts'
 import { serverRules } from './server-rules.ts'
@@ -23,7 +23,7 @@ export const rules: readonly Rule[] = [
   ...remoteStorageRules,
   ...brokerRules,
   ...upkeepRules,
-  ...receiverRules,
+  ...monitorRules,
 ]
 
 /** Changes to one rule: the keys below, and its thresholds by name. */
@@ -39,8 +39,15 @@ const commonKeys = ['enabled', 'severity', 'forSeconds', 'keepSeconds']
 /** Thresholds that have no effect any more, but may stand in an older `alerts.json`. */
 const retired: Readonly<Record<string, readonly string[]>> = { SingleCopy: ['restartSeconds'] }
 
-/** The rules with changes applied. Throws ConfigError for a rule or threshold that does not exist. */
-export function withChanges(changes: Readonly<Record<string, RuleChange>>, where: string): readonly Rule[] {
+/**
+ * The rules with changes applied. `restartSeconds` replaces the default of all rules that have this threshold. Throws ConfigError for
+ * a rule or threshold that does not exist.
+ */
+export function withChanges(
+  changes: Readonly<Record<string, RuleChange>>,
+  where: string,
+  restartSeconds?: number,
+): readonly Rule[] {
   for (const [name, change] of Object.entries(changes)) {
     const known = rules.find(rule => rule.name === name)
     if (known === undefined)
@@ -64,6 +71,8 @@ export function withChanges(changes: Readonly<Record<string, RuleChange>>, where
         ...rest
       } = changes[rule.name] ?? {}
       const thresholds = { ...rule.thresholds }
+      if (restartSeconds !== undefined && 'restartSeconds' in thresholds)
+        thresholds.restartSeconds = restartSeconds
       for (const [key, value] of Object.entries(rest)) if (typeof value === 'number') thresholds[key] = value
       return { ...rule, severity, forSeconds, keepSeconds, thresholds }
     })

@@ -1,12 +1,12 @@
 import type { MetricsRecord } from '../records.ts'
-import { type Finding, type Rule, rule } from './rule.ts'
+import { type Finding, fullRatio, type Rule, rule } from './rule.ts'
 import { increase, isSettled, serving, type View } from './view.ts'
 
 type Reading = (record: MetricsRecord, view: View) => number | undefined
 
 /** A rule about one number of each server: fires while it is above the threshold. */
 function above(
-  declared: Pick<Rule, 'name' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'> & {
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'> & {
     threshold: number
     read: Reading
     says: (value: number) => string
@@ -51,6 +51,7 @@ const percent = (ratio: number) => `${Math.round(ratio * 100)} %`
 export const serverRules: readonly Rule[] = [
   above({
     name: 'ReadOnlyServer',
+    when: 'a server is in read-only mode (the value is 1, else 0, and is compared with `above`)',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0,
@@ -60,6 +61,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'OutstandingRequests',
+    when: 'a server has more than `above` queued requests',
     severity: 'warning',
     forSeconds: 10,
     threshold: 10,
@@ -69,6 +71,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'LatencyHigh',
+    when: 'the mean request latency of a server in the last minute exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 60,
     threshold: 100,
@@ -78,6 +81,7 @@ export const serverRules: readonly Rule[] = [
   }),
   rule({
     name: 'LatencyPeak',
+    when: 'within `withinSeconds` seconds, the maximum latency of a server has risen above `ticks` ticks',
     severity: 'info',
     // A request may have waited for a new leader. That is known by then.
     forSeconds: 30,
@@ -98,6 +102,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'DiskSlow',
+    when: 'the mean fsync time of a server in the last minute exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 120,
     threshold: 20,
@@ -107,6 +112,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'SnapshotSlow',
+    when: 'the mean time for a snapshot exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 0,
     threshold: 10_000,
@@ -116,6 +122,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'LeaderUnavailable',
+    when: 'a server could not serve clients for more than `above` milliseconds within 5 minutes',
     severity: 'critical',
     forSeconds: 0,
     // Restarting every server one after another takes a few seconds of elections.
@@ -128,6 +135,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'PendingSyncs',
+    when: 'the leader has more than `above` pending `sync` requests',
     severity: 'warning',
     forSeconds: 120,
     threshold: 10,
@@ -137,6 +145,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'ConnectionsHigh',
+    when: 'a server has more than `above` client connections',
     severity: 'warning',
     forSeconds: 60,
     threshold: 10_000,
@@ -146,6 +155,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'ConnectionsRejected',
+    when: 'a server has rejected more than `above` connections within 5 minutes',
     severity: 'warning',
     forSeconds: 0,
     threshold: 3,
@@ -155,6 +165,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'SessionsExpired',
+    when: 'a server has expired more than `above` sessions within 5 minutes',
     severity: 'warning',
     forSeconds: 0,
     threshold: 20,
@@ -164,16 +175,18 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'LoginFailures',
+    when: 'a server has had more than `above` authentication failures within 5 minutes',
     severity: 'warning',
     forSeconds: 0,
     threshold: 5,
     read: (record, view) =>
       rose('auth_failed_count')(record, view)! + rose('ensemble_auth_fail')(record, view)!,
-    says: count => `refused ${count} logins within five minutes`,
+    says: count => `had ${count} authentication failures within five minutes`,
     advice: 'A client has the wrong password, or somebody is guessing.',
   }),
   above({
     name: 'FileDescriptors',
+    when: 'the share of its file descriptors that a server uses exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 300,
     threshold: 0.85,
@@ -183,6 +196,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'ZnodeCount',
+    when: 'a server holds more than `above` znodes',
     severity: 'warning',
     forSeconds: 600,
     threshold: 1_000_000,
@@ -192,6 +206,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'DataSize',
+    when: 'the data of a server exceeds `above` bytes',
     severity: 'warning',
     forSeconds: 600,
     threshold: 512 * 2 ** 20,
@@ -201,6 +216,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'WatchCount',
+    when: 'a server has more than `above` watches',
     severity: 'warning',
     forSeconds: 600,
     threshold: 100_000,
@@ -210,6 +226,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'EphemeralsDrop',
+    when: 'the share of at least 10 ephemeral znodes that has disappeared within a minute exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 0,
     threshold: 0.2,
@@ -223,6 +240,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'LargeRequests',
+    when: 'a server has rejected more than `above` oversized requests within 5 minutes',
     severity: 'warning',
     forSeconds: 0,
     threshold: 0,
@@ -233,6 +251,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'LargeAnswers',
+    when: 'within 5 minutes, the largest response of a server has grown beyond `above` bytes',
     severity: 'warning',
     forSeconds: 0,
     // Servers tell only the largest answer since their start, so the alert would end when that stops growing.
@@ -246,6 +265,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'ReplicaDiffers',
+    when: 'a server whose log is not read counts more than `above` digest mismatches within 5 minutes',
     severity: 'critical',
     forSeconds: 0,
     threshold: 0,
@@ -258,6 +278,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'UnrecoverableError',
+    when: 'a server counts more than `above` unrecoverable errors',
     severity: 'critical',
     forSeconds: 0,
     threshold: 0,
@@ -267,6 +288,7 @@ export const serverRules: readonly Rule[] = [
   }),
   above({
     name: 'ZxidRollover',
+    when: 'the used share of the 2³² zxids of the epoch exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 0,
     threshold: 0.9,
@@ -274,16 +296,21 @@ export const serverRules: readonly Rule[] = [
     says: ratio => `has used ${percent(ratio)} of the transaction numbers of this epoch`,
     advice: 'At 100 % the leader resigns, and an election follows. Restart the leader at a quiet time.',
   }),
-  above({
+  rule({
     name: 'ServerDiskFull',
+    when: 'the used share of the disk with the `logFile` of a server exceeds `above` (0 to 1); at once from 0.99',
     severity: 'critical',
     forSeconds: 10,
-    threshold: 0.85,
-    read: ({ values }) =>
-      values.disk_total_bytes === undefined
-        ? undefined
-        : 1 - values.disk_free_bytes! / values.disk_total_bytes,
-    says: ratio => `has filled ${percent(ratio)} of the disk with its log`,
+    thresholds: { above: 0.85 },
     advice: 'A server stops when its disk is full. Delete old snapshots and logs (autopurge), or enlarge it.',
+    // Also for a server that is down, because the disk may be the reason.
+    find: ({ servers }, limits) =>
+      Object.values(servers).flatMap(({ server, values, disk }): Finding[] => {
+        const value =
+          1 - (disk?.freeBytes ?? values.disk_free_bytes!) / (disk?.totalBytes ?? values.disk_total_bytes!)
+        if (!(value > limits.above)) return []
+        const summary = `${server} has filled ${percent(value)} of the disk with its log`
+        return [{ labels: { server }, summary, value, isUrgent: value >= fullRatio }]
+      }),
   }),
 ]

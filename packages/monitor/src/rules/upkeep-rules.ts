@@ -31,7 +31,7 @@ function certificates(view: View, days: number, notBelow = Number.NEGATIVE_INFIN
     ({ certificateEndsMs }) => certificateEndsMs,
   )
   return ends
-    .map(({ value, ...rest }) => ({ ...rest, value: (value - view.nowMs) / dayMs }))
+    .map(({ value, ...rest }) => ({ ...rest, value: (value - view.wallMs) / dayMs }))
     .filter(({ value }) => value < days && value >= notBelow)
     .map(({ labels, name, value }) => {
       const when = value < 0 ? 'has expired' : `expires in ${inWords(value * 24)}`
@@ -46,6 +46,7 @@ const renew =
 export const upkeepRules: readonly Rule[] = [
   rule({
     name: 'CertificateExpires',
+    when: 'a certificate expires in less than `days` days, but not in less than `notBelowDays` days',
     severity: 'warning',
     forSeconds: 60,
     thresholds: { days: 30, notBelowDays: 7 },
@@ -54,6 +55,7 @@ export const upkeepRules: readonly Rule[] = [
   }),
   rule({
     name: 'CertificateExpiresSoon',
+    when: 'a certificate expires in less than `days` days',
     severity: 'critical',
     forSeconds: 60,
     thresholds: { days: 7 },
@@ -62,6 +64,7 @@ export const upkeepRules: readonly Rule[] = [
   }),
   rule({
     name: 'DiskFills',
+    when: 'a disk will be full within `hours` hours, by its last 3 hours and the day before',
     severity: 'warning',
     forSeconds: 600,
     thresholds: { hours: 24 },
@@ -85,6 +88,7 @@ export const upkeepRules: readonly Rule[] = [
   }),
   rule({
     name: 'MemoryHigh',
+    when: 'the used share of the maximum heap of a server or broker exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 300,
     thresholds: { above: 0.85 },

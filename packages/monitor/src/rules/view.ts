@@ -1,9 +1,17 @@
 import type { BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
+import { type Dictionary, dictionary } from './dictionary.ts'
 import { type DiskPast, followDisk } from './forecast.ts'
 import { countEntry, countRequests, type Habits } from './habits.ts'
 import { statementsOf } from './log-patterns.ts'
 import { type ErrorKinds, noteError } from './new-errors.ts'
-import { followBroker, followServer, isUnsettled, noteStop, type Presence } from './presence.ts'
+import {
+  followBroker,
+  followServer,
+  isUnsettled,
+  noteLogEntry,
+  type Presence,
+  presenceFrom,
+} from './presence.ts'
 import { noteRebalances, type Rebalance } from './rebalances.ts'
 
 /** Most times remembered of each kind of log event: more than any threshold needs. */
@@ -61,15 +69,36 @@ export interface ReceiverTrouble {
   reason: string
 }
 
-/** The cluster as the topics describe it, for rules to look at. Plain data, so that it can be saved and restored. */
+/** The state of the monitor itself. */
+export interface OwnHealth {
+  scrapeIntervalMs: number
+  /** Receivers that do not get all alerts, by name. */
+  receivers: Readonly<Record<string, ReceiverTrouble>>
+  /** Why logs cannot be read, by the name of their server or broker. */
+  logs: Readonly<Record<string, string>>
+  /** null while the brokers accept the monitor's records. */
+  publishing: { stalledMs: number; reason: string } | null
+  /** Other problems, by the part that has them. */
+  problems: Readonly<Record<string, string>>
+}
+
+export const healthy: OwnHealth = {
+  scrapeIntervalMs: 1_000,
+  receivers: {},
+  logs: {},
+  publishing: null,
+  problems: {},
+}
+
+/** The cluster as the samples describe it, for the rules. Saved as JSON. Every time in it but `wallMs` is rule time. */
 export interface View {
   cluster: string
   /** Servers that should be there. */
   expected: string[]
-  /** The newest look at each server. */
-  servers: Record<string, MetricsRecord>
+  /** The newest sample of each server. */
+  servers: Dictionary<MetricsRecord>
   /** Earlier values of each server and broker, oldest first, at intervals of ten seconds. */
-  history: Record<string, Point[]>
+  history: Dictionary<Point[]>
   /** The last known leader, and the time at which it was last seen to lead. */
   leader: string | null
   leaderSeenMs: number
@@ -79,60 +108,69 @@ export interface View {
   wholeSince: number | null
   /** Servers and brokers that are down or have returned. */
   presence: Presence
-  /** Remarkable log entries, by `pattern server`. */
-  events: Record<string, LogEvents>
+  /** Log entries that rules count, by `pattern server`. */
+  events: Dictionary<LogEvents>
   /** Numbers that are compared with their own past. */
   habits: Habits
   errors: ErrorKinds
   brokers: BrokersRecord | null
-  groups: Record<string, GroupRecord>
-  /** The last time that each group was moved back, and by how many records. */
-  rewinds: Record<string, { ts: number; records: number }>
+  groups: Dictionary<GroupRecord>
+  /** The last time that each group's offsets were reset backwards, and by how many records. */
+  rewinds: Dictionary<{ ts: number; records: number }>
   /** Recent rebalances of each group. */
-  rebalances: Record<string, Rebalance[]>
+  rebalances: Dictionary<Rebalance[]>
   /** The disk of each server and broker. */
-  disks: Record<string, DiskPast>
-  /** Receivers that do not get all alerts. */
-  receivers: Readonly<Record<string, ReceiverTrouble>>
-  /** Time of the last record, if no records arrive any more; else null. */
-  silentSince: number | null
-  /** The newest time in any record. */
+  disks: Dictionary<DiskPast>
+  own: OwnHealth
   nowMs: number
-  /** Time at which records arrived again after a pause of all sources, such as a restart of the cluster. */
+  wallMs: number
+  /** When the monitor started, or resumed after it was suspended. */
   wokeMs: number
+  /** Samples up to this time are from an earlier run of the monitor. */
+  restoredMs: number
 }
 
-export function emptyView(cluster: string, expected: readonly string[]): View {
+/** Restores a saved view. One of an earlier release has fewer fields. */
+export function viewFrom(cluster: string, expected: readonly string[], saved: Partial<View> = {}): View {
+  const servers = dictionary(saved.servers)
+  const presence = presenceFrom(saved.presence)
+  for (const name of Object.keys(servers).filter(known => !expected.includes(known))) {
+    delete servers[name]
+    delete presence.away[name]
+  }
+  const nowMs = saved.nowMs ?? 0
   return {
     cluster,
     expected: [...expected],
-    servers: {},
-    history: {},
-    leader: null,
-    leaderSeenMs: 0,
-    leaderChange: null,
-    wholeSince: null,
-    presence: { away: {}, stops: {}, starts: {}, logged: {} },
-    events: {},
-    habits: {},
-    errors: { sinceMs: null, kinds: {} },
-    brokers: null,
-    groups: {},
-    rewinds: {},
-    rebalances: {},
-    disks: {},
-    receivers: {},
-    silentSince: null,
-    nowMs: 0,
+    servers,
+    history: dictionary(saved.history),
+    leader: saved.leader ?? null,
+    leaderSeenMs: saved.leaderSeenMs ?? 0,
+    leaderChange: saved.leaderChange ?? null,
+    wholeSince: saved.wholeSince ?? null,
+    presence,
+    events: dictionary(saved.events),
+    habits: saved.habits ?? {},
+    errors: saved.errors ?? { sinceMs: null, kinds: {} },
+    brokers: saved.brokers ?? null,
+    groups: dictionary(saved.groups),
+    rewinds: dictionary(saved.rewinds),
+    rebalances: dictionary(saved.rebalances),
+    disks: dictionary(saved.disks),
+    own: healthy,
+    nowMs,
+    wallMs: nowMs,
     wokeMs: 0,
+    restoredMs: nowMs,
   }
 }
 
-const pauseMs = 10_000
-
-function advance(view: View, ts: number): void {
-  if (ts - view.nowMs > pauseMs) view.wokeMs = ts
-  view.nowMs = Math.max(view.nowMs, ts)
+/** The time of the newest sample of each source that is probed all the time. */
+export function sampleTimes({ expected, servers, brokers }: View): Map<string, number> {
+  return new Map([
+    ...expected.map(name => [name, servers[name]?.ts ?? 0] as const),
+    ['brokers', brokers?.ts ?? 0],
+  ])
 }
 
 /** Rules by name that count log entries. */
@@ -140,8 +178,10 @@ export type CountingRules = readonly { readonly name: string; counts?(record: Lo
 
 /** Whether the entry is of a kind that rules count. */
 export function applyLog(view: View, record: LogRecord, rules: CountingRules): boolean {
-  advance(view, record.ts)
-  noteStop(view.presence, record)
+  const isStop = noteLogEntry(view.presence, record)
+  // When a whole cluster is stopped and started, the monitor reads the complaints about the shutdown afterwards.
+  if (isStop && record.ts < view.wokeMs)
+    for (const { name } of rules) delete view.events[`${name} ${record.server}`]
   const isNew = noteError(view.errors, record)
   let isRemarkable = countEntry(view.habits, record) || isNew
   for (const { name, counts } of rules) {
@@ -161,11 +201,8 @@ const settledMs = 5_000
 
 export function applyMetrics(view: View, record: MetricsRecord): void {
   const known = view.servers[record.server]
-  // A look that the brokers stored late was judged before it is read from the topic.
-  if (known !== undefined && record.ts <= known.ts) return
   view.servers[record.server] = record
-  advance(view, record.ts)
-  followServer(view.presence, record, known)
+  followServer(view.presence, record, known, (known?.ts ?? 0) <= view.restoredMs)
   if (record.role !== 'down') remember(view, record.server, record.ts, tracked, record.values)
   const { disk_free_bytes: freeBytes } = record.values
   if (freeBytes !== undefined) followDisk(view.disks, record.server, { ts: record.ts, freeBytes })
@@ -195,7 +232,7 @@ function remember(
 
 function followLeader(view: View, record: MetricsRecord): void {
   if (record.role === 'leader' && record.server !== view.leader) {
-    // After a pause of all sources, such as a stop and start of the cluster, any server may lead.
+    // After a pause of the monitor, such as a stop and start of the cluster, any server may lead.
     if (view.leader !== null && view.leaderSeenMs >= view.wokeMs) {
       const ledUntilMs = view.leaderSeenMs
       view.leaderChange = { from: view.leader, to: record.server, ts: record.ts, ledUntilMs }
@@ -214,12 +251,15 @@ function followLeader(view: View, record: MetricsRecord): void {
 }
 
 export function applyBrokers(view: View, record: BrokersRecord): void {
-  if (view.brokers !== null && record.ts <= view.brokers.ts) return
+  const known = new Set(view.brokers?.brokers.map(({ id }) => id))
+  const isFirst = (view.brokers?.ts ?? 0) <= view.restoredMs
+  // A broker that was removed from the cluster is not down.
+  for (const id of known)
+    if (!record.brokers.some(broker => broker.id === id)) delete view.presence.away[`broker-${id}`]
   view.brokers = record
-  advance(view, record.ts)
   for (const broker of record.brokers) {
     const name = `broker-${broker.id}`
-    followBroker(view.presence, broker, record.ts)
+    followBroker(view.presence, broker, record.ts, isFirst || !known.has(broker.id))
     if (broker.disk !== null)
       followDisk(view.disks, name, { ts: record.ts, freeBytes: broker.disk.freeBytes })
     if (broker.counters !== undefined) remember(view, name, record.ts, trackedOfBrokers, broker.counters)
@@ -233,12 +273,11 @@ export function applyGroup(view: View, id: string, record: GroupRecord | null): 
     delete view.groups[id]
     delete view.rewinds[id]
     delete view.rebalances[id]
-  } else if (record.ts > (before?.ts ?? 0)) {
+  } else {
     view.groups[id] = record
     const records = before === undefined ? 0 : rewound(before, record)
     if (records > 0) view.rewinds[id] = { ts: record.ts, records }
     noteRebalances(view.rebalances, record, before)
-    advance(view, record.ts)
   }
 }
 
@@ -263,7 +302,7 @@ export function isSettled(view: View, { values }: MetricsRecord, seconds: number
   return uptimeMs > 2 * seconds * 1000 && !isUnsettled(view, 2 * seconds)
 }
 
-/** The newest looks at the servers that accept clients. */
+/** The newest samples of the servers that accept clients. */
 export function serving(view: View): MetricsRecord[] {
   return view.expected.flatMap(server => view.servers[server] ?? []).filter(isServing)
 }
@@ -274,10 +313,10 @@ export function leaders(view: View): string[] {
     .map(record => record.server)
 }
 
-/** Number of log events of one kind that a server had in the last seconds. Events before a pause of all sources do not count. */
+/** Number of log events of one kind that a server had in the last seconds. */
 export function countRecent(view: View, pattern: string, server: string, seconds: number): number {
   const times = view.events[`${pattern} ${server}`]?.times ?? []
-  return times.filter(ts => view.nowMs - ts < seconds * 1000 && ts >= view.wokeMs).length
+  return times.filter(ts => view.nowMs - ts < seconds * 1000).length
 }
 
 /**

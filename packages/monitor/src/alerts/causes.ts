@@ -1,0 +1,101 @@
+/** Which alerts explain which others. */
+import type { AlertRecord } from '../records.ts'
+import { fullRatio } from '../rules/rule.ts'
+
+type Alert = Pick<AlertRecord, 'rule' | 'labels' | 'value'>
+
+const disks = ['ServerDiskFull', 'BrokerDiskFull']
+const failures = ['ServerDown', 'BrokerDown', 'BrokersUnreachable']
+/** Rules about errors that end a process. They belong to its failure. */
+const fatal = ['DataUnreadable', 'UnrecoverableError']
+/** Rules that say that clients cannot read or write now. */
+const outages = ['NoLeader', 'OfflinePartitions', 'UnderMinIsr', 'WritesStalled', 'NoController']
+/** Rules about a state that needs attention if it outlasts its cause. The others count events, and end by themselves. */
+const lasting = [
+  ...disks,
+  ...failures,
+  ...outages,
+  'QuorumAtRisk',
+  'UnderReplicated',
+  'ReadOnlyServer',
+  'OfflineLogDir',
+]
+
+// biome-ignore format: a table
+const ofEither = [
+  'WritesStalled', 'NoController', 'SessionLost', 'PublishingStalled', 'ErrorBurst', 'EphemeralsDrop', 'SessionExpiryBurst',
+  'SessionsExpired', 'MonitorDegraded',
+]
+// biome-ignore format: a table
+const ofZooKeeper = [
+  'NoLeader', 'QuorumAtRisk', 'LeaderChanged', 'QuorumLost', 'LeaderUnavailable', 'ElectionStorm', 'ElectionNoise', 'PeerLinkDown',
+  'FollowerLeft', 'FollowerNotSynced', 'ReadOnlyServer', 'LogTruncated', 'ProcessPause', 'LatencyHigh', 'LatencyPeak',
+  'OutstandingRequests', 'TwoLeaders', ...ofEither,
+]
+// biome-ignore format: a table
+const ofKafka = [
+  'OfflinePartitions', 'UnderMinIsr', 'UnderReplicated', 'WritesFail', 'ReadsFail', 'IsrShrinks', 'SlowWrites', 'LeadersNotPreferred',
+  'LeadersUneven', 'TwoControllers', ...ofEither,
+]
+const ofFullDisk = [...fatal, 'OfflineLogDir', 'DiskFills', ...ofZooKeeper, ...ofKafka]
+
+/** The rules whose alerts can be the cause of an incident, the most fundamental first, each with its consequences. */
+const consequences: ReadonlyMap<string, readonly string[]> = new Map([
+  ...disks.map(rule => [rule, ofFullDisk] as const),
+  ['ServerDown', ofZooKeeper],
+  ['BrokerDown', ofKafka],
+  ['BrokersUnreachable', ofKafka],
+  ['NoLeader', ofZooKeeper],
+  ['OfflinePartitions', ofKafka],
+  ['UnderMinIsr', ofKafka],
+  ['WritesStalled', ofKafka],
+  ['QuorumAtRisk', ofZooKeeper],
+  ['QuorumLost', ofZooKeeper],
+])
+const order = [...consequences.keys()]
+
+/** Lower for more fundamental alerts. */
+export function depthOf({ rule }: Alert): number {
+  return consequences.has(rule) ? order.indexOf(rule) : order.length
+}
+
+export function isCause({ rule }: Alert): boolean {
+  return consequences.has(rule)
+}
+
+/** Whether an alert names something that has failed. It is always sent by itself or beside others, not only as their consequence. */
+export function isRoot({ rule }: Alert): boolean {
+  return disks.includes(rule) || failures.includes(rule)
+}
+
+export function isFullDisk({ rule, value }: Alert): boolean {
+  return disks.includes(rule) && (value ?? 0) >= fullRatio
+}
+
+/** Whether an alert says how the cluster has reacted to a failure. Receivers hear of it even if it comes after the notification. */
+export function isFailover({ rule }: Alert): boolean {
+  return rule === 'LeaderChanged'
+}
+
+export function isOutage({ rule }: Alert): boolean {
+  return outages.includes(rule)
+}
+
+export function isLasting({ rule }: Alert): boolean {
+  return lasting.includes(rule)
+}
+
+export function explains(cause: Alert, alert: Alert): boolean {
+  if (failures.includes(cause.rule) && fatal.includes(alert.rule))
+    return subjectOf(cause) === subjectOf(alert)
+  if (disks.includes(cause.rule)) {
+    // A disk that is only filling up explains nothing.
+    if (!isFullDisk(cause)) return false
+    if (failures.includes(alert.rule)) return subjectOf(cause) === subjectOf(alert)
+  }
+  return consequences.get(cause.rule)?.includes(alert.rule) === true
+}
+
+function subjectOf({ labels }: Alert): string | undefined {
+  return labels.server ?? labels.broker
+}

@@ -1,0 +1,219 @@
+import { type AlertRecord, severityRanks } from '../records.ts'
+import { type Moment, resolutionOf } from '../rules/lifecycle.ts'
+import { depthOf, explains, isCause, isFailover, isFullDisk, isLasting, isOutage, isRoot } from './causes.ts'
+
+/** Alerts that receivers have heard of in one notification. Saved as JSON; times are rule times. */
+export interface Incident {
+  /** The alerts of the notification, its main cause first. */
+  sent: AlertRecord[]
+  /** Fingerprints of its consequences, for which nobody is notified again. */
+  attached: string[]
+  notifiedMs: number
+  /** Since when no cause has been firing. */
+  calmSinceMs: number | null
+  isResolved: boolean
+}
+
+/** Longest time that a notification waits for a pending alert that may be its cause, or part of the same failure. */
+const gatherMs = 7_000
+/** An outage that begins later than this after the notification is news: the incident has got worse. */
+const escalationMs = 20_000
+/** Time that the cluster gets to recover when the causes are over. What still lasts then is an incident of its own. */
+const recoveryMs = 30_000
+/** Other alerts count as consequences if they begin within this time of the notification, or of the end of the causes. */
+const aftermathMs = 90_000
+/** Longer than any rule looks back. No alert stays attached for longer after the causes are over. */
+const forgetMs = 20 * 60_000
+const maxListed = 20
+
+/**
+ * Decides what receivers hear: one notification for an incident, with its consequences attached, and one resolution when all of it
+ * is over. Pure.
+ */
+export class Incidents {
+  #all: Incident[]
+  /** When each alert was first seen firing, while its notification waits. */
+  #waitingSinceMs = new Map<string, number>()
+
+  constructor(saved: readonly Incident[] = []) {
+    this.#all = [...saved]
+  }
+
+  get state(): readonly Incident[] {
+    return this.#all
+  }
+
+  /** The alerts that were sent and not resolved yet. */
+  get notified(): AlertRecord[] {
+    return this.#all.flatMap(({ sent, isResolved }) => (isResolved ? [] : sent))
+  }
+
+  /** Takes over alerts that an earlier monitor has sent one by one. */
+  adopt(firing: readonly AlertRecord[], nowMs: number): void {
+    for (const alert of firing) this.#open([alert], [], nowMs)
+  }
+
+  /** Takes all pending and firing alerts. Returns the notifications that are due. */
+  update(
+    alerts: readonly AlertRecord[],
+    now: Moment,
+    isSilenced: (alert: AlertRecord) => boolean,
+  ): AlertRecord[] {
+    const open = new Map(alerts.map(alert => [alert.fingerprint, alert]))
+    for (const incident of this.#all) this.#follow(incident, open, now.nowMs)
+    const unheard = this.#attach(alerts, now.nowMs, isSilenced)
+    // Firing first: what outlasts an incident is announced before that is resolved.
+    const notifications = this.#announce(unheard, alerts, now.nowMs, isSilenced)
+    for (const incident of this.#all) {
+      if (incident.isResolved || !this.#isOver(incident, open)) continue
+      incident.isResolved = true
+      notifications.push(...incident.sent.map(alert => resolutionOf(alert, now.wallMs)))
+      // A warning that was sent along may outlast its cause.
+      incident.attached.push(
+        ...incident.sent.filter(alert => open.has(alert.fingerprint)).map(alert => alert.fingerprint),
+      )
+    }
+    this.#all = this.#all.filter(({ isResolved, sent, attached, calmSinceMs }) => {
+      if (!isResolved || attached.length > 0) return true
+      return isCause(sent[0]!) && now.nowMs - calmSinceMs! < aftermathMs
+    })
+    return notifications
+  }
+
+  /** Notes whether the causes are over, and releases consequences that are over or have outlasted them. */
+  #follow(incident: Incident, open: ReadonlyMap<string, AlertRecord>, nowMs: number): void {
+    // A cause that is pending again continues its incident, so that a crash loop pages once.
+    const isActive =
+      !incident.isResolved && causesOf(incident).some(({ fingerprint }) => open.has(fingerprint))
+    incident.calmSinceMs = isActive ? null : (incident.calmSinceMs ?? nowMs)
+    const calmMs = nowMs - (incident.calmSinceMs ?? nowMs)
+    incident.attached = incident.attached.filter(fingerprint => {
+      const alert = open.get(fingerprint)
+      if (alert === undefined) return false
+      if (!isLasting(alert)) return calmMs < forgetMs
+      return !incident.isResolved && (calmMs < recoveryMs || alert.state === 'pending') && calmMs < forgetMs
+    })
+  }
+
+  #isOver({ calmSinceMs, attached }: Incident, open: ReadonlyMap<string, AlertRecord>): boolean {
+    return calmSinceMs !== null && !attached.some(fingerprint => isLasting(open.get(fingerprint)!))
+  }
+
+  /** Attaches alerts to the incidents that explain them. Returns the firing alerts that belong to none. */
+  #attach(
+    alerts: readonly AlertRecord[],
+    nowMs: number,
+    isSilenced: (alert: AlertRecord) => boolean,
+  ): AlertRecord[] {
+    const known = new Set([
+      ...this.notified.map(({ fingerprint }) => fingerprint),
+      ...this.#all.flatMap(({ attached }) => attached),
+    ])
+    // Nobody has heard of a silenced cause, so it does not stand for its consequences.
+    const heard = this.#all.filter(({ sent }) => isCause(sent[0]!) && !isSilenced(sent[0]!))
+    const unheard: AlertRecord[] = []
+    for (const alert of alerts) {
+      if (known.has(alert.fingerprint)) continue
+      const incident = heard.find(one => covers(one, alert, nowMs))
+      if (incident !== undefined) incident.attached.push(alert.fingerprint)
+      else if (alert.state === 'firing') unheard.push(alert)
+    }
+    return unheard
+  }
+
+  /** Opens incidents for alerts, unless they should wait for a pending one. */
+  #announce(
+    unheard: readonly AlertRecord[],
+    alerts: readonly AlertRecord[],
+    nowMs: number,
+    isSilenced: (alert: AlertRecord) => boolean,
+  ): AlertRecord[] {
+    const taken = new Set(this.#all.flatMap(({ attached }) => attached))
+    const pending = alerts.filter(({ state, fingerprint }) => state === 'pending' && !taken.has(fingerprint))
+    const coming = pending.filter(
+      alert => (isCause(alert) || isFailover(alert)) && !isSilenced({ ...alert, state: 'firing' }),
+    )
+    const waiting = new Map<string, number>()
+    const notifications: AlertRecord[] = []
+    const sorted = unheard.toSorted(
+      (a, b) => depthOf(a) - depthOf(b) || severityRanks[b.severity] - severityRanks[a.severity],
+    )
+    for (const alert of sorted) {
+      if (taken.has(alert.fingerprint)) continue
+      const isAwaited = (other: AlertRecord) =>
+        (isRoot(alert) && isRoot(other)) ||
+        (isFailover(other) && standsFor(alert, other)) ||
+        (depthOf(other) < depthOf(alert) && standsFor(other, alert))
+      const leads = isCause(alert) && !isSilenced(alert)
+      const candidates = leads
+        ? sorted.filter(other => other !== alert && !taken.has(other.fingerprint) && !isSilenced(other))
+        : []
+      const causes = [
+        alert,
+        ...candidates.filter(other => isRoot(alert) && isRoot(other) && standsBeside(alert, other)),
+      ]
+      const effects = (leads ? [...candidates, ...pending] : []).filter(
+        other =>
+          !causes.includes(other) &&
+          !taken.has(other.fingerprint) &&
+          causes.some(cause => standsFor(cause, other)),
+      )
+      for (const { fingerprint } of [...causes, ...effects]) taken.add(fingerprint)
+      const sinceMs = Math.min(
+        ...causes.map(({ fingerprint }) => this.#waitingSinceMs.get(fingerprint) ?? nowMs),
+      )
+      // Several processes may share a full disk, and each is sampled at its own time.
+      if (nowMs - sinceMs < gatherMs && (isFullDisk(alert) || coming.some(isAwaited)))
+        for (const { fingerprint } of causes) waiting.set(fingerprint, sinceMs)
+      else notifications.push(...this.#open(causes, effects, nowMs))
+    }
+    this.#waitingSinceMs = waiting
+    return notifications
+  }
+
+  #open(causes: readonly AlertRecord[], effects: readonly AlertRecord[], nowMs: number): AlertRecord[] {
+    // Programs react to alerts by name, so warnings are sent along. A critical one would page somebody once more.
+    const warnings = effects.filter(
+      alert => alert.state === 'firing' && alert.severity !== 'critical' && !isLasting(alert),
+    )
+    const [main, ...others] = [...causes, ...warnings] as [AlertRecord, ...AlertRecord[]]
+    const related = [...causes.slice(1), ...effects]
+    const lines = related
+      .slice(0, maxListed)
+      .map(({ rule, annotations }) => `${rule}: ${annotations.summary}`)
+    if (related.length > maxListed) lines.push(`… and ${related.length - maxListed} more`)
+    const described = { ...main, annotations: { ...main.annotations, consequences: lines.join('\n') } }
+    const sent =
+      related.length === 0
+        ? [main]
+        : [described, ...others].map(alert => ({ ...alert, incident: main.fingerprint }))
+    const attached = effects.filter(alert => !warnings.includes(alert)).map(({ fingerprint }) => fingerprint)
+    this.#all.push({ sent, attached, notifiedMs: nowMs, calmSinceMs: null, isResolved: false })
+    return sent
+  }
+}
+
+function causesOf({ sent }: Incident): AlertRecord[] {
+  return sent.filter((alert, index) => index === 0 || isRoot(alert))
+}
+
+/** Whether a notification of `cause` makes one of `alert` unnecessary: it must reach at least the same receivers. */
+function standsFor(cause: AlertRecord, alert: AlertRecord): boolean {
+  return explains(cause, alert) && standsBeside(cause, alert)
+}
+
+function standsBeside(main: AlertRecord, other: AlertRecord): boolean {
+  return severityRanks[main.severity] >= severityRanks[other.severity]
+}
+
+/** Whether an alert that has just appeared belongs to an incident. */
+function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean {
+  const { notifiedMs, calmSinceMs, isResolved } = incident
+  if (!causesOf(incident).some(cause => standsFor(cause, alert))) return false
+  if (isFailover(alert) && causesOf(incident).length === 1 && nowMs - notifiedMs < escalationMs) return false
+  if (calmSinceMs === null)
+    return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)
+  return isLasting(alert)
+    ? !isResolved && nowMs - calmSinceMs < recoveryMs
+    : nowMs - calmSinceMs < aftermathMs
+}

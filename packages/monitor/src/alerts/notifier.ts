@@ -1,0 +1,127 @@
+import { ConfigError } from '@vivarium/platform'
+import type { MonitorConfig } from '../config.ts'
+import type { AlertRecord, Silence } from '../records.ts'
+import type { Rule } from '../rules/rule.ts'
+import { isSilencedBy } from '../silencing.ts'
+import { type AlertSettings, AlertSettingsFile, parseAlertSettings } from './alert-settings.ts'
+import { type Heartbeat, HeartbeatSender } from './heartbeat.ts'
+import type { OutboxWorld } from './outbox.ts'
+import type { Receiver } from './receiver.ts'
+import { Receivers } from './receivers.ts'
+import { Secrets } from './secrets.ts'
+
+/** The receivers of monitor.json and alerts.json with their secrets, and the problems of those that cannot be used. */
+export async function resolveEndpoints(
+  { webhook, receivers = [] }: MonitorConfig,
+  settings: AlertSettings,
+  secrets: Secrets,
+): Promise<{ receivers: Receiver[]; heartbeat: Heartbeat | null; problems: string[] }> {
+  const problems: string[] = []
+  const note = (error: unknown) => {
+    if (!(error instanceof ConfigError)) throw error
+    problems.push(error.message)
+    return null
+  }
+  const found = await Promise.all([
+    webhook === undefined ? null : secrets.receiver(webhook, 'webhook').catch(note),
+    ...[receivers, settings.receivers].flatMap(list =>
+      list.map((one, index) => secrets.receiver(one, `receivers.${index}`).catch(note)),
+    ),
+  ])
+  const heartbeat = settings.heartbeat && (await secrets.heartbeat(settings.heartbeat).catch(note))
+  return { receivers: found.filter(one => one !== null), heartbeat, problems: problems.sort() }
+}
+
+/** Everybody who hears from the monitor, as the settings and silences have it at the moment. */
+export class Notifier {
+  readonly receivers: Receivers
+  readonly silences: Map<string, Silence>
+  readonly #config: MonitorConfig
+  readonly #world: OutboxWorld
+  readonly #file: AlertSettingsFile | null
+  readonly #heartbeat: HeartbeatSender
+  #settings: AlertSettings
+  /** The endpoints in use, as JSON. */
+  #used: string | null = null
+  #fileProblem: string | null = null
+  #secretProblem: string | null = null
+
+  constructor(config: MonitorConfig, world: OutboxWorld, silences: Iterable<[string, Silence]>) {
+    const { alertsFile, restartSeconds } = config
+    this.#config = config
+    this.#world = world
+    this.silences = new Map(silences)
+    this.#file =
+      alertsFile === undefined ? null : new AlertSettingsFile(alertsFile, world.disk, restartSeconds)
+    this.#settings = parseAlertSettings('{}', 'alerts.json', restartSeconds)
+    this.receivers = new Receivers(config.stateDirectory, world, this.isSilenced)
+    this.#heartbeat = new HeartbeatSender(config.cluster, world)
+  }
+
+  get rules(): readonly Rule[] {
+    return this.#settings.rules
+  }
+
+  /** Why the settings are not all in force; null if they are. */
+  get problem(): string | null {
+    return this.#fileProblem ?? this.#secretProblem
+  }
+
+  isSilenced = (alert: AlertRecord): boolean => {
+    if (alert.state !== 'firing' || this.silences.size === 0) return false
+    const wallMs = this.#world.clock.wallMs()
+    return this.silences.entries().some(([key, { until }]) => until > wallMs && isSilencedBy(key, alert))
+  }
+
+  /** Sends the heartbeat if it is due, unless there are receivers and none of them can be reached. */
+  beat(): void {
+    const { names, troubles } = this.receivers
+    const isAnyoneThere =
+      names.length === 0 ? this.problem === null : Object.keys(troubles).length < names.length
+    if (isAnyoneThere) this.#heartbeat.beat()
+  }
+
+  /** Reads alerts.json and the secrets again. New receivers get the alerts that `notified` returns. */
+  async reload(notified: () => readonly AlertRecord[]): Promise<void> {
+    const { disk, log } = this.#world
+    const isChanged = await this.#readFile()
+    const { receivers, heartbeat, problems } = await resolveEndpoints(
+      this.#config,
+      this.#settings,
+      new Secrets(disk),
+    )
+    const [problem = null] = problems
+    if (problem !== null && problem !== this.#secretProblem) log.error(problem)
+    this.#secretProblem = problem
+    const used = JSON.stringify([receivers, heartbeat])
+    // A file with a secret may be missing for a moment while it is replaced. Its receiver must not lose its undelivered alerts.
+    if (!isChanged && this.#used !== null && (used === this.#used || problem !== null)) return
+    this.#used = used
+    this.#heartbeat.use(heartbeat)
+    await this.receivers.use(receivers, notified)
+    const { names } = this.receivers
+    if (isChanged)
+      log.info(`${this.#config.alertsFile} is in force: alerts go to ${names.join(', ') || 'nobody'}`)
+  }
+
+  /** Returns whether there are new settings. */
+  async #readFile(): Promise<boolean> {
+    try {
+      const changed = (await this.#file?.readIfChanged()) ?? null
+      if (changed === null) return false
+      this.#settings = changed
+      this.#fileProblem = null
+      return true
+    } catch (error) {
+      if (!(error instanceof ConfigError)) throw error
+      this.#fileProblem = error.message
+      this.#world.log.error(`${error.message}. Until then, the settings before it stay in force`)
+      return false
+    }
+  }
+
+  async close(): Promise<void> {
+    this.#heartbeat.close()
+    await this.receivers.close()
+  }
+}

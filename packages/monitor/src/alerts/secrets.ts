@@ -1,0 +1,85 @@
+import { ConfigError, type Disk, decodeText } from '@vivarium/platform'
+import type { HeartbeatSettings, ReceiverSettings, Secret } from '../receiver-settings.ts'
+import type { Heartbeat } from './heartbeat.ts'
+import type { Receiver } from './receiver.ts'
+import type { Endpoint } from './transport.ts'
+
+/** Replaces references to secrets by their values. Its errors are ConfigErrors, which never contain a secret. */
+export class Secrets {
+  readonly #disk: Disk
+  readonly #env: Readonly<Record<string, string | undefined>>
+
+  constructor(disk: Disk, env: Readonly<Record<string, string | undefined>> = process.env) {
+    this.#disk = disk
+    this.#env = env
+  }
+
+  /** `key` names the receiver in errors. */
+  async receiver({ form, minimum, from, to, ...given }: ReceiverSettings, key: string): Promise<Receiver> {
+    return {
+      ...{ form, minimum, from, to },
+      ...(await this.#endpoint(given, key, form === 'email' ? ['smtp:', 'smtps:'] : ['http:', 'https:'])),
+      secret: await this.#optional(given.secret, `${key}.secret`),
+      routingKey: await this.#optional(given.routingKey, `${key}.routingKey`),
+    }
+  }
+
+  async heartbeat(given: HeartbeatSettings): Promise<Heartbeat> {
+    return {
+      ...(await this.#endpoint(given, 'heartbeat', ['http:', 'https:'])),
+      everySeconds: given.everySeconds,
+    }
+  }
+
+  async #endpoint(
+    given: Omit<HeartbeatSettings, 'everySeconds'>,
+    key: string,
+    schemes: readonly string[],
+  ): Promise<Endpoint> {
+    const { basicAuth } = given
+    const url = await this.#read(given.url, `${key}.url`)
+    const proxy = await this.#optional(given.proxy, `${key}.proxy`)
+    checkUrl(url, `${key}.url`, schemes)
+    if (proxy !== undefined) checkUrl(proxy, `${key}.proxy`, ['http:', 'https:'])
+    return {
+      url,
+      proxy,
+      bearerToken: await this.#optional(given.bearerToken, `${key}.bearerToken`),
+      basicAuth: basicAuth && {
+        ...basicAuth,
+        password: await this.#read(basicAuth.password, `${key}.basicAuth.password`),
+      },
+    }
+  }
+
+  async #optional(secret: Secret | undefined, key: string): Promise<string | undefined> {
+    return secret === undefined ? undefined : this.#read(secret, key)
+  }
+
+  async #read(secret: Secret, key: string): Promise<string> {
+    if (typeof secret === 'string') return secret
+    if ('env' in secret) {
+      const value = Object.hasOwn(this.#env, secret.env) ? this.#env[secret.env]!.trim() : ''
+      if (value !== '') return value
+      throw new ConfigError({
+        key,
+        problem: `names the variable ${secret.env}, which is not set`,
+        fix: 'set it and restart the monitor',
+      })
+    }
+    const fix = 'put the secret into a file that the monitor may read'
+    const content = await this.#disk.readFile(secret.file).catch((error: Error) => {
+      throw new ConfigError({ key, problem: `names a file that cannot be read: ${error.message}`, fix })
+    })
+    const value = decodeText(content).trim()
+    if (value === '')
+      throw new ConfigError({ key, problem: `names the file ${secret.file}, which is empty`, fix })
+    return value
+  }
+}
+
+function checkUrl(url: string, key: string, schemes: readonly string[]): void {
+  if (schemes.includes(URL.parse(url)?.protocol ?? '')) return
+  const fix = `begin it with ${schemes.map(scheme => `${scheme}//`).join(' or ')}`
+  throw new ConfigError({ key, problem: 'is not a valid URL for this kind of receiver', fix })
+}

@@ -1,0 +1,39 @@
+import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
+
+/** A broker that takes longer to answer a probe counts as down. */
+const timeoutMs = 3_000
+
+/**
+ * A client for each broker by itself, which never retries or asks another broker. A client of the whole cluster would make every
+ * probe wait for the brokers that hang.
+ */
+export class BrokerClients {
+  readonly #options: ClusterOptions
+  readonly #clients = new Map<string, Cluster>()
+  #isClosed = false
+
+  constructor(options: ClusterOptions) {
+    this.#options = { ...options, connectTimeoutMs: timeoutMs, requestTimeoutMs: timeoutMs, retryForMs: 0 }
+  }
+
+  /** The client for `host:port`. */
+  at(address: string): Pick<Cluster, 'any'> {
+    const client =
+      this.#clients.get(address) ?? new Cluster({ ...this.#options, bootstrapServers: [address] })
+    this.#clients.set(address, client)
+    if (this.#isClosed) void client.close()
+    return client
+  }
+
+  /** Closes the clients of all other addresses. */
+  async keep(addresses: ReadonlySet<string>): Promise<void> {
+    const unused = [...this.#clients].filter(([address]) => !addresses.has(address))
+    for (const [address] of unused) this.#clients.delete(address)
+    await Promise.all(unused.map(([, client]) => client.close()))
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.keep(new Set())
+  }
+}

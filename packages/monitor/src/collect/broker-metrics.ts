@@ -1,0 +1,106 @@
+import type { BrokerStatus } from '../records.ts'
+import { counterMetrics, readCounters } from './broker-counters.ts'
+
+export type Measured = Pick<
+  BrokerStatus,
+  | 'produceMs'
+  | 'fetchMs'
+  | 'queuedMs'
+  | 'lostLogs'
+  | 'remoteStalledSeconds'
+  | 'remoteReadFailingSeconds'
+  | 'orphanedSegments'
+  | 'failingTopics'
+  | 'remote'
+  | 'counters'
+>
+
+export const unmeasured: Measured = { produceMs: null, lostLogs: 0 }
+
+const names = {
+  lostLogs: 'vivarium_log_lost',
+  remoteStall: 'vivarium_remote_storage_stalled_seconds',
+  remoteReadsFailing: 'vivarium_remote_storage_read_failing_seconds',
+  orphans: 'vivarium_remote_storage_orphaned_segments',
+  remoteRequests: 'vivarium_remote_storage_requests_total',
+  remoteSize: 'kafka_server_brokertopicmetrics_remotelogsizebytes',
+  remoteLag: 'kafka_server_brokertopicmetrics_remotecopylagbytes',
+  requestTimes: 'kafka_network_requestmetrics_totaltimems',
+  workTimes: 'kafka_network_requestmetrics_localtimems',
+  queueTimes: 'kafka_network_requestmetrics_requestqueuetimems',
+}
+const failedWrites = 'kafka_server_brokertopicmetrics_failedproducerequests_total'
+/** As long as WritesFail looks back. */
+const failingForMs = 5 * 60_000
+const maxFailingTopics = 5
+
+/** Limits a metrics page to the metrics that are read here. */
+export const metricsQuery = [...Object.values(names), ...counterMetrics]
+  .map(name => `name[]=${name}`)
+  .join('&')
+
+/** Reads the Prometheus metrics of one broker, also those of Apache's behind the JMX exporter. */
+export class BrokerMetrics {
+  /** Refused writes by topic, and when their number last rose. null before the first page. */
+  #failures: Map<string, { count: number; roseMs: number }> | null = null
+
+  read(page: string, nowMs: number): Measured {
+    const lines = page.split('\n')
+    const seriesOf = (name: string) => lines.filter(line => line.startsWith(`${name}{`))
+    const single = (name: string) => {
+      const line = lines.find(text => text.startsWith(`${name} `))
+      return line === undefined ? undefined : numberIn(line)
+    }
+    const p99 = (name: string, request: string) => {
+      const line = seriesOf(name).find(
+        text => text.includes(`request="${request}"`) && text.includes('quantile="0.99"'),
+      )
+      return line === undefined ? null : numberIn(line)
+    }
+    const byTopic = (name: string) =>
+      seriesOf(name).flatMap(line => {
+        const topic = /topic="([^"]*)"/.exec(line)?.[1]
+        return topic === undefined || !(numberIn(line) > 0) ? [] : [{ topic, count: numberIn(line) }]
+      })
+    const sum = (name: string) => seriesOf(name).reduce((total, line) => total + numberIn(line), 0)
+    const remoteStalledSeconds = single(names.remoteStall)
+    const remoteReadFailingSeconds = single(names.remoteReadsFailing)
+    const requests = single(names.remoteRequests)
+    const orphanedSegments = byTopic(names.orphans)
+    const failingTopics = this.#failingTopics(byTopic(failedWrites), nowMs)
+    return {
+      ...(remoteStalledSeconds !== undefined && { remoteStalledSeconds }),
+      ...(remoteReadFailingSeconds !== undefined && { remoteReadFailingSeconds }),
+      ...(requests !== undefined && {
+        remote: { storedBytes: sum(names.remoteSize), waitingBytes: sum(names.remoteLag), requests },
+      }),
+      ...(orphanedSegments.length > 0 && { orphanedSegments }),
+      ...(failingTopics.length > 0 && { failingTopics }),
+      fetchMs: p99(names.workTimes, 'FetchConsumer') ?? 0,
+      produceMs: p99(names.requestTimes, 'Produce'),
+      queuedMs: Math.max(p99(names.queueTimes, 'Produce') ?? 0, p99(names.queueTimes, 'FetchConsumer') ?? 0),
+      lostLogs: single(names.lostLogs) ?? 0,
+      counters: readCounters(lines),
+    }
+  }
+
+  #failingTopics(counts: readonly { topic: string; count: number }[], nowMs: number): string[] {
+    const known = this.#failures
+    this.#failures = new Map(
+      counts.map(({ topic, count }) => {
+        const before = known?.get(topic)
+        if (known === null) return [topic, { count, roseMs: Number.NEGATIVE_INFINITY }]
+        return [topic, before?.count === count ? before : { count, roseMs: nowMs }]
+      }),
+    )
+    return [...this.#failures]
+      .filter(([, { roseMs }]) => nowMs - roseMs < failingForMs)
+      .sort(([, a], [, b]) => b.roseMs - a.roseMs)
+      .slice(0, maxFailingTopics)
+      .map(([topic]) => topic)
+  }
+}
+
+function numberIn(line: string): number {
+  return Number(line.slice(line.lastIndexOf(' ') + 1))
+}

@@ -1,0 +1,96 @@
+import { metadata } from '@vivarium/kafka-protocol'
+import { formatAddress } from '@vivarium/platform'
+import type { BrokerClients } from './broker-clients.ts'
+
+/** The result of asking every broker who is in the cluster. */
+export interface Probe {
+  /** Addresses of the brokers that answer and are registered, by id. */
+  up: ReadonlyMap<number, string>
+  /** Why each other known broker is down. */
+  down: ReadonlyMap<number, string>
+  controllerId: number
+  /** Why no broker has answered; null if one has. */
+  error: string | null
+}
+
+interface Answer {
+  brokers: ReadonlyMap<number, string>
+  controllerId: number
+}
+
+/** Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each one is asked. */
+export class BrokerProber {
+  /** Last known address of each broker: metadata leaves out brokers that are down. */
+  readonly addresses: Map<number, string>
+  readonly #bootstrapServers: readonly string[]
+  readonly #clients: BrokerClients
+
+  constructor(
+    clients: BrokerClients,
+    bootstrapServers: readonly string[],
+    known: Iterable<[number, string]>,
+  ) {
+    this.#clients = clients
+    this.#bootstrapServers = bootstrapServers
+    this.addresses = new Map(known)
+  }
+
+  async probe(): Promise<Probe> {
+    const answers = new Map<string, Answer | Error>()
+    const askAll = (addresses: Iterable<string>) =>
+      Promise.all(
+        [...new Set(addresses)]
+          .filter(address => !answers.has(address))
+          .map(async address => answers.set(address, await this.#ask(address))),
+      )
+    await askAll(this.addresses.values())
+    if (agreedIn(answers) === null) await askAll(this.#bootstrapServers)
+    const agreed = agreedIn(answers)
+    for (const [id, address] of agreed?.brokers ?? []) this.addresses.set(id, address)
+    await askAll(this.addresses.values())
+    await this.#clients.keep(new Set(answers.keys()))
+
+    const up = new Map<number, string>()
+    const down = new Map<number, string>()
+    for (const [id, address] of this.addresses) {
+      const answer = answers.get(address)!
+      if (answer instanceof Error) down.set(id, answer.message)
+      else if (agreed?.brokers.has(id)) up.set(id, address)
+      else down.set(id, 'it answers, but is not registered in ZooKeeper')
+    }
+    const reasons = [...answers.values()].flatMap(answer => (answer instanceof Error ? answer.message : []))
+    return {
+      up,
+      down,
+      controllerId: agreed?.controllerId ?? -1,
+      error: up.size > 0 ? null : reasons.join('; '),
+    }
+  }
+
+  async #ask(address: string): Promise<Answer | Error> {
+    try {
+      const request = { topics: [], allowAutoTopicCreation: false }
+      const { brokers, controllerId } = await this.#clients.at(address).any(metadata, request)
+      if (brokers.length === 0) return new Error(`${address} has no metadata yet`)
+      return { brokers: new Map(brokers.map(broker => [broker.nodeId, formatAddress(broker)])), controllerId }
+    } catch (error) {
+      return new Error((error as Error).message.replace(/^No broker is reachable: /, ''))
+    }
+  }
+}
+
+/**
+ * The answer that most brokers give. One that is cut off from the controller keeps its old metadata. In a tie, the shorter list of
+ * brokers wins, so that trouble is not hidden.
+ */
+function agreedIn(answers: ReadonlyMap<string, Answer | Error>): Answer | null {
+  const given = [...answers.values()].flatMap(answer => (answer instanceof Error ? [] : [answer]))
+  const alike = Map.groupBy(
+    given,
+    ({ controllerId, brokers }) => `${controllerId} ${[...brokers.keys()].sort()}`,
+  )
+  const [most] = [...alike.values()].sort(
+    (a, b) => b.length - a.length || a[0]!.brokers.size - b[0]!.brokers.size,
+  )
+  return most?.[0] ?? null
+}

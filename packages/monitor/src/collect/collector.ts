@@ -1,0 +1,197 @@
+import { Cluster, KafkaError } from '@vivarium/kafka-client'
+import { background, sleep } from '@vivarium/platform'
+import { clientOptions, logSources, type MonitorConfig } from '../config.ts'
+import type { BrokersRecord } from '../records.ts'
+import type { Sample } from '../rules/engine.ts'
+import type { View } from '../rules/view.ts'
+import type { MonitorWorld } from '../world.ts'
+import { BrokerScraper } from './broker-scraper.ts'
+import { GroupScraper } from './group-scraper.ts'
+import type { Position } from './log-follower.ts'
+import { LogWatcher } from './log-watcher.ts'
+import { ServerScraper } from './server-scraper.ts'
+
+/** Every fifth probe of a ZooKeeper server is a scrape of all its metrics. */
+const probesPerScrape = 5
+const logsEveryMs = 250
+const brokerProbeMs = 2_000
+const brokerScrapeMs = 6_000
+const groupScrapeMs = 5_000
+/** The intervals grow with the cluster, which limits the load on the brokers. */
+const msPerPartition = 1
+const msPerGroup = 2
+
+export interface CollectorEvents {
+  /**
+   * `startedMs`: when it was requested, on the monotonic clock. `isNew` is false if a probe has only confirmed the last sample.
+   */
+  sample(sample: Sample, about: { startedMs: number; isNew: boolean }): void
+  /** The log of this server or broker has new entries. */
+  logGrew(name: string): void
+  /** Called for a bug. */
+  fail(error: Error): void
+}
+
+/** Samples servers, brokers, consumer groups and logs. Each source has a loop of its own, so one that hangs delays no other. */
+export class Collector {
+  readonly #config: MonitorConfig
+  readonly #world: MonitorWorld
+  readonly #events: CollectorEvents
+  readonly #stopping = new AbortController()
+  readonly #logs: readonly LogWatcher[]
+  readonly #brokers: BrokerScraper
+  readonly #groups: GroupScraper
+  readonly #cluster: Cluster
+  #lastBrokers: BrokersRecord | null = null
+  #groupsProblem: string | null = null
+
+  /** `earlier`: what the last run of the monitor knew. */
+  constructor(
+    config: MonitorConfig,
+    world: MonitorWorld,
+    events: CollectorEvents,
+    earlier: Pick<View, 'brokers' | 'groups'> & { positions: ReadonlyMap<string, Position> },
+  ) {
+    this.#config = config
+    this.#world = world
+    this.#events = events
+    const { cluster, brokers } = config
+    const { clock, readPage } = world
+    const client = clientOptions(config, world, 'vivarium-monitor-looks')
+    const metrics = new Map(
+      brokers.flatMap(({ name, metrics: url }) => (url === undefined ? [] : [[name, url]])),
+    )
+    this.#logs = logSources(config).map(
+      source => new LogWatcher(source, world, earlier.positions.get(source.name) ?? null),
+    )
+    this.#brokers = new BrokerScraper({ cluster, client, metrics, readPage, known: earlier.brokers })
+    this.#cluster = new Cluster({
+      ...client,
+      connectTimeoutMs: 2_000,
+      requestTimeoutMs: 5_000,
+      retryForMs: 2_000,
+    })
+    this.#groups = new GroupScraper(cluster, this.#cluster, clock, {
+      ...{ pages: [...metrics.values()], tls: client.tls, readPage },
+      known: Object.values(earlier.groups),
+    })
+  }
+
+  /** How far the rules have read each log. */
+  get positions(): [string, Position][] {
+    return this.#logs.flatMap(({ source, position }) => (position === null ? [] : [[source.name, position]]))
+  }
+
+  /** Why logs cannot be read, by the name of their server or broker. */
+  get logProblems(): [string, string][] {
+    return this.#logs.flatMap(({ source, problem }) => (problem === null ? [] : [[source.name, problem]]))
+  }
+
+  /** Other things that cannot be sampled, although their brokers are up. */
+  get problems(): [string, string][] {
+    const areUp =
+      this.#lastBrokers?.brokers.every(({ isUp }) => isUp) === true && this.#lastBrokers.error === undefined
+    return [
+      ...this.#brokers.problems,
+      ...(areUp && this.#groupsProblem !== null ? [['groups', this.#groupsProblem] as [string, string]] : []),
+    ]
+  }
+
+  start(): void {
+    for (const server of this.#config.servers) this.#watchServer(server)
+    for (const log of this.#logs) this.#watchLog(log)
+    this.#watchBrokers()
+    this.#watchGroups()
+  }
+
+  async stop(): Promise<void> {
+    this.#stopping.abort()
+    await Promise.all([this.#cluster.close(), this.#brokers[Symbol.asyncDispose]()])
+  }
+
+  /** Calls `task` again and again. It returns the interval until its next call. */
+  async #repeat(task: (startedMs: number) => Promise<number>): Promise<void> {
+    const { clock } = this.#world
+    const { signal } = this.#stopping
+    while (!signal.aborted) {
+      const intervalMs = await task(clock.monotonicMs())
+      // All loops wake at the same moments, which costs an idle machine less.
+      await sleep(clock, intervalMs - ((clock.monotonicMs() + 5) % intervalMs) + 5, signal)
+    }
+  }
+
+  #emit(sample: Sample, startedMs: number, isNew = true): void {
+    if (!this.#stopping.signal.aborted) this.#events.sample(sample, { startedMs, isNew })
+  }
+
+  #watchServer(server: MonitorConfig['servers'][number]): void {
+    const { cluster, zookeeper, scrapeIntervalMs } = this.#config
+    const scraper = new ServerScraper(server, { ...this.#world, cluster, tls: zookeeper?.tls })
+    const scrapeMs = scrapeIntervalMs >= 5_000 ? scrapeIntervalMs : scrapeIntervalMs * probesPerScrape
+    let round = -1
+    const probing = this.#repeat(async startedMs => {
+      const now = Math.floor((startedMs + 5) / scrapeMs)
+      const { record, isScraped } = await scraper.sample(now !== round)
+      round = now
+      this.#emit({ kind: 'server', record }, startedMs, isScraped)
+      return scrapeIntervalMs
+    })
+    background(probing, this.#events.fail)
+  }
+
+  #watchLog(log: LogWatcher): void {
+    const reading = this.#repeat(async startedMs => {
+      const hasGrown = await log.read((record, ageMs) =>
+        this.#emit({ kind: 'log', record, ageMs }, startedMs),
+      )
+      if (hasGrown) this.#events.logGrew(log.source.name)
+      return logsEveryMs
+    })
+    background(
+      reading.finally(() => log.close()),
+      this.#events.fail,
+    )
+  }
+
+  #watchBrokers(): void {
+    let dueMs = 0
+    const probing = this.#repeat(async startedMs => {
+      const scraped = await this.#brokers.scrape(startedMs >= dueMs)
+      if (scraped !== null) {
+        await this.#addDisks(scraped)
+        this.#lastBrokers = scraped
+        dueMs = startedMs + Math.max(brokerScrapeMs, scraped.partitions * msPerPartition) - brokerProbeMs / 2
+      }
+      const record = scraped ?? { ...this.#lastBrokers!, ts: this.#world.clock.wallMs() }
+      this.#emit({ kind: 'brokers', record }, startedMs, scraped !== null)
+      return brokerProbeMs
+    })
+    background(probing, this.#events.fail)
+  }
+
+  /** Older brokers do not report the size of their disks, nor do those that are down. The disk of the log stands in. */
+  async #addDisks({ brokers }: BrokersRecord): Promise<void> {
+    for (const broker of brokers) {
+      const logFile = this.#config.brokers.find(({ name }) => name === `broker-${broker.id}`)?.logFile
+      // LogUnreadable reports a log that cannot be reached.
+      if (logFile !== undefined) broker.disk ??= await this.#world.files.disk(logFile).catch(() => null)
+    }
+  }
+
+  #watchGroups(): void {
+    const scraping = this.#repeat(async startedMs => {
+      try {
+        const { groups, deleted } = await this.#groups.scrape()
+        this.#groupsProblem = null
+        for (const record of groups) this.#emit({ kind: 'group', id: record.group, record }, startedMs)
+        for (const id of deleted) this.#emit({ kind: 'group', id, record: null }, startedMs)
+        return groupScrapeMs * Math.max(1, Math.ceil((groups.length * msPerGroup) / groupScrapeMs))
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+        this.#groupsProblem = `Consumer groups cannot be sampled: ${error.message}`
+        return groupScrapeMs
+      }
+    })
+    background(scraping, this.#events.fail)
+  }
+}

@@ -1,0 +1,91 @@
+import {
+  Admin,
+  type Cluster,
+  type GroupInfo,
+  KafkaError,
+  type PartitionOffset,
+  type TopicPartition,
+} from '@vivarium/kafka-client'
+import { groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
+
+export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
+  committed: readonly PartitionOffset[]
+}
+
+const concurrency = 32
+/** No more groups are asked for after this time. Those that are left come first in the next scrape. */
+const deadlineMs = 15_000
+
+/**
+ * Reads members and committed offsets of all groups whose coordinators answer. `known`: the groups of earlier scrapes, the one with
+ * the oldest sample first. Such a group is deleted only if its coordinator says so: a list of groups lacks those of a broker that is
+ * down.
+ */
+export async function readGroups(
+  cluster: Cluster,
+  known: readonly string[],
+): Promise<{ groups: GroupOffsets[]; deleted: string[] }> {
+  const admin = new Admin(cluster)
+  const listed = new Map(
+    (await admin.listGroups({ mayBePartial: true })).map(group => [group.groupId, group]),
+  )
+  const untilMs = cluster.clock.monotonicMs() + deadlineMs
+  const groups: GroupOffsets[] = []
+  const deleted: string[] = []
+  let hasFailed = false
+  const read = async (groupId: string) => {
+    const entry = listed.get(groupId)
+    // One failure is enough to know that a coordinator is missing.
+    if (entry === undefined && hasFailed) return
+    const group =
+      entry?.state === 'Empty'
+        ? { ...entry, members: [] }
+        : (await admin.describeConsumerGroups([groupId]))[0]!
+    if (group.state === 'Dead') return void deleted.push(groupId)
+    const committed = await (group.type === 'share'
+      ? groupProgress(cluster, groupId)
+      : admin.listConsumerGroupOffsets(groupId))
+    groups.push({ ...group, committed })
+  }
+  const unsampled = new Set(listed.keys()).difference(new Set(known))
+  const waiting = new Set([...unsampled, ...known.filter(id => listed.has(id)), ...known]).values()
+  const work = async () => {
+    for (const groupId of waiting) {
+      if (cluster.clock.monotonicMs() > untilMs) return
+      try {
+        await read(groupId)
+      } catch (error) {
+        // Its coordinator is changing. The group keeps its last sample until the next scrape.
+        if (!(error instanceof KafkaError)) throw error
+        hasFailed = true
+      }
+    }
+  }
+  await Promise.all(Array.from({ length: concurrency }, work))
+  return { groups, deleted }
+}
+
+/** Offsets by `keyOf`. Leaves out the partitions of leaders that do not answer. */
+export async function readOffsets(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest' | number,
+): Promise<Map<string, number>> {
+  const offsets = new Map<string, number>()
+  const byLeader = Map.groupBy(partitions, ({ topic, partition }) => cluster.leaderOf(topic, partition))
+  byLeader.delete(null)
+  await Promise.all(
+    [...byLeader.values()].map(async led => {
+      try {
+        for (const found of await offsetsOf(cluster, led, at)) offsets.set(keyOf(found), found.offset)
+      } catch (error) {
+        if (!(error instanceof KafkaError)) throw error
+      }
+    }),
+  )
+  return offsets
+}
+
+export function keyOf({ topic, partition }: TopicPartition): string {
+  return `${topic} ${partition}`
+}

@@ -1,0 +1,142 @@
+import type { Clock } from '@vivarium/platform'
+import type { DeadLetter, LogRecord } from '../records.ts'
+import type { Entry } from './entry-assembler.ts'
+import type { LogFiles } from './log-files.ts'
+import { LogFollower, type Position } from './log-follower.ts'
+import { parseLogLine, templateOf, unwrap } from './log-line.ts'
+import { LogZone } from './log-zone.ts'
+
+export interface LogSource {
+  cluster: string
+  /** Name of the server or broker. */
+  name: string
+  path: string
+  timeZone?: string | undefined
+}
+
+export interface ReadEntry {
+  record: LogRecord | DeadLetter
+  /** How long ago it was written. */
+  ageMs: number
+}
+
+/** The end of a file that is searched for its newest entry. */
+const tailBytes = 64 * 1024
+/** A reader that has not been at the end of its file for this long is reading a backlog. */
+const liveMs = 5_000
+
+/**
+ * Turns one log file into records, each with its position in the file.
+ *
+ * The age of an entry never depends on a time zone or on the clock of its server. An entry that appears while the reader waits at
+ * the end of the file is new. In a backlog, the last entry is as old as the file's modification time, and the others are older by
+ * the difference of their timestamps.
+ */
+export class LogReader {
+  /** Position of the last entry that was returned. A reader that starts there neither misses nor repeats one. */
+  position: Position | null
+  readonly #source: LogSource
+  readonly #world: { files: LogFiles; clock: Clock }
+  readonly #follower: LogFollower
+  readonly #zone: LogZone
+  /** The last entry of the backlog: its written time, and when it was written on the monotonic clock. */
+  #anchor: { writtenMs: number; atMs: number } | null = null
+  #caughtUpMs = Number.NEGATIVE_INFINITY
+
+  /** Without a position, reads the last `maxBacklogBytes` of the file. */
+  constructor(
+    source: LogSource,
+    world: { files: LogFiles; clock: Clock },
+    options: { position: Position | null; maxBacklogBytes?: number; onGap: (problem: string) => void },
+  ) {
+    this.#source = source
+    this.#world = world
+    this.position = options.position
+    this.#zone = new LogZone(source.timeZone)
+    this.#follower = new LogFollower({ ...options, path: source.path, files: world.files, quietPolls: 2 })
+  }
+
+  /** Whether there is no such file. */
+  get isMissing(): boolean {
+    return this.#follower.isMissing
+  }
+
+  /** Whether the last entry is held back, because more lines of it may follow. */
+  get hasOpenEntry(): boolean {
+    return this.#follower.hasOpenEntry
+  }
+
+  /** The next entries, and whether there is nothing more for now. */
+  async poll(): Promise<{ entries: ReadEntry[]; isCaughtUp: boolean }> {
+    const { clock } = this.#world
+    const isLive = clock.monotonicMs() - this.#caughtUpMs < liveMs
+    if (isLive) this.#anchor = null
+    else this.#anchor ??= await this.#readAnchor()
+    const { batch, isCaughtUp } = await this.#follower.poll()
+    // The last entry of a backlog is complete only after some quiet polls.
+    if (isCaughtUp && (isLive || !this.#follower.hasOpenEntry)) this.#caughtUpMs = clock.monotonicMs()
+    if (batch === null) return { entries: [], isCaughtUp }
+    const last = this.position
+    const fresh = batch.entries.filter(({ offset }) => last?.file !== batch.file || offset > last.offset)
+    if (fresh.length > 0) this.position = { file: batch.file, offset: fresh.at(-1)!.offset }
+    return { entries: fresh.map(entry => this.#read(batch.file, entry, isLive)), isCaughtUp }
+  }
+
+  async #readAnchor(): Promise<{ writtenMs: number; atMs: number } | null> {
+    const { files, clock } = this.#world
+    const file = await files.open(this.#source.path)
+    if (file === null) return null
+    try {
+      const modifiedMs = files.stat?.(this.#source.path)?.modifiedMs ?? clock.wallMs()
+      const tail = Buffer.alloc(tailBytes)
+      const count = await file.read(tail, Math.max(0, (await file.size()) - tailBytes))
+      const lines = tail.toString('utf8', 0, count).split(/\r?\n/)
+      const last = parseLogLine(lines.findLast(line => parseLogLine(line) !== null) ?? '')
+      if (last === null) return null
+      if (!last.isZoned) this.#zone.learn(last.writtenMs, modifiedMs)
+      return {
+        writtenMs: last.writtenMs,
+        atMs: clock.monotonicMs() - Math.max(0, clock.wallMs() - modifiedMs),
+      }
+    } finally {
+      await file.close()
+    }
+  }
+
+  #read(file: string, { offset, head, more, isTruncated }: Entry, isLive: boolean): ReadEntry {
+    const { name: server, path, cluster } = this.#source
+    const { clock } = this.#world
+    const source = { kind: 'file' as const, file: `${path}#${file}`, offset }
+    const parsed = parseLogLine(head)
+    if (parsed === null) {
+      const reason = 'the line has none of the supported layouts'
+      return {
+        record: { ts: clock.wallMs(), server, cluster, reason, raw: [head, ...more].join('\n'), source },
+        ageMs: 0,
+      }
+    }
+    const { writtenMs, isZoned, ...fields } = parsed
+    if (isLive && !isZoned) this.#zone.learn(writtenMs, clock.wallMs())
+    const ts = isZoned ? writtenMs : this.#zone.toEpoch(writtenMs)
+    const record: LogRecord = { ts, ...fields, server, cluster, ...templateOf(fields.message), source }
+    if (more.length > 0) record.stack = more.map(line => unwrap(line).text).join('\n')
+    if (isTruncated) record.truncated = true
+    const anchor = this.#anchor
+    const ageMs =
+      anchor === null ? 0 : Math.max(0, clock.monotonicMs() - anchor.atMs + anchor.writtenMs - writtenMs)
+    return { record, ageMs }
+  }
+
+  close(): Promise<void> {
+    return this.#follower.close()
+  }
+}
+
+export function isParsed(record: LogRecord | DeadLetter): record is LogRecord {
+  return 'message' in record
+}
+
+/** Position of a record in its log file. */
+export function positionOf({ source: { file, offset } }: LogRecord | DeadLetter): Position {
+  return { file: file.slice(file.lastIndexOf('#') + 1), offset }
+}

@@ -1,0 +1,82 @@
+import type { BrokersRecord, Trouble } from '../records.ts'
+
+export interface Partition {
+  topic: string
+  partition: number
+  /** `topic-partition` */
+  name: string
+  leader: number
+  replicas: readonly number[]
+  isr: readonly number[]
+}
+
+const maxNamed = 20
+/** With fewer brokers, one replica is a choice: two brokers are a test, or about to become more or fewer. */
+const enoughForReplicas = 3
+/** Healthy followers fetch a record within milliseconds. */
+const stalledAfterMs = 10_000
+
+type Health = Pick<
+  BrokersRecord,
+  'offline' | 'underReplicated' | 'underMinIsr' | 'notPreferred' | 'singleCopy' | 'needAll'
+>
+
+/** Judges partitions by their metadata and by the brokers that are really up. `brokers` includes those that are down. */
+export function healthOf(
+  partitions: readonly Partition[],
+  brokers: readonly { id: number; isUp: boolean }[],
+  minIsrOf: (topic: string) => number,
+): Health {
+  const up = new Set(brokers.filter(({ isUp }) => isUp).map(({ id }) => id))
+  const inSync = ({ isr }: Partition) => isr.filter(id => up.has(id)).length
+  const led = partitions.filter(({ leader }) => up.has(leader))
+  const spreadable = brokers.length >= enoughForReplicas ? partitions : []
+  const lagging = partitions.filter(partition => inSync(partition) < partition.replicas.length)
+  return {
+    offline: trouble(partitions.filter(({ leader }) => !up.has(leader))),
+    underReplicated: trouble(lagging),
+    underMinIsr: trouble(lagging.filter(partition => inSync(partition) < minIsrOf(partition.topic))),
+    notPreferred: led.filter(({ leader, replicas }) => leader !== replicas[0] && up.has(replicas[0]!)).length,
+    singleCopy: trouble(spreadable.filter(({ replicas }) => replicas.length === 1)),
+    needAll: trouble(
+      spreadable.filter(({ topic, replicas: { length } }) => length > 1 && length <= minIsrOf(topic)),
+    ),
+  }
+}
+
+export function trouble(partitions: readonly { name: string }[]): Trouble {
+  return { count: partitions.length, names: partitions.slice(0, maxNamed).map(({ name }) => name) }
+}
+
+/** Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks healthy. */
+export class StalledPartitions {
+  #waiting = new Map<string, { highWatermark: number; sinceMs: number }>()
+
+  /** Takes offsets by partition name. The log end offsets must have been read after the high watermarks. */
+  add(
+    highWatermarks: ReadonlyMap<string, number>,
+    logEnds: ReadonlyMap<string, number>,
+    nowMs: number,
+  ): void {
+    const known = this.#waiting
+    this.#waiting = new Map()
+    for (const [name, highWatermark] of highWatermarks) {
+      if (!((logEnds.get(name) ?? 0) > highWatermark)) continue
+      const before = known.get(name)
+      this.#waiting.set(
+        name,
+        before?.highWatermark === highWatermark ? before : { highWatermark, sinceMs: nowMs },
+      )
+    }
+  }
+
+  /** Whether any partition may turn out to be stalled. */
+  get hasSuspects(): boolean {
+    return this.#waiting.size > 0
+  }
+
+  at(nowMs: number): Trouble {
+    const stalled = [...this.#waiting].filter(([, { sinceMs }]) => nowMs - sinceMs >= stalledAfterMs)
+    return trouble(stalled.map(([name]) => ({ name })))
+  }
+}

@@ -1,0 +1,89 @@
+import { type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
+import { RecordCursor } from '@vivarium/kafka-client/internal'
+import { errorCode, fetch } from '@vivarium/kafka-protocol'
+
+/** Limits the requests of one scrape. The other offsets follow in later ones. */
+const maxFetches = 500
+const fetchBytes = 16 * 1024
+
+/**
+ * Finds the first record that a consumer can get from a committed offset on. Some clients, such as kafkajs, commit the offset after
+ * the last record, and not after the transaction marker that follows it: their lag would never reach 0.
+ */
+export class ReadableOffsets {
+  readonly #cluster: Cluster
+  /** By `topic partition offset`. `isFinal`: there is a record at `next`, or the monitor may not read the topic. */
+  #known = new Map<string, { next: number; isFinal: boolean }>()
+
+  constructor(cluster: Cluster) {
+    this.#cluster = cluster
+  }
+
+  /** The offset of the first readable record at or after this position, as far as it is known. */
+  of(position: PartitionOffset): number | undefined {
+    return this.#known.get(keyOf(position))?.next
+  }
+
+  /** Examines these positions and forgets all others. `end` is the high watermark. */
+  async examine(positions: readonly (PartitionOffset & { end: number })[]): Promise<void> {
+    const before = this.#known
+    const unique = [...new Map(positions.map(position => [keyOf(position), position]))]
+    this.#known = new Map(unique.flatMap(([key]) => (before.has(key) ? [[key, before.get(key)!]] : [])))
+    const open = unique
+      .map(([key, position]) => ({
+        key,
+        position,
+        ...(before.get(key) ?? { next: position.offset, isFinal: false }),
+      }))
+      .filter(({ position, next, isFinal }) => !isFinal && next < position.end)
+      // A small lag is most likely a marker.
+      .sort((a, b) => a.position.end - a.next - (b.position.end - b.next))
+      .slice(0, maxFetches)
+    const byLeader = Map.groupBy(open, ({ position }) =>
+      this.#cluster.leaderOf(position.topic, position.partition),
+    )
+    await Promise.all(
+      [...byLeader].map(async ([leader, list]) => {
+        if (leader === null) return
+        try {
+          for (const { key, position, next } of list)
+            this.#known.set(key, await this.#fetch(leader, { ...position, offset: next }))
+        } catch (error) {
+          // The next scrape tries again. Until then, markers count as lag.
+          if (!(error instanceof KafkaError)) throw error
+        }
+      }),
+    )
+  }
+
+  async #fetch(
+    leader: number,
+    { topic, partition, offset }: PartitionOffset,
+  ): Promise<{ next: number; isFinal: boolean }> {
+    const topics = [
+      { topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: fetchBytes }] },
+    ]
+    const request = { maxWaitMs: 0, minBytes: 0, maxBytes: fetchBytes, isolationLevel: 1, topics }
+    const answer = await this.#cluster.broker(leader, fetch, request, { lane: 'fetch', versions: [4, 12] })
+    const found = answer.responses[0]?.partitions[0]
+    if (found === undefined || found.errorCode !== errorCode.NONE)
+      return { next: offset, isFinal: found?.errorCode === errorCode.TOPIC_AUTHORIZATION_FAILED }
+    const records = new RecordCursor(
+      found.records ?? Buffer.alloc(0),
+      offset,
+      found.abortedTransactions ?? [],
+    )
+    try {
+      return records.next()
+        ? { next: records.offset, isFinal: true }
+        : { next: records.nextOffset, isFinal: false }
+    } catch {
+      // A damaged batch is not a marker: consumers have to get past it.
+      return { next: offset, isFinal: true }
+    }
+  }
+}
+
+function keyOf({ topic, partition, offset }: PartitionOffset): string {
+  return `${topic} ${partition} ${offset}`
+}

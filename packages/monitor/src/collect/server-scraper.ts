@@ -1,0 +1,118 @@
+import type { Address, Clock, Network } from '@vivarium/platform'
+import { fourLetterWord, parseConnectString, type TlsOptions } from '@vivarium/zookeeper-client'
+import type { MetricsRecord } from '../records.ts'
+import { CertificateDates } from './certificate-dates.ts'
+import { readAnswers } from './four-letter-words.ts'
+import type { LogFiles } from './log-files.ts'
+import type { PageTls } from './read-page.ts'
+import { scrape } from './scraper.ts'
+import { SettingsReader } from './server-settings.ts'
+
+const timeoutMs = 2_000
+
+interface Server {
+  name: string
+  address: string
+  logFile?: string | undefined
+}
+
+interface World {
+  cluster: string
+  clock: Clock
+  network: Network
+  files: LogFiles
+  tls: (TlsOptions & PageTls) | undefined
+}
+
+/** Samples one ZooKeeper server. Between scrapes, a cheap probe with `srvr` shows whether it still has the same role. */
+export class ServerScraper {
+  readonly #server: Server
+  readonly #address: Address
+  readonly #world: World & { timeoutMs: number }
+  readonly #certificates: CertificateDates
+  readonly #settings: SettingsReader
+  #last: { record: MetricsRecord; atMs: number } | null = null
+
+  constructor(server: Server, world: World) {
+    this.#server = server
+    this.#address = parseConnectString(server.address).hosts[0]!
+    this.#world = { ...world, timeoutMs }
+    this.#certificates = new CertificateDates(world.clock, world.tls)
+    this.#settings = new SettingsReader(world)
+  }
+
+  /** Unless `isDue`, scrapes only if the role has changed. Otherwise the record repeats the last values, and `isScraped` is false. */
+  async sample(isDue: boolean): Promise<{ record: MetricsRecord; isScraped: boolean }> {
+    const probed = isDue ? null : await this.#probe()
+    const last = this.#last?.record
+    if (probed !== null && probed.role === last?.role)
+      return { record: { ...last, ...probed }, isScraped: false }
+    const atMs = this.#world.clock.monotonicMs()
+    const record = await this.#withDisk(probed ?? (await this.#scrape()))
+    this.#last = { record, atMs }
+    return { record, isScraped: true }
+  }
+
+  /** null if only a scrape can tell. */
+  async #probe(): Promise<MetricsRecord | null> {
+    const { cluster, clock } = this.#world
+    // A server that does not allow `srvr` reports an error in each record.
+    if (this.#last === null || (this.#last.record.role !== 'down' && this.#last.record.error !== undefined))
+      return null
+    const { record, atMs } = this.#last
+    const ts = clock.wallMs()
+    const startMs = clock.monotonicMs()
+    try {
+      const { role, values } = readAnswers({
+        srvr: await fourLetterWord(this.#address, 'srvr', this.#world),
+        mntr: '',
+      })
+      if (role !== record.role || values.zxid_epoch !== record.values.zxid_epoch) return null
+      const { uptime } = record.values
+      return {
+        ...record,
+        ts,
+        values: {
+          ...record.values,
+          ...values,
+          ...(uptime !== undefined && { uptime: uptime + startMs - atMs }),
+        },
+      }
+    } catch (error) {
+      const scrapeMs = Math.round(clock.monotonicMs() - startMs)
+      return {
+        ts,
+        server: this.#server.name,
+        cluster,
+        role: 'down',
+        values: {},
+        scrapeMs,
+        error: (error as Error).message,
+      }
+    }
+  }
+
+  async #scrape(): Promise<MetricsRecord> {
+    const record = await scrape({ name: this.#server.name, address: this.#address }, this.#world)
+    if (record.role === 'down') return record
+    const [endsMs, settings] = await Promise.all([
+      this.#certificates.endOf(this.#address),
+      this.#settings.of(this.#address),
+    ])
+    if (endsMs !== null) record.values.certificate_ends_ms = endsMs
+    if (settings !== null) record.settings = settings
+    return record
+  }
+
+  async #withDisk(record: MetricsRecord): Promise<MetricsRecord> {
+    const { logFile } = this.#server
+    // LogUnreadable reports a log that cannot be reached.
+    const disk = logFile === undefined ? null : await this.#world.files.disk(logFile).catch(() => null)
+    if (disk === null) return record
+    if (record.role === 'down') return { ...record, disk }
+    return {
+      ...record,
+      values: { ...record.values, disk_total_bytes: disk.totalBytes, disk_free_bytes: disk.freeBytes },
+    }
+  }
+}

@@ -1,0 +1,132 @@
+import {
+  Cluster,
+  type ClusterOptions,
+  Producer,
+  type ReceivedRecord,
+  readTopics,
+} from '@vivarium/kafka-client'
+import { backoff, type Clock, type Log, sleep } from '@vivarium/platform'
+import { MonitorTopics } from './topics.ts'
+
+export interface Outgoing {
+  topic: string
+  key: string
+  /** null: a tombstone. */
+  value: string | null
+  timestampMs?: number
+}
+
+const retries = { initialMs: 100, maxMs: 2_000 }
+/** The idempotent producer retries for as long as an outage may last, so that it never writes a record twice. */
+const deliveryTimeoutMs = 7 * 24 * 3_600_000
+/** A problem is logged when it has lasted this long: brokers that start together with the monitor need some seconds. */
+const logAfterMs = 10_000
+/** New records end the wait, so a long one only saves work. */
+const fetchMaxWaitMs = 5_000
+
+/** The monitor's access to its topics: JSON under string keys. Everything here may take as long as an outage lasts. */
+export class Connection {
+  readonly signal: AbortSignal
+  /** The latest error of anything that is being retried. */
+  lastError: string | null = null
+  readonly #cluster: Cluster
+  readonly #topics: MonitorTopics
+  readonly #world: { clock: Clock; log: Log }
+  readonly #closing = new AbortController()
+  readonly #producers = new Map<string, Producer>()
+  #creating: Promise<void> | null = null
+
+  constructor(
+    client: ClusterOptions & { bootstrapServers: readonly string[] },
+    world: { clock: Clock; log: Log },
+  ) {
+    this.#cluster = new Cluster({
+      ...client,
+      connectTimeoutMs: 2_000,
+      requestTimeoutMs: 10_000,
+      retryForMs: 5_000,
+    })
+    this.#topics = new MonitorTopics(this.#cluster, client.bootstrapServers.length)
+    this.#world = world
+    this.signal = this.#closing.signal
+  }
+
+  /** Repeats a task that needs the topics until it succeeds. Resolves to null if the connection is closed first. */
+  async retry<T>(what: string, task: () => Promise<T>): Promise<T | null> {
+    const { clock, log } = this.#world
+    const startMs = clock.monotonicMs()
+    let isLogged = false
+    for (let attempt = 0; !this.signal.aborted; attempt++) {
+      try {
+        this.#creating ??= this.#topics.create()
+        await this.#creating
+        const result = await task()
+        this.lastError = null
+        return result
+      } catch (error) {
+        // Somebody may have deleted a topic.
+        this.#creating = null
+        this.lastError = (error as Error).message
+        if (!isLogged && !this.signal.aborted && clock.monotonicMs() - startMs >= logAfterMs) {
+          log.warn(`Still trying to ${what}: ${this.lastError}`)
+          isLogged = true
+        }
+      }
+      await sleep(clock, backoff(retries, attempt), this.signal)
+    }
+    return null
+  }
+
+  limitTopics(): Promise<string[]> {
+    return this.#topics.limit()
+  }
+
+  /**
+   * Resolves when every in-sync replica has the records. If it rejects, some of them may be stored. Each `lane` has its own producer,
+   * which a failure replaces.
+   */
+  async send(lane: string, records: readonly Outgoing[]): Promise<void> {
+    if (records.length === 0) return
+    // gzip is the one codec that kafkajs and every other client read without a plug-in.
+    const producer =
+      this.#producers.get(lane) ?? new Producer(this.#cluster, { deliveryTimeoutMs, compression: 'gzip' })
+    this.#producers.set(lane, producer)
+    try {
+      await producer.send(records)
+    } catch (error) {
+      producer.stop()
+      this.#producers.delete(lane)
+      throw error
+    }
+  }
+
+  /** The newest records of a topic, oldest first: up to `last` of each partition. */
+  async *tail(topic: string, last: number): AsyncGenerator<ReceivedRecord[]> {
+    yield* readTopics(this.#cluster, [{ topic, last }], { untilEnd: true, signal: this.signal })
+    this.signal.throwIfAborted()
+  }
+
+  /** Reads a topic from these offsets by partition, or else from its beginning, until the connection is closed. */
+  follow(topic: string, offsets: ReadonlyMap<number, number>): AsyncGenerator<ReceivedRecord[]> {
+    return readTopics(this.#cluster, [{ topic, last: Number.POSITIVE_INFINITY, offsets }], {
+      signal: this.signal,
+      fetchMaxWaitMs,
+    })
+  }
+
+  async close(): Promise<void> {
+    this.#closing.abort()
+    for (const producer of this.#producers.values()) producer.stop()
+    await this.#cluster.close()
+  }
+}
+
+/** The value of a record as a JSON object. null for a tombstone, and for whatever else somebody has written to the topic. */
+export function objectIn<T>({ value }: Pick<ReceivedRecord, 'value'>): Partial<T> | null {
+  try {
+    const json = JSON.parse(value?.toString() ?? 'null')
+    return typeof json === 'object' ? json : null
+  } catch {
+    return null
+  }
+}

@@ -1,0 +1,81 @@
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { topics } from '../records.ts'
+
+const dayMs = 24 * 3_600_000
+const mebibyte = 2 ** 20
+const maxReplicas = 3
+/** Once the first broker is up, the others get this long to register. */
+const waitForBrokersMs = 20_000
+
+/** Retention deletes whole segments, so the size limit needs small ones. */
+const sizeLimit = { 'retention.bytes': String(256 * mebibyte), 'segment.bytes': String(32 * mebibyte) }
+const keptFor = (days: number) => ({
+  'cleanup.policy': 'delete',
+  'retention.ms': String(days * dayMs),
+  ...sizeLimit,
+})
+/** The active segment is never compacted. */
+const compacted = { 'cleanup.policy': 'compact', 'segment.bytes': String(8 * mebibyte) }
+
+const wanted = new Map<string, Readonly<Record<string, string>>>([
+  [topics.logs, keptFor(7)],
+  [topics.brokerLogs, keptFor(7)],
+  [topics.metrics, keptFor(7)],
+  [topics.brokers, keptFor(7)],
+  [topics.groups, keptFor(7)],
+  [topics.alerts, compacted],
+  [topics.history, keptFor(30)],
+  [topics.silences, compacted],
+  [topics.deadLetters, keptFor(7)],
+])
+
+/** Creates the monitor's topics and limits their size. */
+export class MonitorTopics {
+  readonly #cluster: Cluster
+  readonly #expectedBrokers: number
+  #firstSeenMs: number | null = null
+
+  constructor(cluster: Cluster, expectedBrokers: number) {
+    this.#cluster = cluster
+    this.#expectedBrokers = expectedBrokers
+  }
+
+  /** Creates those that are missing, with three replicas or as many as there are brokers. Rejects while too few brokers are up. */
+  async create(): Promise<void> {
+    const existing = new Set((await this.#cluster.refresh([...wanted.keys()])).map(({ name }) => name))
+    const missing = [...wanted].filter(([name]) => !existing.has(name))
+    if (missing.length === 0) return
+    const { brokers, clock } = this.#cluster
+    this.#firstSeenMs ??= clock.monotonicMs()
+    const isPatient = clock.monotonicMs() - this.#firstSeenMs < waitForBrokersMs
+    if (isPatient && brokers.size < Math.min(maxReplicas, this.#expectedBrokers))
+      throw new Error(`${brokers.size} of ${this.#expectedBrokers} brokers are up`)
+    const replicationFactor = Math.min(maxReplicas, brokers.size)
+    await new Admin(this.#cluster).createTopics(
+      missing.map(([name, configs]) => ({ name, configs, partitions: 1, replicationFactor })),
+    )
+  }
+
+  /** Adds the size limit to topics of an earlier release, unless a user has set their retention. Returns the names of those. */
+  async limit(): Promise<string[]> {
+    const changed: string[] = []
+    const keys = ['cleanup.policy', 'retention.ms', ...Object.keys(sizeLimit)]
+    for (const [name, entries] of await new Admin(this.#cluster).describeTopicConfigs(
+      [...wanted.keys()],
+      keys,
+    )) {
+      const own = new Map(entries.filter(({ isOwn }) => isOwn).map(entry => [entry.name, entry.value]))
+      const configs = wanted.get(name)!
+      const isUntouched =
+        !own.has('retention.bytes') &&
+        ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])
+      const missing = Object.entries(configs).filter(([key]) => !own.has(key))
+      if (!isUntouched || missing.length === 0) continue
+      await new Admin(this.#cluster).alterConfigs({ type: 'topic', name }, Object.fromEntries(missing), {
+        awaitsBrokers: false,
+      })
+      changed.push(name)
+    }
+    return changed
+  }
+}

@@ -1,0 +1,57 @@
+/** Receivers and the heartbeat, as monitor.json and alerts.json describe them. */
+import { z } from 'zod'
+
+const reference = z.union([
+  z.strictObject({ file: z.string().min(1) }),
+  z.strictObject({ env: z.string().min(1) }),
+])
+
+/** A string, or where to find it, so that the settings need not contain it. */
+export type Secret = string | z.infer<typeof reference>
+
+const secretOf = (literal: z.ZodType<string>) =>
+  z.unknown().transform((given, context): Secret => {
+    const { success, data, error } = (typeof given === 'object' ? reference : literal).safeParse(given)
+    if (success) return data
+    const message =
+      typeof given === 'object' ? 'is neither { "file": path } nor { "env": name }' : error.issues[0]!.message
+    context.addIssue({ code: 'custom', message })
+    return z.NEVER
+  })
+
+const secret = secretOf(z.string())
+const url = secretOf(z.url({ error: 'is not a valid URL' }))
+
+const endpoint = {
+  url,
+  basicAuth: z.strictObject({ username: z.string(), password: secret }).optional(),
+  bearerToken: secret.optional(),
+  /** URL of an HTTP proxy, instead of HTTPS_PROXY and HTTP_PROXY. */
+  proxy: url.optional(),
+}
+
+export const receiver = z
+  .strictObject({
+    ...endpoint,
+    form: z.enum(['alertmanager', 'slack', 'pagerduty', 'email']).default('alertmanager'),
+    secret: secretOf(z.string().min(16, 'is shorter than 16 characters')).optional(),
+    routingKey: secret.optional(),
+    from: z.string().optional(),
+    to: z.array(z.string()).min(1).optional(),
+    minimum: z.enum(['info', 'warning', 'critical']).default('info'),
+  })
+  .refine(({ form, routingKey }) => form !== 'pagerduty' || routingKey !== undefined, {
+    path: ['routingKey'],
+    error: 'is missing: PagerDuty shows it as the integration key',
+  })
+  .refine(({ form, from, to }) => form !== 'email' || (from !== undefined && to !== undefined), {
+    error: 'needs "from" and "to" for e-mail',
+  })
+  .refine(({ basicAuth, bearerToken }) => basicAuth === undefined || bearerToken === undefined, {
+    error: 'has both "basicAuth" and "bearerToken"',
+  })
+
+export const heartbeat = z.strictObject({ ...endpoint, everySeconds: z.number().min(1).default(60) })
+
+export type ReceiverSettings = z.infer<typeof receiver>
+export type HeartbeatSettings = z.infer<typeof heartbeat>

@@ -1,0 +1,32 @@
+import type { Clock } from '@vivarium/platform'
+import type { Moment } from './rules/lifecycle.ts'
+
+/** The monitor reads this clock several times a second. A longer gap means that its process was suspended. */
+const pauseMs = 2_500
+
+/**
+ * The time of the rules. It runs with the monotonic clock, so neither a timestamp nor a change of the system time affects it. It
+ * starts at the wall time, or at the saved rule time if that is later, so that it never goes back.
+ */
+export class RuleClock {
+  /** When the process last resumed, on the monotonic clock. */
+  wokeMs: number
+  readonly #clock: Clock
+  readonly #offsetMs: number
+  #readMs: number
+
+  constructor(clock: Clock, savedMs: number) {
+    this.#clock = clock
+    this.wokeMs = this.#readMs = clock.monotonicMs()
+    this.#offsetMs = Math.max(clock.wallMs(), savedMs + 1) - this.#readMs
+  }
+
+  /** `wasPaused`: the process was suspended since the last call. */
+  now(): Moment & { wasPaused: boolean } {
+    const monotonicMs = this.#clock.monotonicMs()
+    const wasPaused = monotonicMs - this.#readMs > pauseMs
+    if (wasPaused) this.wokeMs = monotonicMs
+    this.#readMs = monotonicMs
+    return { nowMs: Math.round(monotonicMs + this.#offsetMs), wallMs: this.#clock.wallMs(), wasPaused }
+  }
+}

@@ -1,0 +1,104 @@
+import { type Finding, type Rule, rule } from './rule.ts'
+import { type ReceiverTrouble, sampleTimes } from './view.ts'
+
+function receiversWith(
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
+    measure: (trouble: ReceiverTrouble) => number
+    says: (trouble: ReceiverTrouble) => string
+  },
+): Rule {
+  const { measure, says, ...rest } = declared
+  return rule({
+    ...rest,
+    find: ({ own }) =>
+      Object.entries(own.receivers).flatMap(([receiver, trouble]): Finding[] => {
+        const value = measure(trouble)
+        return value === 0 ? [] : [{ labels: { receiver }, summary: `${receiver} ${says(trouble)}`, value }]
+      }),
+  })
+}
+
+/** Rules about the monitor itself. Alerts about a receiver go to the other receivers only. */
+export const monitorRules: readonly Rule[] = [
+  rule({
+    name: 'NoData',
+    when: 'the monitor has had no sample of a server or of the brokers, not even a failed probe, for `seconds` seconds and 3 scrape intervals',
+    severity: 'critical',
+    forSeconds: 0,
+    thresholds: { seconds: 30 },
+    advice:
+      'Other alerts about this source cannot be trusted while this one fires. Check the log of the monitor.',
+    find: (view, { seconds }) => {
+      const limitMs = Math.max(seconds * 1000, 3 * view.own.scrapeIntervalMs)
+      return [...sampleTimes(view)]
+        .filter(([, ts]) => view.nowMs - Math.max(ts, view.wokeMs) > limitMs)
+        .map(([source]) => ({
+          labels: { source },
+          summary: `The monitor gets no samples of ${source}`,
+          value: null,
+        }))
+    },
+  }),
+  rule({
+    name: 'LogUnreadable',
+    when: 'a `logFile` is missing, cannot be opened, or has an unsupported layout',
+    severity: 'warning',
+    forSeconds: 15,
+    advice:
+      'Rules about this log cannot fire. Check `logFile` in monitor.json and the permissions of the file. docs/alerts.md lists the supported layouts; the topic monitor-dlq has the lines that were not understood.',
+    find: ({ own }) =>
+      Object.entries(own.logs).map(([log, problem]) => ({
+        labels: { log },
+        summary: `The log of ${log} cannot be read: ${problem}`,
+        value: null,
+      })),
+  }),
+  rule({
+    name: 'PublishingStalled',
+    when: 'the brokers have not acknowledged a sample of the monitor for `seconds` seconds',
+    severity: 'warning',
+    forSeconds: 0,
+    thresholds: { seconds: 60 },
+    advice:
+      'Alerts still work, but the topics of the monitor and the charts are out of date. The monitor buffers 32 MiB of samples and catches up when the brokers accept writes again. Check the brokers, and the ACLs of the monitor.',
+    find: ({ own: { publishing } }, { seconds }) =>
+      publishing === null || publishing.stalledMs < seconds * 1000
+        ? []
+        : [
+            {
+              labels: {},
+              summary: `The monitor cannot write to its topics: ${publishing.reason}`,
+              value: null,
+            },
+          ],
+  }),
+  rule({
+    name: 'MonitorDegraded',
+    when: 'the monitor cannot save its state, use alerts.json or a secret, read the metrics of a live broker, or list the groups',
+    severity: 'warning',
+    forSeconds: 15,
+    advice:
+      'The monitor keeps alerting with the settings and the state that it has in memory. Its log has the details.',
+    find: ({ own }) =>
+      Object.entries(own.problems).map(([part, summary]) => ({ labels: { part }, summary, value: null })),
+  }),
+  receiversWith({
+    name: 'NotificationRefused',
+    when: 'a receiver has refused a notification for good: an HTTP status of 3xx or 4xx other than 408 and 429, or SMTP 5xx',
+    severity: 'critical',
+    forSeconds: 0,
+    measure: ({ refused }) => refused,
+    says: ({ refused, reason }) => `refuses ${refused === 1 ? 'an alert' : `${refused} alerts`}: ${reason}`,
+    advice:
+      'Nobody there hears of these alerts. Look for a token or address that is no longer valid, and correct it in alerts.json. Alerts that still fire are sent again every 5 minutes.',
+  }),
+  receiversWith({
+    name: 'ReceiverAway',
+    when: 'a receiver with undelivered notifications does not answer, or reports an error of its own',
+    severity: 'critical',
+    forSeconds: 300,
+    measure: ({ isAway }) => (isAway ? 1 : 0),
+    says: ({ reason }) => `takes no alerts: ${reason}`,
+    advice: 'Alerts wait until it answers. Check the service and the network between it and the monitor.',
+  }),
+]

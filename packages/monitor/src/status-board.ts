@@ -1,0 +1,46 @@
+import type { AlertRecord, BrokersRecord, MetricsRecord, MonitorStatus } from './records.ts'
+import type { Sample } from './rules/engine.ts'
+
+const maxHistory = 100
+
+/** The latest samples and transitions, for a dashboard whose topics are stale. */
+export class StatusBoard {
+  readonly #cluster: string
+  readonly #startedMs: number
+  readonly #servers = new Map<string, MetricsRecord>()
+  #brokers: BrokersRecord | null = null
+  #history: AlertRecord[] = []
+  #changes = 0
+
+  constructor(cluster: string, startedMs: number) {
+    this.#cluster = cluster
+    this.#startedMs = startedMs
+  }
+
+  add(sample: Sample): void {
+    if (sample.kind === 'server') this.#servers.set(sample.record.server, sample.record)
+    if (sample.kind === 'brokers') this.#brokers = sample.record
+  }
+
+  /** Gives the status a new version, also without transitions. */
+  addTransitions(transitions: readonly AlertRecord[]): void {
+    const sent = transitions.filter(({ state }) => state === 'firing' || state === 'resolved')
+    this.#history = [...this.#history, ...sent].slice(-maxHistory)
+    this.#changes++
+  }
+
+  status(
+    now: { readonly ageMs: number; readonly alerts: AlertRecord[] },
+    known: string | null,
+  ): MonitorStatus {
+    const version = `${this.#startedMs}-${this.#changes}`
+    return {
+      cluster: this.#cluster,
+      ageMs: now.ageMs,
+      servers: [...this.#servers.values()],
+      brokers: this.#brokers,
+      version,
+      ...(known !== version && { alerts: now.alerts, history: this.#history }),
+    }
+  }
+}

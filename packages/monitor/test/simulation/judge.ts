@@ -1,0 +1,143 @@
+import assert from 'node:assert/strict'
+import type { SimulatedProcess } from './processes.ts'
+import type { Notification, Site } from './site.ts'
+import type { Workload } from './workload.ts'
+
+const alertWithinMs = 30_000
+/** `restartSeconds` of the rules. */
+const graceMs = { server: 30_000, broker: 60_000 }
+const heartbeatWithinMs = 30_000
+
+type Alert = Notification['alerts'][number]
+
+/** Compares what the receiver hears with what the simulator knows. */
+export class Judge {
+  /** Whether a critical alert is justified now. The scenario sets it. */
+  isFaulty = false
+  /** Whether a notification may arrive twice, because the monitor has crashed or the receiver has failed. */
+  mayRepeat = false
+  /** The critical notifications that have opened an incident, repetitions not counted. */
+  readonly pages: Notification[] = []
+  /** The alerts that fire according to the receiver, by fingerprint and start. */
+  readonly open = new Map<string, Alert>()
+  readonly heard: Alert[] = []
+  /** Processes that are down for a planned restart. */
+  readonly planned = new Set<SimulatedProcess>()
+  readonly #site: Site
+  readonly #workload: Workload
+  readonly #resolved = new Set<string>()
+  readonly #downSinceMs = new Map<SimulatedProcess, number>()
+  /** The part of its grace period for which each of the planned ones has been down alone. */
+  readonly #graceUsed = new Map<SimulatedProcess, number>()
+  /** Processes whose present failure the receiver knows of. */
+  readonly #reported = new Set<SimulatedProcess>()
+  /** When the monitor last did not run, when the receiver last did not work, and when a critical alert was last open. */
+  #monitorOffMs = 0
+  #receiverOffMs = 0
+  #pagedMs = Number.NEGATIVE_INFINITY
+  #problem: string | null = null
+
+  constructor(site: Site, workload: Workload) {
+    this.#site = site
+    this.#workload = workload
+    site.onNotification = notification => this.#hear(notification)
+  }
+
+  get critical(): Alert[] {
+    return [...this.open.values()].filter(isCritical)
+  }
+
+  /** Call it once a second. Throws if a promise of the monitor is broken. */
+  check(): void {
+    const { world, members, monitor, receiver, heartbeatMs } = this.#site
+    const { nowMs } = world
+    assert.equal(this.#problem, null, this.#problem ?? '')
+    if (monitor.state !== 'running' || monitor.isFrozen) this.#monitorOffMs = nowMs
+    if (receiver !== 'accepts') this.#receiverOffMs = nowMs
+    if (this.critical.length > 0) this.#pagedMs = nowMs
+    const enabledMs = Math.max(this.#monitorOffMs, this.#receiverOffMs)
+    if (nowMs - enabledMs > heartbeatWithinMs)
+      assert.ok(nowMs - heartbeatMs < 15_000, 'the heartbeat has stopped without a reason')
+    for (const member of members) this.#checkMember(member, enabledMs)
+    for (const [partition, sinceMs] of this.#workload.failingSinceMs)
+      if (nowMs - Math.max(sinceMs, enabledMs) > alertWithinMs + this.#graceOfAny())
+        assert.ok(
+          this.#pagedMs >= sinceMs,
+          `writes to orders-${partition} have failed for 30 s without a critical alert`,
+        )
+  }
+
+  #graceOfAny(): number {
+    return this.planned.size === 1 && [...this.planned][0]!.isBroker ? graceMs.broker : 0
+  }
+
+  #checkMember(member: SimulatedProcess, enabledMs: number): void {
+    const { world, heartbeatMs } = this.#site
+    const { nowMs } = world
+    if (member.state !== 'down' && !member.isFrozen) {
+      this.#downSinceMs.delete(member)
+      this.#reported.delete(member)
+      return
+    }
+    const sinceMs = this.#downSinceMs.get(member) ?? nowMs
+    this.#downSinceMs.set(member, sinceMs)
+    const isAlone =
+      [...this.#downSinceMs.keys()].filter(other => other.isBroker === member.isBroker).length === 1
+    // The grace period of a restart ends when a second process goes down.
+    if (this.planned.has(member) && isAlone)
+      this.#graceUsed.set(member, Math.min(nowMs - sinceMs, graceMs[member.isBroker ? 'broker' : 'server']))
+    const dueAfterMs = alertWithinMs + (this.planned.has(member) ? (this.#graceUsed.get(member) ?? 0) : 0)
+    const isNamed = this.critical.some(alert => names(alert, member.name))
+    if (isNamed && nowMs - Math.max(sinceMs, enabledMs) > dueAfterMs) this.#reported.add(member)
+    if (isNamed) return
+    assert.ok(!this.#reported.has(member), `the alert about ${member.name} was resolved while it is down`)
+    assert.ok(
+      nowMs - Math.max(sinceMs, enabledMs) <= dueAfterMs,
+      `${member.name} has been down for 30 s without a critical alert`,
+    )
+    // An alert takes 30 s at most, and a receiver that hangs 10 s more.
+    const isOverdue = heartbeatMs - Math.max(sinceMs, this.#monitorOffMs) > dueAfterMs + 12_000
+    assert.ok(!isOverdue, `the heartbeat goes on, although the alert about ${member.name} has not arrived`)
+  }
+
+  #hear(notification: Notification): void {
+    const { status, alerts } = notification
+    this.#site.note(
+      status,
+      alerts
+        .map(({ labels, annotations }) => `${labels.alertname} (${labels.severity}): ${annotations.summary}`)
+        .join('; '),
+    )
+    let isPage = false
+    for (const alert of alerts) {
+      const key = `${alert.fingerprint} ${alert.startsAt}`
+      const what = `${alert.labels.alertname}: ${alert.annotations.summary}`
+      const isRepeated = status === 'firing' ? this.open.has(key) : this.#resolved.has(key)
+      if (isRepeated && !this.mayRepeat) this.#problem ??= `${status} twice: ${what}`
+      if (isRepeated) continue
+      if (status === 'firing') {
+        if (isCritical(alert) && !this.isFaulty) this.#problem ??= `a critical alert without a fault: ${what}`
+        isPage ||= isCritical(alert)
+        this.#resolved.delete(key)
+        this.open.set(key, alert)
+        this.heard.push(alert)
+      } else if (this.open.delete(key)) this.#resolved.add(key)
+      else this.#problem ??= `resolved, but never fired: ${what}`
+    }
+    if (isPage) this.pages.push(notification)
+  }
+}
+
+function isCritical({ labels }: Alert): boolean {
+  return labels.severity === 'critical'
+}
+
+function names({ labels, annotations }: Alert, name: string): boolean {
+  // A monitor that has never reached a broker knows only their addresses.
+  if (labels.alertname === 'BrokersUnreachable') return name.startsWith('broker-')
+  return (
+    labels.server === name ||
+    labels.broker === name ||
+    annotations.consequences?.includes(`Down: ${name} `) === true
+  )
+}

@@ -1,0 +1,100 @@
+import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+
+const source = 'monitor/src'
+
+/**
+ * Bugs to test the simulation itself: `npm run sim -- monitor --planted` inserts each into the real monitor, which once had most of
+ * them. If the simulation misses one, it would also miss a real bug of that kind.
+ */
+const mistakes: Readonly<Record<string, Mistake>> = {
+  'stops alerting while the brokers refuse its writes': {
+    file: `${source}/alerts/alerter.ts`,
+    right: 'const transitions = this.#engine.evaluate()',
+    wrong: 'const transitions = (health.publishing?.stalledMs ?? 0) > 1_500 ? null : this.#engine.evaluate()',
+  },
+  'waits for the brokers when it starts': {
+    file: `${source}/monitor.ts`,
+    right: '    collector.start()\n',
+    wrong: '    void publisher.alerts.open().then(() => collector.start())\n',
+    also: [
+      {
+        file: `${source}/publish/publisher.ts`,
+        right: 'background(this.alerts.open().then(reported), fail)',
+        wrong: '',
+      },
+    ],
+  },
+  'takes its time from timestamps in logs': {
+    file: `${source}/rules/engine.ts`,
+    right: 'Object.assign(this.state.view, { nowMs, wallMs })',
+    wrong: 'Object.assign(this.state.view, { nowMs: Math.max(this.state.view.nowMs, nowMs), wallMs })',
+    also: [
+      {
+        file: `${source}/rules/engine.ts`,
+        right: 'const ts = view.nowMs',
+        wrong: 'const ts = (view.nowMs = Math.max(view.nowMs, sample.record?.ts ?? 0))',
+      },
+      {
+        file: `${source}/collect/log-reader.ts`,
+        right: 'isZoned ? writtenMs : this.#zone.toEpoch(writtenMs)',
+        wrong: 'writtenMs',
+      },
+    ],
+  },
+  'takes its time from the wall clock': {
+    file: `${source}/rule-clock.ts`,
+    right: 'Math.round(monotonicMs + this.#offsetMs)',
+    wrong: '(this.latestMs = Math.max(this.latestMs ?? 0, this.#clock.wallMs()))',
+  },
+  'keeps names in plain objects': {
+    file: `${source}/rules/dictionary.ts`,
+    right: 'Object.create(null)',
+    wrong: '{}',
+  },
+  'takes a crash after a restart for another restart': {
+    file: `${source}/rules/presence.ts`,
+    right: '  delete stops[name]\n',
+    wrong: '',
+    also: [{ file: `${source}/rules/presence.ts`, right: 'if (started.test(message))', wrong: 'if (false)' }],
+  },
+  'counts transaction markers as lag': {
+    file: `${source}/rules/group-history.ts`,
+    right: 'place.next ?? 0',
+    wrong: '0',
+  },
+  'lets a member retry one record for a quarter of an hour': {
+    file: `${source}/rules/progress.ts`,
+    right: 'Math.max(this.#gaps < knownGaps ? unknownGapMs : 0,',
+    wrong: 'Math.max(15 * 60_000,',
+  },
+  'pages for each consequence': {
+    file: `${source}/alerts/causes.ts`,
+    right: 'return consequences.get(cause.rule)?.includes(alert.rule) === true',
+    wrong: 'return false',
+  },
+  'blames the cluster for the time in which it was suspended': {
+    file: `${source}/rule-clock.ts`,
+    right: 'monotonicMs - this.#readMs > pauseMs',
+    wrong: 'false',
+  },
+  'resolves its alerts when it restarts': {
+    file: `${source}/monitor.ts`,
+    right: 'this.#assemble(await this.#load())',
+    wrong:
+      'this.#assemble(await this.#load().then(saved => saved && { ...saved, engine: { ...saved.engine, open: {} } }))',
+  },
+  'sends its heartbeat while no receiver can be reached': {
+    file: `${source}/alerts/notifier.ts`,
+    right: 'if (isAnyoneThere) this.#heartbeat.beat()',
+    wrong: 'this.#heartbeat.beat()',
+  },
+}
+
+export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
+  Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
+)
+
+/** Bugs whose code has changed since they were written down. */
+export function misplacedMistakes(): string[] {
+  return misplaced(mistakes)
+}

@@ -1,0 +1,18 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { misplacedMistakes } from './planted-bugs.ts'
+import { live } from './scenario.ts'
+
+/** One seed to repeat, as `npm run sim` prints it for a failure. */
+const onlySeed = process.env.SEED
+
+test('the monitor reports every outage once and within 30 seconds, and the same seed gives the same history', async () => {
+  if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
+  const outcome = await live(3)
+  assert.ok(outcome.events.includes('firing'), outcome.events.join())
+  assert.deepEqual(await live(3), outcome)
+})
+
+test('every planted bug still has its place in the code', () => {
+  assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
+})

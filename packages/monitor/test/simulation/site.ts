@@ -1,0 +1,145 @@
+import type { KafkaBroker } from '@vivarium/broker'
+import { Cluster } from '@vivarium/kafka-client'
+import { sleep } from '@vivarium/platform'
+import { type MachineAccess, World } from '@vivarium/simulator'
+import type { Transport } from '../../src/alerts/transport.ts'
+import type { MonitorConfig } from '../../src/config.ts'
+import { Monitor } from '../../src/monitor.ts'
+import { broker, logFilesOf, SimulatedProcess, zooKeeperServer } from './processes.ts'
+
+/** Names that plain objects have already, and others that need escaping. */
+export const awkwardNames = ['constructor', '__proto__', 'toString', 'hasOwnProperty', 'a b', '<b>"']
+const hourMs = 3_600_000
+const zonesMs = [0, 0, -5 * hourMs, hourMs, 5.75 * hourMs, 14 * hourMs, -11 * hourMs]
+
+/** A body of Alertmanager's webhook, as far as the checks read it. */
+export interface Notification {
+  status: 'firing' | 'resolved'
+  alerts: {
+    labels: Record<string, string>
+    annotations: { summary: string; consequences?: string }
+    fingerprint: string
+    startsAt: string
+  }[]
+}
+
+/** An ensemble, three brokers, the monitor and a receiver, each on a simulated machine. */
+export class Site {
+  readonly world: World
+  readonly servers: readonly SimulatedProcess[]
+  readonly brokers: readonly SimulatedProcess<KafkaBroker>[]
+  /** Servers and brokers. */
+  readonly members: readonly SimulatedProcess[]
+  readonly monitor: SimulatedProcess<Monitor>
+  /** The receiver's reaction to a post. */
+  receiver: 'accepts' | 'fails' | 'hangs' = 'accepts'
+  onNotification: (notification: Notification) => void = () => {}
+  heartbeatMs = 0
+  readonly events = new Set<string>()
+  readonly diary: string[] = []
+
+  constructor(seed: number) {
+    const world = new World(seed)
+    const { chance } = world
+    this.world = world
+    this.servers = [1, 2, 3].map(id =>
+      zooKeeperServer(
+        id === 1 && chance.happens(0.2) ? chance.pick(awkwardNames.slice(0, 4)) : `server-${id}`,
+        id,
+        world,
+      ),
+    )
+    this.brokers = [1, 2, 3].map(id => broker(id, world))
+    this.members = [...this.servers, ...this.brokers]
+    for (const member of this.members) member.zoneMs = chance.pick(zonesMs)
+    const config = this.#configure(chance.happens(0.25))
+    this.monitor = new SimulatedProcess('monitor', '10.0.5.1', world, async (access, fail) => {
+      const files = logFilesOf(this.members, world, access)
+      const readPage = (url: string) => this.#metricsAt(new URL(url), access)
+      return new Monitor(config, { ...access, files, transport: this.#transport(access), readPage }, fail)
+    })
+    const heartbeat = { url: 'http://heartbeat.invalid/', everySeconds: 5 }
+    this.monitor.machine.disk.install(
+      '/alerts.json',
+      JSON.stringify({ receivers: [{ url: 'http://receiver.invalid/' }], heartbeat }),
+    )
+  }
+
+  get bootstrapServers(): string[] {
+    return this.brokers.map(({ host }) => `${host}:9092`)
+  }
+
+  note(event: string, detail = ''): void {
+    this.events.add(event)
+    this.diary.push(`${(this.world.nowMs / 1000).toFixed(1)} s: ${event} ${detail}`)
+  }
+
+  /** A Kafka client on a machine of its own, which no fault hits. */
+  client(host: string): Cluster {
+    const { clock, network, random } = this.world.machine(host).start()
+    const { bootstrapServers } = this
+    return new Cluster({
+      bootstrapServers,
+      clock,
+      network,
+      random,
+      logger: false,
+      requestTimeoutMs: 5_000,
+      connectTimeoutMs: 1_000,
+    })
+  }
+
+  /** Advances virtual time until a task has ended. */
+  async during<T>(what: string, task: Promise<T>): Promise<T> {
+    let isOver = false
+    const end = () => {
+      isOver = true
+    }
+    task.then(end, end)
+    await this.world.until(what, 90_000, () => isOver)
+    return task
+  }
+
+  #configure(hasMetrics: boolean): MonitorConfig {
+    return {
+      cluster: 'c',
+      servers: this.servers.map(({ name, host }) => ({
+        name,
+        address: `${host}:2181`,
+        logFile: `/${name}.log`,
+      })),
+      brokers: this.brokers.map(({ name, host }) => ({
+        name,
+        logFile: `/${name}.log`,
+        ...(hasMetrics && { metrics: `http://${host}/metrics` }),
+      })),
+      bootstrapServers: this.bootstrapServers,
+      stateDirectory: '/state',
+      scrapeIntervalMs: 1_000,
+      alertsFile: '/alerts.json',
+    }
+  }
+
+  async #metricsAt({ hostname, searchParams }: URL, { clock }: MachineAccess): Promise<string> {
+    await sleep(clock, 1)
+    const { program, state, isFrozen } = this.brokers.find(({ host }) => host === hostname)!
+    if (state !== 'running' || isFrozen) throw new Error('no answer')
+    const only = new Set(searchParams.getAll('name[]'))
+    return [...program!.metricsText({ idleRatio: () => 1, diskBytes: () => 0 }, only)].join('')
+  }
+
+  #transport({ clock }: MachineAccess): Transport {
+    return {
+      post: async ({ url, body }) => {
+        await sleep(clock, 5)
+        if (url.includes('heartbeat')) this.heartbeatMs = this.world.nowMs
+        else if (this.receiver === 'hangs') await new Promise(() => {})
+        else if (this.receiver === 'fails') return { status: 503, text: '' }
+        else this.onNotification(JSON.parse(body))
+        await sleep(clock, 5)
+        return { status: 200, text: '' }
+      },
+      mail: () => Promise.reject(new Error('the simulation has no mail server')),
+    }
+  }
+}

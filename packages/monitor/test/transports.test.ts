@@ -1,0 +1,139 @@
+import assert from 'node:assert/strict'
+import { once } from 'node:events'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { createServer } from 'node:http'
+import type { AddressInfo } from 'node:net'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { text } from 'node:stream/consumers'
+import { type TestContext, test } from 'node:test'
+import { nodeClock, nodeDisk } from '@vivarium/platform/node'
+import { SMTPServer } from 'smtp-server'
+import { parseAlertSettings } from '../src/alerts/alert-settings.ts'
+import { nodeTransport } from '../src/alerts/node-transport.ts'
+import { testReceivers } from '../src/alerts/test-alert.ts'
+import type { MonitorConfig } from '../src/config.ts'
+
+/** Tests these receivers as `vivarium alerts test` does. */
+function tryOut(...receivers: object[]) {
+  const settings = parseAlertSettings(JSON.stringify({ receivers }), 'alerts.json')
+  return testReceivers({ cluster: 'c' } as MonitorConfig, settings, {
+    clock: nodeClock,
+    disk: nodeDisk,
+    transport: nodeTransport,
+  })
+}
+
+/** Serves as a receiver, and as a proxy that forwards nothing. */
+async function httpServer(t: TestContext, status = 200) {
+  const requests: string[] = []
+  const server = createServer(async (request, response) => {
+    requests.push(`${request.url} ${request.headers.authorization} ${JSON.parse(await text(request)).status}`)
+    response.writeHead(status).end('go away')
+  })
+  server.on('connect', (request, socket) => {
+    requests.push(`CONNECT ${request.url} ${request.headers['proxy-authorization']}`)
+    socket.end('HTTP/1.1 403 Forbidden\r\n\r\n')
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  return { requests, host: `127.0.0.1:${(server.address() as AddressInfo).port}` }
+}
+
+function setEnv(t: TestContext, values: Record<string, string>): void {
+  const before = { ...process.env }
+  Object.assign(process.env, values)
+  t.after(() => {
+    for (const name of Object.keys(values))
+      if (before[name] === undefined) delete process.env[name]
+      else process.env[name] = before[name]
+  })
+}
+
+const basic = (credentials: string) => `Basic ${btoa(credentials)}`
+
+test('credentials in a URL become basic authentication, and appear in no message', async t => {
+  const { requests, host } = await httpServer(t)
+  assert.deepEqual(await tryOut({ url: `http://anna:p%40ss@${host}/hook` }), {
+    lines: [`${host} (alertmanager): delivered`],
+    isWorking: true,
+  })
+  assert.deepEqual(requests, [`/hook ${basic('anna:p@ss')} firing`, `/hook ${basic('anna:p@ss')} resolved`])
+  const refusing = await httpServer(t, 401)
+  assert.deepEqual(await tryOut({ url: `http://anna:secret@${refusing.host}/` }), {
+    lines: [`${refusing.host} (alertmanager): FAILED: it answered 401: go away`],
+    isWorking: false,
+  })
+})
+
+test('secrets come from files and from the environment, and a missing one is named', async t => {
+  const { requests, host } = await httpServer(t)
+  const folder = mkdtempSync(join(tmpdir(), 'vivarium-secrets-'))
+  t.after(() => rmSync(folder, { recursive: true }))
+  writeFileSync(join(folder, 'token'), '\uFEFFt0ken\r\n')
+  setEnv(t, { TEST_HOOK: `http://${host}/a`, TEST_PASSWORD: 'pw' })
+  const { lines, isWorking } = await tryOut(
+    { url: { env: 'TEST_HOOK' }, bearerToken: { file: join(folder, 'token') } },
+    { url: `http://${host}/b`, basicAuth: { username: 'u', password: { env: 'TEST_PASSWORD' } } },
+    { url: `http://${host}/c`, bearerToken: { env: 'TEST_UNSET' } },
+  )
+  assert.deepEqual(requests.filter(line => line.endsWith('firing')).sort(), [
+    '/a Bearer t0ken firing',
+    `/b ${basic('u:pw')} firing`,
+  ])
+  assert.equal(isWorking, false)
+  assert.match(
+    lines[2]!,
+    /^FAILED: receivers\.2\.bearerToken names the variable TEST_UNSET, which is not set/,
+  )
+})
+
+test('a proxy from the settings or the environment is used, the latter not for this machine', async t => {
+  const [proxy, direct] = await Promise.all([httpServer(t), httpServer(t)])
+  await tryOut({ url: `http://${direct.host}/a`, proxy: `http://${proxy.host}` })
+  assert.equal(proxy.requests[0], `http://${direct.host}/a undefined firing`)
+  const url = `http://u:pw@${proxy.host}`
+  setEnv(t, {
+    HTTPS_PROXY: url,
+    https_proxy: url,
+    HTTP_PROXY: url,
+    http_proxy: url,
+    NO_PROXY: '',
+    no_proxy: '',
+  })
+  // Only the proxy above hears of this name, which is reserved and never resolves.
+  await tryOut({ url: 'https://receiver.invalid/' }, { url: `http://${direct.host}/b` })
+  assert.deepEqual(proxy.requests.slice(2), [`CONNECT receiver.invalid:443 ${basic('u:pw')}`])
+  assert.deepEqual(direct.requests, ['/b undefined firing', '/b undefined resolved'])
+})
+
+test('e-mail is delivered through an SMTP server, with authentication', async t => {
+  const mails: string[] = []
+  const server = new SMTPServer({
+    disabledCommands: ['STARTTLS'],
+    allowInsecureAuth: true,
+    disableReverseLookup: true,
+    onAuth: ({ password }, _, done) =>
+      password === 'pw' ? done(null, { user: 'u' }) : done(new Error('wrong password')),
+    onData: (stream, _, done) => void text(stream).then(mail => mails.push(mail) && done()),
+  })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => server.close())
+  const host = `127.0.0.1:${(server.server.address() as AddressInfo).port}`
+  const receiver = {
+    form: 'email',
+    from: 'monitor@example.invalid',
+    to: ['ops@example.invalid'],
+    minimum: 'critical',
+  }
+  assert.equal((await tryOut({ ...receiver, url: `smtp://u:pw@${host}` })).isWorking, true)
+  assert.match(
+    mails[0]!,
+    /^To: ops@example\.invalid\r\nSubject: \[FIRING\] TestAlert \(critical, c\): This is a test/m,
+  )
+  assert.match(mails[1]!, /^Subject: \[RESOLVED\] TestAlert/m)
+  assert.match(
+    (await tryOut({ ...receiver, url: `smtp://u:other@${host}` })).lines[0]!,
+    /FAILED: it answered 535/,
+  )
+})
