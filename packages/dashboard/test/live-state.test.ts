@@ -150,3 +150,34 @@ test('what brokers answer counts more than older records of the monitor', () => 
   s.setAnswers(new Map())
   assert.deepEqual(s.takeUpdate(0).brokers!.brokers, record.brokers)
 })
+
+test('the status of the monitor replaces stale topics, until they have caught up', () => {
+  const s = state()
+  s.addMetrics(metrics(1_000, {}))
+  const status = {
+    cluster: 'c',
+    ageMs: 0,
+    servers: [metrics(60_000, {}, 'down')],
+    brokers: null,
+    version: '1',
+  }
+  const shown = () => {
+    const { servers, alerts, lastDataMs } = s.snapshot(0)
+    return [servers[0]!.metrics!.role, alerts.length, lastDataMs]
+  }
+  s.setStatus({ ...status, alerts: [alert('1', 'firing')], history: [] }, 60_000)
+  s.setStatus(status, 61_000)
+  assert.deepEqual(shown(), ['down', 1, 61_000])
+  s.setStatus(null, 62_000)
+  s.addMetrics(metrics(6_000, {}))
+  assert.deepEqual(shown(), ['down', 1, 61_000], 'a buffered record is older than the status')
+  s.addMetrics(metrics(65_000, {}))
+  assert.deepEqual(shown(), ['leader', 0, 65_000])
+})
+
+test('records count after the clock of the monitor was set back', () => {
+  const s = state()
+  s.addMetrics(metrics(3_600_000, {}))
+  s.addMetrics(metrics(1_000, {}, 'down'))
+  assert.equal(s.snapshot(0).servers[0]!.metrics!.role, 'down')
+})

@@ -15,7 +15,7 @@ import type { Me } from './people.ts'
 export interface ServerView {
   name: string
   address: string
-  /** The newest look at the server; null until there is one. */
+  /** The newest sample of the server; null until there is one. */
   metrics: MetricsRecord | null
 }
 
@@ -52,7 +52,7 @@ export interface BrokerView extends BrokerStatus {
 /** State that more than one page shows. */
 export interface Live {
   servers: ServerView[]
-  /** null until the monitor has looked at the brokers. */
+  /** null until the monitor has sampled the brokers. */
   brokers: BrokersView | null
   groups: GroupRecord[]
   /** The newest state of each alert. */
@@ -69,6 +69,8 @@ export interface Snapshot extends Live {
   /** The server's time, and when the last record of the monitor arrived; null if none has. */
   nowMs: number
   lastDataMs: number | null
+  /** Data that is older than this is stale. Missing: 20 seconds, because the monitor writes to its topics in batches. */
+  maxAgeMs?: number
   /** Reason why the topics of the monitor cannot be read; null if they can. */
   trouble: string | null
   samples: Sample[]
@@ -79,6 +81,7 @@ export interface Snapshot extends Live {
 export interface Update extends Partial<Live> {
   nowMs: number
   lastDataMs: number | null
+  maxAgeMs?: number
   trouble: string | null
   samples?: Sample[]
   throughput?: ThroughputSample[]

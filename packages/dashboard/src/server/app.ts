@@ -51,9 +51,9 @@ export function createApp(options: {
   app.get('/api/live', may('read', 'see the cluster'), c => broadcast.serve(c))
   app.route('/api', createApi(services))
   app.all('/api/*', c => c.json({ error: 'There is no such request. See docs/dashboard-api.md.' }, 404))
-  app.get('/metrics', may('read', 'see the metrics'), async c => {
+  app.get('/metrics', may('read', 'see the metrics'), compress(), async c => {
     try {
-      return c.text(await exporter.text())
+      return c.text(await exporter.text({ allPartitions: c.req.query('partitions') === 'all' }))
     } catch (error) {
       return c.text(`The brokers do not answer: ${(error as Error).message}`, 503)
     }

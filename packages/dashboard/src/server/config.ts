@@ -6,6 +6,8 @@ const schema = z.strictObject({
   ...clusterSettings,
   host: z.string().default('127.0.0.1'),
   port: z.number().int().min(0).max(65535).default(8080),
+  /** URL at which the monitor serves its status (`http` in monitor.json), so that alerts show while the brokers are down. */
+  monitor: z.url({ protocol: /^https?$/, error: 'is not an http or https URL' }).optional(),
   /** The `super.users` of the brokers, which do not tell them. For the Access page. */
   superUsers: z.array(z.string().regex(/^[^:]+:./, 'is written like User:anna')).optional(),
   /** Refuses all requests that change something. */

@@ -9,6 +9,7 @@ import {
   type Log,
   type Network,
   type Random,
+  sleep,
   type Timer,
 } from '@vivarium/platform'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
@@ -27,6 +28,7 @@ import { LiveState } from './live-state.ts'
 import { LogKinds } from './log-kinds.ts'
 import { login } from './login.ts'
 import { Messages } from './messages.ts'
+import { fetchStatus } from './monitor-status.ts'
 import { sources } from './monitor-topics.ts'
 import { Moves } from './moves/moves.ts'
 import { Past } from './past.ts'
@@ -47,6 +49,11 @@ const webRoot = new URL('../../dist/web', import.meta.url)
 const updateMs = 500
 const retryMs = 1_000
 const pingMs = 2_000
+/** New records end the wait, so a long one only saves work. */
+const fetchMaxWaitMs = 5_000
+const statusMs = 1_000
+/** Without a record for this long, the topics count as stale. */
+const staleMs = 15_000
 
 export interface DashboardWorld {
   clock: Clock
@@ -56,7 +63,7 @@ export interface DashboardWorld {
   log: Log
 }
 
-/** Reads the monitor's topics, queries brokers and coordination servers, and serves the results to browsers. */
+/** Reads the monitor's topics, queries brokers and ZooKeeper servers, and serves the results to browsers. */
 export class Dashboard {
   readonly #config: DashboardConfig
   readonly #world: DashboardWorld
@@ -69,6 +76,8 @@ export class Dashboard {
   readonly #services: { close(): void | Promise<void> }[] = []
   #server: WebServer | null = null
   #timer: Timer | null = null
+  /** When the last sample of a server arrived in a topic, on the monotonic clock. */
+  #lastSampleMs = Number.NEGATIVE_INFINITY
 
   constructor(config: DashboardConfig, world: DashboardWorld) {
     this.#config = config
@@ -109,6 +118,7 @@ export class Dashboard {
     )
     background(this.#follow(), error => this.#log.error('The topics are no longer read', error))
     background(this.#ping(), error => this.#log.error('The brokers are no longer asked', error))
+    background(this.#askMonitor(), error => this.#log.error('The monitor is no longer asked', error))
     // Some browsers do not open 0.0.0.0.
     const shown = isWildcard(host) ? 'localhost' : host
     const scheme = tls === undefined ? 'http' : 'https'
@@ -193,14 +203,34 @@ export class Dashboard {
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise(resolve => this.#world.clock.after(ms, resolve))
+    return sleep(this.#world.clock, ms, this.#stopping.signal)
+  }
+
+  /** Asks the monitor for its status while a page is open, or the topics are stale. */
+  async #askMonitor(): Promise<void> {
+    const { monitor, client } = this.#config
+    const { clock } = this.#world
+    let failingSinceMs: number | null = null
+    while (monitor !== undefined && !this.#stopping.signal.aborted) {
+      const nowMs = clock.monotonicMs()
+      const isWanted = this.#broadcast.hasListeners || nowMs - this.#lastSampleMs > staleMs
+      const status = isWanted ? await fetchStatus(monitor, this.#state.statusVersion, client?.tls) : null
+      this.#state.setStatus(status instanceof Error ? null : status, clock.wallMs())
+      failingSinceMs = status instanceof Error ? (failingSinceMs ?? nowMs) : null
+      if (status instanceof Error && nowMs - failingSinceMs! > staleMs) {
+        this.#log.warn(`The monitor does not answer at ${new URL(monitor).host}: ${status.message}`)
+        // Logged once.
+        failingSinceMs = Number.POSITIVE_INFINITY
+      }
+      await this.#pause(statusMs)
+    }
   }
 
   async #follow(): Promise<void> {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       try {
-        for await (const records of readTopics(this.#cluster, sources, { signal })) {
+        for await (const records of readTopics(this.#cluster, sources, { signal, fetchMaxWaitMs })) {
           this.#state.setTrouble(null)
           for (const record of records) this.#take(record)
         }
@@ -228,6 +258,7 @@ export class Dashboard {
       case 'kafka-logs':
         return record === null ? undefined : this.#logs.add(record)
       case 'zookeeper-metrics':
+        this.#lastSampleMs = this.#world.clock.monotonicMs()
         return record === null ? undefined : this.#state.addMetrics(record)
       case 'kafka-metrics':
         return record === null ? undefined : this.#state.setBrokers(record)
@@ -245,7 +276,7 @@ export class Dashboard {
       this.#cluster.close(),
     ])
     // Does not wait long for brokers that are already down.
-    await Promise.race([closing, this.#pause(2_000)])
+    await Promise.race([closing, sleep(this.#world.clock, 2_000)])
   }
 }
 

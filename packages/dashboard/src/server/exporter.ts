@@ -6,8 +6,11 @@ import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
 /** Several Prometheus servers may ask; they share an answer for this long. */
 const sharedMs = 10_000
 
+/** With more committed offsets, a scrape would have megabytes. Groups then have only their sums by topic, unless all is asked for. */
+const maxGroupPartitions = 10_000
+
 /** The cluster at one moment. */
-interface Look {
+interface Scrape {
   brokers: number
   topics: readonly TopicInfo[]
   /** Offsets by `topic partition`. Partitions whose leader does not answer are left out. */
@@ -15,11 +18,13 @@ interface Look {
   ends: ReadonlyMap<string, number>
   groups: readonly GroupOffsets[]
   members: ReadonlyMap<string, number>
+  /** Number of committed offsets that have no series of their own. */
+  omitted: number
 }
 
 /** Progress of groups and topics, under the names that Kafka Exporter has made common. */
 // biome-ignore format: one line for each metric
-const metrics: readonly Metric<Look>[] = [
+const metrics: readonly Metric<Scrape>[] = [
   gauge('kafka_brokers', 'Live brokers.', ({ brokers }) => brokers),
   gauge('kafka_topic_partitions', 'Partitions of a topic.', ({ topics }) => topics.map(({ name: topic, partitions }): Sample => [{ topic }, partitions.length])),
   eachPartition('current_offset', 'Next offset of a partition.', (_, name, { ends }) => ends.get(name)),
@@ -33,6 +38,7 @@ const metrics: readonly Metric<Look>[] = [
   eachOffset('lag', 'Records of a partition that a group has not read.', lagOf),
   eachTopic('current_offset_sum', 'Sum of the offsets from which a group continues, by topic.', offset => offset),
   eachTopic('lag_sum', 'Records of a topic that a group has not read.', lagOf),
+  gauge('vivarium_consumergroup_partitions_omitted', 'Committed offsets without series by partition, because there are so many. /metrics?partitions=all has them.', ({ omitted }) => omitted),
   gauge('kafka_consumergroup_members', 'Members of a group.', ({ members }) => [...members].map(([consumergroup, count]): Sample => [{ consumergroup }, count])),
 ]
 
@@ -40,8 +46,8 @@ const metrics: readonly Metric<Look>[] = [
 export class Exporter {
   readonly #cluster: Cluster
   readonly #members: () => ReadonlyMap<string, number>
-  #text: Promise<string> | null = null
-  #lookedMs = Number.NEGATIVE_INFINITY
+  #sample: Promise<Scrape> | null = null
+  #scrapedMs = Number.NEGATIVE_INFINITY
 
   /** `members` returns the number of members of each group. */
   constructor(cluster: Cluster, members: () => ReadonlyMap<string, number>) {
@@ -50,19 +56,22 @@ export class Exporter {
   }
 
   /** The metrics in Prometheus' text format. Rejects if the brokers do not answer. */
-  text(): Promise<string> {
+  async text({ allPartitions = false } = {}): Promise<string> {
     const nowMs = performance.now()
-    if (this.#text !== null && nowMs - this.#lookedMs < sharedMs) return this.#text
-    this.#lookedMs = nowMs
-    const text = this.#look().then(look => [...prometheusText(metrics, look)].join(''))
-    this.#text = text
-    text.catch(() => {
-      if (this.#text === text) this.#text = null
-    })
-    return text
+    if (this.#sample === null || nowMs - this.#scrapedMs >= sharedMs) {
+      this.#scrapedMs = nowMs
+      this.#sample = this.#scrape().catch(error => {
+        this.#sample = null
+        throw error
+      })
+    }
+    const sample = await this.#sample
+    const offsets = sample.groups.reduce((sum, { committed }) => sum + committed.length, 0)
+    const omitted = allPartitions || offsets <= maxGroupPartitions ? 0 : offsets
+    return [...prometheusText(metrics, { ...sample, omitted })].join('')
   }
 
-  async #look(): Promise<Look> {
+  async #scrape(): Promise<Scrape> {
     const topics = await this.#cluster.refresh(null)
     const places = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map((_, partition) => ({ topic, partition })),
@@ -77,19 +86,27 @@ export class Exporter {
       offsets('latest'),
       offsetsOfGroups(this.#cluster),
     ])
-    return { brokers: this.#cluster.brokers.size, topics, starts, ends, groups, members: this.#members() }
+    return {
+      brokers: this.#cluster.brokers.size,
+      topics,
+      starts,
+      ends,
+      groups,
+      members: this.#members(),
+      omitted: 0,
+    }
   }
 }
 
-function gauge(name: string, about: string, read: Metric<Look>['read']): Metric<Look> {
+function gauge(name: string, about: string, read: Metric<Scrape>['read']): Metric<Scrape> {
   return { name, kind: 'gauge', about, read }
 }
 
 function eachPartition(
   name: string,
   about: string,
-  read: (partition: TopicInfo['partitions'][number], name: string, look: Look) => number | undefined,
-): Metric<Look> {
+  read: (partition: TopicInfo['partitions'][number], name: string, look: Scrape) => number | undefined,
+): Metric<Scrape> {
   return gauge(`kafka_topic_partition_${name}`, about, function* (look) {
     for (const { name: topic, partitions } of look.topics)
       for (const [partition, info] of partitions.entries()) {
@@ -107,7 +124,7 @@ function lagOf(offset: number, end: number | undefined): number | undefined {
 }
 
 /** Declares a metric of each topic that a group has read: the sum over its partitions. */
-function eachTopic(name: string, about: string, read: ReadOffset): Metric<Look> {
+function eachTopic(name: string, about: string, read: ReadOffset): Metric<Scrape> {
   return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends }) {
     for (const { id: consumergroup, committed } of groups)
       for (const [topic, places] of Map.groupBy(committed, place => place.topic)) {
@@ -118,8 +135,9 @@ function eachTopic(name: string, about: string, read: ReadOffset): Metric<Look> 
 }
 
 /** Declares a metric of each partition that a group has read. */
-function eachOffset(name: string, about: string, read: ReadOffset): Metric<Look> {
-  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends }) {
+function eachOffset(name: string, about: string, read: ReadOffset): Metric<Scrape> {
+  return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends, omitted }) {
+    if (omitted > 0) return
     for (const { id: consumergroup, committed } of groups)
       for (const { topic, partition, offset } of committed) {
         const value = read(offset, ends.get(`${topic} ${partition}`))

@@ -1,4 +1,11 @@
-import type { AlertRecord, BrokersRecord, GroupRecord, MetricsRecord, Silence } from '@vivarium/monitor'
+import type {
+  AlertRecord,
+  BrokersRecord,
+  GroupRecord,
+  MetricsRecord,
+  MonitorStatus,
+  Silence,
+} from '@vivarium/monitor'
 import type { PastCharts } from '../api/history.ts'
 import type {
   BrokersView,
@@ -20,7 +27,13 @@ const maxThroughput = 900
 /** Time between two points of the charts. */
 const chartStepMs = 5_000
 
-/** The live state of the pages: takes the monitor's records, and returns the whole state or the latest changes. Pure. */
+/** While the monitor answers directly, it does so every second. */
+const maxStatusAgeMs = 5_000
+
+/**
+ * The live state of the pages: takes the monitor's records, and returns the whole state or the latest changes. The monitor's own status
+ * takes precedence over its topics, which are stale whenever the brokers are in trouble. Pure.
+ */
 export class LiveState {
   readonly #cluster: string
   readonly #isReadOnly: boolean
@@ -34,6 +47,9 @@ export class LiveState {
   #samples: Sample[] = []
   #throughput: ThroughputSample[] = []
   #lastDataMs: number | null = null
+  /** The monitor's last answer, until the topics have something newer. */
+  #status: Required<MonitorStatus> | null = null
+  #isStatusCurrent = false
   #trouble: string | null = 'The brokers have not answered yet.'
   #changed = new Set<keyof Live>()
   #newSamples: Sample[] = []
@@ -57,14 +73,43 @@ export class LiveState {
   addMetrics(record: MetricsRecord): void {
     const server = this.#servers.get(record.server) ?? { name: record.server, address: '', metrics: null }
     const before = server.metrics
-    if (before !== null && record.ts <= before.ts) return
-    this.#lastDataMs = Math.max(this.#lastDataMs ?? 0, record.ts)
+    // An earlier time is no reason to drop a record: the monitor's clock may have been set back.
+    if (record.ts === before?.ts) return
+    if (this.#status !== null && !this.#isStatusCurrent && record.ts > this.#statusMs) this.#dropStatus()
+    if (this.#status === null) this.#lastDataMs = record.ts
     this.#servers.set(record.server, { ...server, metrics: record })
     this.#changed.add('servers')
-    const sample = sampleOf(record, before)
+    const sample = sampleOf(record, before !== null && before.ts < record.ts ? before : null)
     this.#samples.push(sample)
     this.#newSamples.push(sample)
     if (this.#samples.length > maxSamples * 1.2) this.#samples = this.#samples.slice(-maxSamples)
+  }
+
+  /** The version of the alerts that the monitor has sent last. */
+  get statusVersion(): string | null {
+    return this.#status?.version ?? null
+  }
+
+  /** Takes an answer of the monitor; null if it has given none, or was not asked. */
+  setStatus(status: MonitorStatus | null, nowMs: number): void {
+    this.#isStatusCurrent = status !== null
+    if (status === null) return
+    const { alerts = this.#status?.alerts ?? [], history = [] } = status
+    this.#status = { ...status, alerts, history }
+    this.#lastDataMs = nowMs
+    this.#changed.add('servers').add('brokers')
+    if (status.alerts !== undefined) this.#changed.add('alerts').add('history')
+    for (const alert of history) this.addHistory(alert)
+  }
+
+  /** When the monitor took the newest sample of its last status. */
+  get #statusMs(): number {
+    return Math.max(0, ...(this.#status?.servers ?? []).map(({ ts }) => ts))
+  }
+
+  #dropStatus(): void {
+    this.#status = null
+    this.#changed.add('brokers').add('alerts')
   }
 
   setBrokers(record: BrokersRecord): void {
@@ -78,7 +123,7 @@ export class LiveState {
   }
 
   get brokerIds(): number[] {
-    return this.#brokers?.brokers.map(({ id }) => id) ?? []
+    return (this.#status?.brokers ?? this.#brokers)?.brokers.map(({ id }) => id) ?? []
   }
 
   /** Corrects which brokers are up: these answers are newer than the record of the monitor. */
@@ -89,12 +134,17 @@ export class LiveState {
   }
 
   #brokersNow(): BrokersView | null {
-    if (this.#brokers === null || this.#answers.size === 0) return this.#brokers
-    const brokers = this.#brokers.brokers.map(broker => {
+    const record = this.#status?.brokers ?? this.#brokers
+    if (record === null || this.#answers.size === 0) return record
+    const brokers = record.brokers.map(broker => {
       const { isUp, silentMs } = this.#answers.get(broker.id) ?? { isUp: broker.isUp, silentMs: 0 }
-      return { ...broker, isUp, ...(silentMs > 0 && { silentMs }) }
+      return {
+        ...broker,
+        isUp: isUp && (broker.isUp || !this.#isStatusCurrent),
+        ...(silentMs > 0 && { silentMs }),
+      }
     })
-    return { ...this.#brokers, brokers }
+    return { ...record, brokers }
   }
 
   /** Number of members of each consumer group. */
@@ -126,7 +176,7 @@ export class LiveState {
     this.#changed.add('history')
   }
 
-  /** The newest look at a consumer group. */
+  /** The newest sample of a consumer group. */
   group(id: string): GroupRecord | null {
     return this.#groups.get(id) ?? null
   }
@@ -146,11 +196,17 @@ export class LiveState {
   }
 
   #live(): Live {
+    const direct = new Map(this.#status?.servers.map(record => [record.server, record]))
     return {
-      servers: [...this.#servers.values()],
+      servers: [...this.#servers.values()].map(server => ({
+        ...server,
+        metrics: direct.get(server.name) ?? server.metrics,
+      })),
       brokers: this.#brokersNow(),
       groups: [...this.#groups.values()],
-      alerts: [...this.#alerts.values()].filter(({ state }) => state === 'firing' || state === 'pending'),
+      alerts:
+        this.#status?.alerts ??
+        [...this.#alerts.values()].filter(({ state }) => state === 'firing' || state === 'pending'),
       history: this.#history,
       silences: [...this.#silences.values()],
     }
@@ -160,7 +216,7 @@ export class LiveState {
     return {
       cluster: this.#cluster,
       isReadOnly: this.#isReadOnly,
-      ...this.#status(nowMs),
+      ...this.#freshness(nowMs),
       ...this.#live(),
       samples: this.#samples.slice(-maxSamples),
       throughput: this.#throughput,
@@ -169,9 +225,9 @@ export class LiveState {
 
   /** Returns the changes since the last call. */
   takeUpdate(nowMs: number): Update {
-    const live = this.#live()
-    const update: Update = this.#status(nowMs)
-    for (const key of this.#changed) Object.assign(update, { [key]: live[key] })
+    const live = this.#changed.size === 0 ? null : this.#live()
+    const update: Update = this.#freshness(nowMs)
+    for (const key of this.#changed) Object.assign(update, { [key]: live![key] })
     if (this.#newSamples.length > 0) update.samples = this.#newSamples
     if (this.#newThroughput.length > 0) update.throughput = this.#newThroughput
     this.#changed = new Set()
@@ -180,8 +236,13 @@ export class LiveState {
     return update
   }
 
-  #status(nowMs: number): Pick<Update, 'nowMs' | 'lastDataMs' | 'trouble'> {
-    return { nowMs, lastDataMs: this.#lastDataMs, trouble: this.#trouble }
+  #freshness(nowMs: number): Pick<Update, 'nowMs' | 'lastDataMs' | 'maxAgeMs' | 'trouble'> {
+    return {
+      nowMs,
+      lastDataMs: this.#lastDataMs,
+      ...(this.#status !== null && { maxAgeMs: maxStatusAgeMs }),
+      trouble: this.#trouble,
+    }
   }
 }
 

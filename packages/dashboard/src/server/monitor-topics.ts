@@ -4,9 +4,9 @@ import { auditTopic } from './people/person.ts'
 export const sources = [
   { topic: 'zookeeper-logs', last: 5_000 },
   { topic: 'kafka-logs', last: 5_000 },
-  { topic: 'zookeeper-metrics', last: 2_700 },
+  { topic: 'zookeeper-metrics', last: 1_000 },
   { topic: 'kafka-metrics', last: 450 },
-  { topic: 'consumer-lag', last: 5_000 },
+  { topic: 'consumer-lag', last: 20_000 },
   { topic: 'alerts', last: Number.POSITIVE_INFINITY },
   { topic: 'alerts-history', last: 2_000 },
   { topic: 'alert-silences', last: Number.POSITIVE_INFINITY },

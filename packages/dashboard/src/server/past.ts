@@ -9,7 +9,9 @@ import { readStretches } from './stretches.ts'
 
 /** Points of a chart. */
 const steps = 160
-/** Looks that are read at a time. */
+/** The monitor publishes a sample of each source at least this often. */
+const minStepMs = 6_000
+/** Samples that are read at a time. */
 const parallel = 8
 /** Enough for a look at each server. */
 const lookBytes = 64 * 1024
@@ -198,7 +200,7 @@ export class Past {
 
 /** The times at which the points of a chart begin. The rates of the first point need a look before it. */
 function pointsOf({ from, to }: TimeRange): { stepMs: number; times: number[] } {
-  const stepMs = Math.max(1_000, Math.ceil((to - from) / steps))
+  const stepMs = Math.max(minStepMs, Math.ceil((to - from) / steps))
   const times: number[] = []
   for (let time = from - stepMs; time <= Math.min(to, Date.now()); time += stepMs) times.push(time)
   return { stepMs, times }

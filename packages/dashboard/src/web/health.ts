@@ -19,12 +19,12 @@ const ranks: Record<State, number> = { bad: 0, warn: 1, unknown: 2, good: 3 }
 const saidByAlerts = {
   ensemble: ['QuorumAtRisk', 'NoLeader'],
   brokers: ['BrokerDown', 'NoController'],
-  partitions: ['OfflinePartitions', 'UnderMinIsr', 'UnderReplicated'],
+  partitions: ['OfflinePartitions', 'UnderMinIsr', 'WritesStalled', 'UnderReplicated'],
   consumers: ['ConsumerStuck', 'ConsumerFallingBehind'],
 }
 
-/** The cluster's health in words, worst first. */
-export function healthOf(live: Brief, nowMs: number): Statement[] {
+/** The cluster's health in words, worst first. Nothing is called good on the strength of stale data. */
+export function healthOf(live: Brief, nowMs: number, isStale = false): Statement[] {
   const firing = live.alerts.filter(({ state }) => state === 'firing').map(({ rule }) => rule)
   const isNew = (part: keyof typeof saidByAlerts, { state }: Statement) =>
     state === 'good' || !saidByAlerts[part].some(rule => firing.includes(rule))
@@ -38,7 +38,14 @@ export function healthOf(live: Brief, nowMs: number): Statement[] {
     ...alerts(live, nowMs),
     ...parts.filter(([part, statement]) => isNew(part, statement)).map(([, statement]) => statement),
   ]
-  return statements.sort((a, b) => ranks[a.state] - ranks[b.state])
+  return statements
+    .map(
+      (statement): Statement =>
+        isStale && statement.state === 'good'
+          ? { ...statement, state: 'unknown', text: `Last known: ${statement.text}` }
+          : statement,
+    )
+    .sort((a, b) => ranks[a.state] - ranks[b.state])
 }
 
 function alerts({ alerts: all, unlisted }: Brief, nowMs: number): Statement[] {
@@ -61,7 +68,7 @@ function ensemble({ servers }: Brief): Statement {
   const href = '/zookeeper'
   const known = servers.filter(({ metrics }) => metrics !== null)
   if (known.length === 0)
-    return { state: 'unknown', text: 'The ensemble has not been looked at yet', detail: '', href }
+    return { state: 'unknown', text: 'The ensemble has not been sampled yet', detail: '', href }
   const voters = servers.filter(({ metrics }) => metrics?.role !== 'observer')
   const up = voters.filter(({ metrics }) => isServing(metrics?.role)).length
   const leader = servers.find(({ metrics }) => metrics?.role === 'leader')
@@ -73,11 +80,11 @@ function ensemble({ servers }: Brief): Statement {
     return up === 1
       ? {
           state: 'good',
-          text: 'The coordination server serves',
+          text: 'The ZooKeeper server serves',
           detail: 'It is alone: if it fails, all stops',
           href,
         }
-      : { state: 'bad', text: 'The coordination server does not serve', detail: '', href }
+      : { state: 'bad', text: 'The ZooKeeper server does not serve', detail: '', href }
   const needed = Math.floor(voters.length / 2) + 1
   if (up < needed)
     return {
@@ -91,13 +98,13 @@ function ensemble({ servers }: Brief): Statement {
   if (up < voters.length)
     return {
       state: 'warn',
-      text: `${up} of ${voters.length} coordination servers serve; ${loss}`,
+      text: `${up} of ${voters.length} ZooKeeper servers serve; ${loss}`,
       detail,
       href,
     }
   return {
     state: 'good',
-    text: `All ${up} coordination servers serve; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
+    text: `All ${up} ZooKeeper servers serve; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
     detail,
     href,
   }
@@ -120,8 +127,10 @@ export function answerOf({ isUp, isController, silentMs }: BrokerView): { state:
 function brokers({ brokers: record }: Brief): Statement {
   const href = '/brokers'
   if (record === null)
-    return { state: 'unknown', text: 'The brokers have not been looked at yet', detail: '', href }
+    return { state: 'unknown', text: 'The brokers have not been sampled yet', detail: '', href }
   const all = record.brokers
+  if (all.length === 0)
+    return { state: 'bad', text: 'No broker is reachable', detail: record.error ?? '', href }
   const down = all.filter(({ isUp }) => !isUp)
   const controller = all.find(({ isController, isUp }) => isController && isUp)
   const detail = controller === undefined ? 'No controller' : `broker-${controller.id} is the controller`
@@ -149,8 +158,8 @@ function brokers({ brokers: record }: Brief): Statement {
 function partitions({ brokers: record }: Brief): Statement {
   const href = '/topics?sort=trouble&descending=true'
   if (record === null)
-    return { state: 'unknown', text: 'Partitions have not been looked at yet', detail: '', href }
-  const { offline, underMinIsr, underReplicated } = record
+    return { state: 'unknown', text: 'Partitions have not been sampled yet', detail: '', href }
+  const { offline, underMinIsr, underReplicated, stalled } = record
   const named = ({ names, count: total }: typeof offline) =>
     `${names.slice(0, 3).join(', ')}${total > 3 ? ` and ${total - 3} more` : ''}`
   if (offline.count > 0)
@@ -167,6 +176,13 @@ function partitions({ brokers: record }: Brief): Statement {
       detail: named(underMinIsr),
       href,
     }
+  if (stalled !== undefined && stalled.count > 0)
+    return {
+      state: 'bad',
+      text: `Writes to ${counted(stalled.count, 'partition')} are stalled`,
+      detail: named(stalled),
+      href,
+    }
   if (underReplicated.count > 0)
     return {
       state: 'warn',
@@ -174,11 +190,19 @@ function partitions({ brokers: record }: Brief): Statement {
       detail: named(underReplicated),
       href,
     }
+  // The dashboard has noticed a failure that the record does not know yet.
+  if (record.error !== undefined || record.brokers.some(({ isUp, holds }) => !isUp && holds > 0))
+    return {
+      state: 'unknown',
+      text: 'The state of the partitions is not known',
+      detail: 'Brokers are down',
+      href,
+    }
   const text = `All ${counted(record.partitions, 'partition')} are in sync`
   return { state: 'good', text, detail: counted(record.topics, 'topic'), href: '/topics' }
 }
 
-function consumers({ consumers: byVerdict }: Brief): Statement {
+function consumers({ consumers: byVerdict, brokers: record }: Brief): Statement {
   const href = '/groups'
   const { stuck, 'falling-behind': behind, empty } = byVerdict
   if (stuck !== undefined)
@@ -193,6 +217,16 @@ function consumers({ consumers: byVerdict }: Brief): Statement {
       state: 'warn',
       text: `${counted(behind.count, 'consumer group')} falling behind`,
       detail: behind.names.join(', '),
+      href,
+    }
+  if (
+    record !== null &&
+    (record.error !== undefined || record.offline.count > 0 || record.brokers.every(({ isUp }) => !isUp))
+  )
+    return {
+      state: 'unknown',
+      text: 'The lag of consumer groups is not known',
+      detail: 'Brokers are down',
       href,
     }
   const total = Object.values(byVerdict).reduce((sum, alike) => sum + alike.count, 0)

@@ -8,8 +8,8 @@ import { askForLogin } from './client.ts'
 const maxSamples = 5_400
 /** The server sends a message twice a second; a longer silence means that the connection is dead. */
 const silentMs = 3_000
-/** The monitor looks at the servers every second. */
-const oldMs = 5_000
+/** The monitor writes to its topics every ten seconds. */
+const defaultMaxAgeMs = 20_000
 
 export const cluster: Signal<string> = signal('')
 const isReadOnly = signal(false)
@@ -24,6 +24,7 @@ export const throughput: Signal<readonly ThroughputSample[]> = signal([])
 /** The server's time. */
 export const nowMs: Signal<number> = signal(Date.now())
 const lastDataMs = signal<number | null>(null)
+const maxAgeMs = signal(defaultMaxAgeMs)
 const trouble = signal<string | null>(null)
 const isConnected = signal(true)
 
@@ -53,7 +54,7 @@ export const freshness = computed(
     const ageMs = lastDataMs.value === null ? null : Math.max(0, nowMs.value - lastDataMs.value)
     const reason = isConnected.value ? trouble.value : 'The dashboard does not answer.'
     if (ageMs === null) return { kind: isConnected.value ? 'waiting' : 'old', ageMs, reason }
-    return { kind: ageMs > oldMs || !isConnected.value ? 'old' : 'live', ageMs, reason }
+    return { kind: ageMs > maxAgeMs.value || !isConnected.value ? 'old' : 'live', ageMs, reason }
   },
 )
 
@@ -61,6 +62,7 @@ function take(message: BriefUpdate): void {
   const {
     nowMs: now,
     lastDataMs: last,
+    maxAgeMs: maxAge = defaultMaxAgeMs,
     trouble: reason,
     samples: more,
     throughput: flow,
@@ -68,6 +70,7 @@ function take(message: BriefUpdate): void {
   } = message
   nowMs.value = now
   lastDataMs.value = last
+  maxAgeMs.value = maxAge
   trouble.value = reason
   if (more) samples.value = [...samples.value, ...more].slice(-maxSamples)
   if (flow) throughput.value = [...throughput.value, ...flow].slice(-maxSamples)

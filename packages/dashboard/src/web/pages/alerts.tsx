@@ -6,9 +6,9 @@ import { api, ask } from '../client.ts'
 import { AlertHistory, logOf, useAlertChanges } from '../components/alert-history.tsx'
 import { Dialog, Field, openDialog, say } from '../components/dialog.tsx'
 import { Mark, Marked } from '../components/mark.tsx'
-import { PageHead } from '../components/page.tsx'
+import { PageHead, Problem } from '../components/page.tsx'
 import { count, counted, dateTime, span } from '../format.ts'
-import { firing, live, may, nowMs, silenceOf, unlistedLike } from '../live.ts'
+import { firing, freshness, live, may, nowMs, silenceOf, unlistedLike } from '../live.ts'
 import { href } from '../location.ts'
 
 type Alert = Brief['alerts'][number]
@@ -21,15 +21,20 @@ export function Alerts() {
   const entries = entriesOf(firing.value)
   const pending = (live.value?.alerts ?? []).filter(({ state }) => state === 'pending').sort(worstFirst)
   const silences = (live.value?.silences ?? []).filter(({ until }) => until > nowMs.value)
+  const { kind } = freshness.value
+  const calm = kind === 'live' ? 'No alerts' : 'Alerts are not known'
   return (
     <>
-      <PageHead title={entries.length === 0 ? 'No alerts' : `${counted(entries.length, 'alert')} firing`}>
+      <PageHead title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}>
         {!may('write') ? null : (
           <button type="button" onClick={() => openDialog(<PlanMaintenance />)}>
             Planned work …
           </button>
         )}
       </PageHead>
+      {kind === 'old' ? (
+        <Problem text="No new data arrives from the monitor, so alerts may be missing or over." />
+      ) : null}
       <ul class="alerts">
         {entries.map(entry => (
           <Firing key={entry.alert.fingerprint} {...entry} />

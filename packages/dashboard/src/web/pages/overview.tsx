@@ -10,8 +10,8 @@ import { range } from '../range.ts'
 /** Health in words, worst first, then charts of the recent past. */
 export function Overview() {
   if (live.value === null) return <PageHead title="Overview" />
-  const statements = healthOf(live.value, nowMs.value)
   const { kind, ageMs, reason } = freshness.value
+  const statements = healthOf(live.value, nowMs.value, kind === 'old')
   return (
     <>
       <PageHead title={verdictOf(statements)} about={`Cluster ${cluster.value}`} />
