@@ -35,6 +35,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Silence the alerts that follow from work on a server or broker.',
       () => import('./maintenance.ts'),
     ),
+    alerts: entry('Send a test alert to each receiver.', () => import('./alerts.ts')),
     rules: entry('Try alert rules on what was recorded.', () => import('./rules.ts')),
     people: entry('Say who may log in to the dashboard.', () => import('./people.ts')),
   },

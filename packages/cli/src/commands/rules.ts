@@ -1,7 +1,6 @@
-import { spawn } from 'node:child_process'
 import { dirname, join } from 'node:path'
 import type { ClusterFile } from '../local-cluster/cluster-file.ts'
-import { serverArguments } from '../programs.ts'
+import { runMonitor } from '../run-monitor.ts'
 import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 import { dataOption, runningCluster } from './up/running-cluster.ts'
@@ -32,16 +31,7 @@ export const run = tool(spec, async (options, io, out) => {
   if (!(Number(hours) > 0)) throw new UsageError(`--hours takes a number above 0, not ${hours}`)
   const rules = options.value('rules')
   const config = options.value('monitor') ?? configOf(runningCluster(options))
-  const args = [...serverArguments('monitor'), config, '--replay', hours, ...(rules === null ? [] : [rules])]
-  const child = spawn(process.execPath, args, { stdio: ['ignore', 'pipe', 'pipe'] })
-  let rest = ''
-  child.stdout.on('data', text => {
-    const lines = `${rest}${text}`.split('\n')
-    rest = lines.pop()!
-    for (const line of lines) out.event({ line }, `${line}\n`)
-  })
-  child.stderr.on('data', text => io.stderr.write(text))
-  return new Promise(resolve => child.once('close', code => resolve(code ?? 1)))
+  return runMonitor([config, '--replay', hours, ...(rules === null ? [] : [rules])], io, out)
 })
 
 /** The log of a process is in <data directory>/logs, and its configuration beside it. */

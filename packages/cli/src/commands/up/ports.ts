@@ -43,6 +43,18 @@ export async function portProblem(
   }
 }
 
+/** The first port from `wanted` on that is free, and that none of the processes will use. For a port that no option sets. */
+export async function sparePort(
+  host: string,
+  wanted: number,
+  processes: readonly PlannedProcess[],
+): Promise<number> {
+  const planned = new Set(processes.flatMap(({ ports }) => ports.map(({ port }) => port)))
+  let port = wanted > highestPort - 100 ? 10_000 : wanted
+  while (port < highestPort && (planned.has(port) || (await errorOf(host, port)) === 'EADDRINUSE')) port++
+  return port
+}
+
 /** Finds two processes that the options send to the same port. */
 function sharedPort(ports: readonly Wanted[]): string | null {
   const known = new Map<number, Wanted>()

@@ -143,7 +143,12 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
       [...serverArguments(planned.package, true), planned.configFile],
       // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops the others in order.
       // Servers read no input. Ignoring it would need /dev/null, which the smallest systems lack.
-      { stdio: [log, log, log, 'ipc'], detached: true },
+      // With VIVARIUM_LOG_FILE, a server writes its log there itself, and rotates it.
+      {
+        stdio: [log, log, log, 'ipc'],
+        detached: true,
+        env: { ...process.env, VIVARIUM_LOG_FILE: planned.logFile },
+      },
     )
     handle.channel?.unref()
     return handle

@@ -3,8 +3,8 @@ import { chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { styleText } from 'node:util'
 import { adminSecurity } from '@vivarium/broker/protected-cluster'
-import { background, decodeText } from '@vivarium/platform'
-import { onStopSignal } from '@vivarium/platform/node'
+import { background, decodeText, sleep } from '@vivarium/platform'
+import { nodeClock, onStopSignal } from '@vivarium/platform/node'
 import { alertsFile, dashboardPage, readBase, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
 import { type ClusterFile, ClusterRecord } from '../../local-cluster/cluster-file.ts'
@@ -16,9 +16,9 @@ import { DiskRoom } from './disk-room.ts'
 import { awaitFormerRun } from './former-run.ts'
 import { lastError } from './last-error.ts'
 import { planCluster } from './plan/cluster.ts'
-import type { Plan, PlannedProcess, UpOptions } from './plan/planned.ts'
+import { metricsPortDistance, type Plan, type PlannedProcess, type UpOptions } from './plan/planned.ts'
 import { peopleFile } from './plan/watchers.ts'
-import { portProblem } from './ports.ts'
+import { portProblem, sparePort } from './ports.ts'
 import { isReady, type OwnAccess, stoppingProgress } from './probe.ts'
 import { chosenProtection, ownCertificates } from './protection.ts'
 import { onRestartRequest } from './restart-requests.ts'
@@ -55,7 +55,12 @@ export const run = tool(upSpec, async (given, io, out) => {
     if (needsRegistry || !wanted.withRegistry || (await problemOf(options)) !== null) throw problem
     io.stderr.write(`No schema registry is started. ${problem.message}\n`)
   }
-  const plan = planCluster(options, base)
+  const monitorPort = await sparePort(
+    options.host,
+    options.dashboardPort + metricsPortDistance,
+    planCluster(options, base).processes,
+  )
+  const plan = planCluster({ ...options, monitorPort }, base)
   writeFiles(plan)
   if (options.protection !== null) hideFromOthers(plan, options)
   const missing = options.withDashboard && dashboardPage !== null ? missingPage(dashboardPage) : null
@@ -201,7 +206,7 @@ async function allReady(
   while (waiting.length > 0 && !stop.aborted && performance.now() < deadline) {
     const answers = await Promise.all(waiting.map(p => isReady(p, brokers, access)))
     waiting = waiting.filter((_, index) => !answers[index])
-    if (waiting.length > 0) await new Promise(resolve => setTimeout(resolve, 50))
+    if (waiting.length > 0) await sleep(nodeClock, 50, stop)
   }
   return waiting.map(p => p.name)
 }

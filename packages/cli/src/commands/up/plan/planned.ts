@@ -14,6 +14,8 @@ export interface UpOptions {
   kafkaPort: number
   dashboardPort: number
   registryPort: number
+  /** Port at which the monitor serves its status to the dashboard. Missing until a free one is found. */
+  monitorPort?: number
   withMonitor: boolean
   withDashboard: boolean
   withRegistry: boolean

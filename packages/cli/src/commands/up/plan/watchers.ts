@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { adminSecurity, superUsers } from '@vivarium/broker/protected-cluster'
+import { formatAddress } from '@vivarium/platform'
 import { ownCertificates } from '../protection.ts'
 import {
   metricsPortDistance,
@@ -16,9 +17,13 @@ interface Watched {
   brokers: readonly PlannedProcess[]
 }
 
+/** The supervisor restarts a process within seconds, so one that stays down for longer has been stopped. */
+const restartSeconds = 15
+
 /** Plans the monitor. */
 export function planMonitor(options: UpOptions, watched: Watched, alertsFile: string, at: PathBelow): Plan {
-  const scheme = options.protection === null ? 'http' : 'https'
+  const { host, monitorPort, protection } = options
+  const scheme = protection === null ? 'http' : 'https'
   const configFile = at('config', 'monitor.json')
   const settings = {
     ...common(options, watched),
@@ -29,6 +34,16 @@ export function planMonitor(options: UpOptions, watched: Watched, alertsFile: st
     })),
     stateDirectory: at('monitor'),
     alertsFile,
+    restartSeconds,
+    ...(monitorPort !== undefined && {
+      http: {
+        host,
+        port: monitorPort,
+        ...(protection !== null && {
+          tls: { ...protection.protection.server, ca: ownCertificates(protection.protection).ca },
+        }),
+      },
+    }),
     ...(options.webhook !== null && { receivers: [{ url: options.webhook }] }),
   }
   const monitor: PlannedProcess = {
@@ -46,13 +61,17 @@ export function planMonitor(options: UpOptions, watched: Watched, alertsFile: st
 
 /** Plans the dashboard. In a protected cluster it uses TLS and requires its token, also on this machine. */
 export function planDashboard(options: UpOptions, watched: Watched, at: PathBelow): Plan {
-  const { host, dashboardPort: port, protection } = options
+  const { host, dashboardPort: port, monitorPort, protection } = options
   const schemaRegistry = options.schemaRegistry ?? (options.withRegistry ? registryUrl(options) : null)
   const configFile = at('config', 'dashboard.json')
   const settings = {
     ...common(options, watched),
     host,
     port,
+    ...(options.withMonitor &&
+      monitorPort !== undefined && {
+        monitor: `${protection === null ? 'http' : 'https'}://${formatAddress({ host, port: monitorPort })}`,
+      }),
     readOnly: options.readOnly,
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),
