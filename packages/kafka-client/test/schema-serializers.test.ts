@@ -55,6 +55,18 @@ test('an Avro reader registers nothing', async () => {
   assert.deepEqual(await client.versions('totals-value'), [1])
 })
 
+test('the state of a stream application adds no version to the subject that it reads', async () => {
+  const written = avro<object>(registry(), 'sums-value', record('id', 'sum')).serialize({ id: 1, sum: 2 })
+  const state = (...fields: string[]) =>
+    avro<object>(registry(), 'sums-value', record(...fields)).forState!('billing')
+  assert.deepEqual(state('id', 'sum').serialize({ id: 1, sum: 2 }), written)
+  assert.deepEqual({ ...read(state('id'), state('id').serialize({ id: 1 })) }, { id: 1 })
+  assert.deepEqual(
+    [await client.versions('sums-value'), await client.versions('billing-sums-value')],
+    [[1], [1]],
+  )
+})
+
 test('an id and its references are looked up in the context of the subject', async () => {
   for (const [context, fields] of [
     ['', ['b', 'a']],

@@ -2,7 +2,9 @@ import type { Schema } from 'avsc'
 import { AvroCodec } from './avro-codec.ts'
 import { parseExact, stringifyExact } from './exact-json.ts'
 import type { Format } from './formats.ts'
-import { type SchemaRegistry, sessionOf } from './registry.ts'
+import { registeredFormat } from './registered-format.ts'
+import type { SchemaRegistry } from './registry.ts'
+import type { RegistrySession } from './registry-session.ts'
 import type { AvroValue } from './schema-values.ts'
 import { Lazy, remember } from './steps.ts'
 import { hasId, headBytes, readId, withId } from './wire-format.ts'
@@ -22,11 +24,10 @@ export function avro<T = never, const S extends Schema | undefined = Schema | un
   subject: string,
   schema?: S,
 ): Format<[T] extends [never] ? AvroValue<S> : T> {
-  return formatOf(registry, subject, schema) as never
+  return registeredFormat(registry, subject, session => formatOf(session, subject, schema)) as never
 }
 
-function formatOf(registry: SchemaRegistry, subject: string, schema: Schema | undefined): Format<unknown> {
-  const session = sessionOf(registry)
+function formatOf(session: RegistrySession, subject: string, schema: Schema | undefined): Format<unknown> {
   let given: AvroCodec | undefined
   const givenCodec = () => (given ??= new AvroCodec(schema!))
   const written = new Lazy(function* () {

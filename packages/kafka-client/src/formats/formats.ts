@@ -10,6 +10,11 @@ export interface Format<T> extends WriteFormat<T> {
    * there is nothing to load. Rejects with a retriable error while the registry is down.
    */
   readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined
+  /**
+   * Returns the format in which a stream application keeps values that it has read with this one. Writing them must not make the
+   * reader's schema a version of the topic's subject.
+   */
+  readonly forState?: (applicationId: string) => Format<T>
 }
 
 /** The part of a format that writers need. A format for a wider type can be used for a narrower one. */

@@ -1,6 +1,8 @@
 import { parseExact, stringifyExact } from './exact-json.ts'
 import type { Format } from './formats.ts'
-import { type SchemaRegistry, sessionOf } from './registry.ts'
+import { registeredFormat } from './registered-format.ts'
+import type { SchemaRegistry } from './registry.ts'
+import type { RegistrySession } from './registry-session.ts'
 import type { JsonSchemaValue } from './schema-values.ts'
 import { Lazy } from './steps.ts'
 import { headBytes, readId, withId } from './wire-format.ts'
@@ -19,8 +21,12 @@ export function jsonSchema<T = never, const S extends object = object>(
   subject: string,
   schema: S,
 ): Format<[T] extends [never] ? JsonSchemaValue<S> : T> {
+  return registeredFormat(registry, subject, session => formatOf(session, subject, schema)) as never
+}
+
+function formatOf(session: RegistrySession, subject: string, schema: object): Format<unknown> {
   const id = new Lazy(function* () {
-    return yield* sessionOf(registry).register(subject, stringifyExact(schema), { schemaType: 'JSON' })
+    return yield* session.register(subject, stringifyExact(schema), { schemaType: 'JSON' })
   })
   return {
     name: `json schema ${subject}`,
@@ -28,7 +34,7 @@ export function jsonSchema<T = never, const S extends object = object>(
     serialize: value => withId(id.get(), Buffer.from(stringifyExact(value))),
     deserialize: (bytes, start, end) => {
       readId(bytes, start, end)
-      return parseExact(bytes.toString('utf8', start + headBytes, end)) as never
+      return parseExact(bytes.toString('utf8', start + headBytes, end))
     },
   }
 }

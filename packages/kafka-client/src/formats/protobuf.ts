@@ -2,7 +2,8 @@ import { type DescFile, type DescMessage, fromBinary, type MessageShape, toBinar
 import { type DescriptorProto, FileDescriptorProtoSchema } from '@bufbuild/protobuf/wkt'
 import type { Format } from './formats.ts'
 import { decodeIndexes, encodeIndexes, indexesOf } from './message-indexes.ts'
-import { type SchemaRegistry, sessionOf } from './registry.ts'
+import { registeredFormat } from './registered-format.ts'
+import type { SchemaRegistry } from './registry.ts'
 import { inContextOf } from './registry-requests.ts'
 import type { RegistrySession, SchemaDetails } from './registry-session.ts'
 import { Lazy, remember, type Steps } from './steps.ts'
@@ -22,7 +23,14 @@ export function protobuf<D extends DescMessage>(
   subject: string,
   message: D,
 ): Format<MessageShape<D>> {
-  const session = sessionOf(registry)
+  return registeredFormat(registry, subject, session => formatOf(session, subject, message))
+}
+
+function formatOf<D extends DescMessage>(
+  session: RegistrySession,
+  subject: string,
+  message: D,
+): Format<MessageShape<D>> {
   const ownIndexes = encodeIndexes(indexesOf(message))
   const ownId = new Lazy(function* () {
     const { schema, details } = yield* withReferences(session, subject, message.file, new Map())
@@ -78,7 +86,9 @@ function* withReferences(
     if (!versions.has(name)) {
       const { schema, details } = yield* withReferences(session, subject, imported, versions)
       yield* session.register(inContextOf(subject, name), schema, details)
-      versions.set(name, yield* session.versionOf(inContextOf(subject, name), schema, details))
+      const found = yield* session.lookUp(inContextOf(subject, name), schema, details)
+      if (found === null) throw new Error(`the registry has accepted ${name}, but does not find it`)
+      versions.set(name, found.version)
     }
     references.push({ name, subject: name, version: versions.get(name)! })
   }

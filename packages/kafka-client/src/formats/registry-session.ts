@@ -25,8 +25,12 @@ export interface RegistrySession {
   find(id: number, subject?: string, format?: 'serialized'): Steps<string>
   latest(subject: string): Steps<RegisteredSchema>
   register(subject: string, schema: string, details?: SchemaDetails): Steps<number>
-  /** Returns the version of a subject that has a schema. */
-  versionOf(subject: string, schema: string, details: SchemaDetails): Steps<number>
+  /** Returns the version of a subject that has a schema; null if there is none. */
+  lookUp(
+    subject: string,
+    schema: string,
+    details: SchemaDetails,
+  ): Steps<{ id: number; version: number } | null>
 }
 
 type Answer = SchemaWithReferences & {
@@ -63,33 +67,27 @@ export class HttpSession implements RegistrySession {
 
   *register(subject: string, schema: string, details: SchemaDetails = {}): Steps<number> {
     const key = JSON.stringify([subject, schema, details])
-    return (
-      this.#ids.get(key) ?? remember(this.#ids, key, yield* this.#register(subject, { schema, ...details }))
-    )
+    return this.#ids.get(key) ?? remember(this.#ids, key, yield* this.#register(subject, schema, details))
   }
 
-  *#register(subject: string, body: SchemaWithReferences): Steps<number> {
+  *#register(subject: string, schema: string, details: SchemaDetails): Steps<number> {
     try {
-      return (yield* this.#requests.ask<Answer>(versionsOf(subject), body)).id
+      return (yield* this.#requests.ask<Answer>(versionsOf(subject), { schema, ...details })).id
     } catch (error) {
       if (!(error instanceof RefusedError) || error.status !== 403) throw error
       // A producer that may not register schemas can still use one that is registered.
-      const found = yield* this.#lookUp(subject, body)
+      const found = yield* this.lookUp(subject, schema, details)
       if (found === null) throw error
       return found.id
     }
   }
 
-  *versionOf(subject: string, schema: string, details: SchemaDetails): Steps<number> {
-    const found = yield* this.#lookUp(subject, { schema, ...details })
-    if (found === null)
-      throw new UnknownSchemaError(`no version of ${subject} has the schema that was just registered`)
-    return found.version
-  }
-
-  *#lookUp(subject: string, body: SchemaWithReferences): Steps<Answer | null> {
+  *lookUp(subject: string, schema: string, details: SchemaDetails): Steps<Answer | null> {
     try {
-      return yield* this.#requests.ask<Answer>(`/subjects/${encodeURIComponent(subject)}`, body)
+      return yield* this.#requests.ask<Answer>(`/subjects/${encodeURIComponent(subject)}`, {
+        schema,
+        ...details,
+      })
     } catch (error) {
       if (error instanceof UnknownSchemaError) return null
       throw error

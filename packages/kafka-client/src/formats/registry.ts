@@ -1,6 +1,11 @@
 import type { SchemaWithReferences } from './references.ts'
 import { type RegistryOptions, RegistryRequests, UnknownSchemaError } from './registry-requests.ts'
-import { HttpSession, type RegisteredSchema, type RegistrySession } from './registry-session.ts'
+import {
+  HttpSession,
+  type RegisteredSchema,
+  type RegistrySession,
+  type SchemaDetails,
+} from './registry-session.ts'
 import { remember, runBlocking, type Steps } from './steps.ts'
 
 export type { RegisteredSchema }
@@ -40,14 +45,17 @@ export function sessionOf(registry: SchemaRegistry): RegistrySession {
 
 function adapted(registry: SchemaRegistry): RegistrySession {
   const ids = new Map<string, number>()
+  const register = (subject: string, schema: string, details?: SchemaDetails) => {
+    const key = JSON.stringify([subject, schema, details])
+    return ids.get(key) ?? remember(ids, key, registry.register(subject, schema, details))
+  }
   return {
     find: (id, subject) => done(registry.find(id, subject)),
     latest: subject => done(registry.latest(subject)),
-    register: (subject, schema, details) => {
-      const key = JSON.stringify([subject, schema, details])
-      return done(ids.get(key) ?? remember(ids, key, registry.register(subject, schema, details)))
-    },
-    versionOf: subject => done(registry.latest(subject).version ?? 1),
+    register: (subject, schema, details) => done(register(subject, schema, details)),
+    // The interface can find a schema only by registering it.
+    lookUp: (subject, schema, details) =>
+      done({ id: register(subject, schema, details), version: registry.latest(subject).version ?? 1 }),
   }
 }
 

@@ -1,0 +1,40 @@
+import type { Format } from './formats.ts'
+import { type SchemaRegistry, sessionOf } from './registry.ts'
+import { inContextOf } from './registry-requests.ts'
+import type { RegistrySession } from './registry-session.ts'
+
+/** Builds a format whose schemas are in a registry, together with its variants for the state of stream applications. */
+export function registeredFormat<T>(
+  registry: SchemaRegistry,
+  subject: string,
+  build: (session: RegistrySession) => Format<T>,
+): Format<T> {
+  const session = sessionOf(registry)
+  const variants = new Map<string, Format<T>>()
+  return {
+    ...build(session),
+    forState: applicationId => {
+      if (!variants.has(applicationId))
+        variants.set(applicationId, build(sparing(session, subject, applicationId)))
+      return variants.get(applicationId)!
+    },
+  }
+}
+
+/** Returns a session that adds no version to `subject`. A schema that it lacks goes to a subject of the application. */
+function sparing(session: RegistrySession, subject: string, applicationId: string): RegistrySession {
+  const context = inContextOf(subject, '')
+  const own = `${context}${applicationId}-${subject.slice(context.length)}`
+  return {
+    find: session.find.bind(session),
+    latest: session.latest.bind(session),
+    lookUp: session.lookUp.bind(session),
+    *register(target, schema, details = {}) {
+      if (target !== subject) return yield* session.register(target, schema, details)
+      return (
+        (yield* session.lookUp(subject, schema, details))?.id ??
+        (yield* session.register(own, schema, details))
+      )
+    },
+  }
+}
