@@ -207,7 +207,9 @@ export class KafkaBroker implements Broker {
   /** Resolves when the broker is registered and accepts requests. Rejects with an error that tells the operator what to fix. */
   async start(): Promise<void> {
     try {
-      await this.#start(await this.#lockDirectories())
+      const failed = await this.#lockDirectories()
+      await this.zookeeper.whileStarting(() => this.#register(failed))
+      await this.#takeRoles()
     } catch (error) {
       this.#isStopped = true
       await this.#close().catch(secondary =>
@@ -248,7 +250,8 @@ export class KafkaBroker implements Broker {
     return explained === cause ? error : explained
   }
 
-  async #start(failed: ReadonlyMap<string, Error>): Promise<void> {
+  /** Opens everything, and registers the broker. */
+  async #register(failed: ReadonlyMap<string, Error>): Promise<void> {
     const log = this.log.named('kafka.server.KafkaServer')
     for (const warning of this.settings.warnings) log.warn(warning)
     log.info(`Connecting to zookeeper on ${this.settings.values['zookeeper.connect']}`)
@@ -293,10 +296,13 @@ export class KafkaBroker implements Broker {
     await this.earlyRequests.start()
     await this.#registration.register()
     this.replicas.control.registered()
+  }
+
+  async #takeRoles(): Promise<void> {
     await this.controller.start()
     this.tiered?.start()
     this.#isStarted = true
-    log.info(`[KafkaServer id=${this.#id}] started`)
+    this.log.named('kafka.server.KafkaServer').info(`[KafkaServer id=${this.#id}] started`)
   }
 
   async #openTieredStorage(): Promise<void> {

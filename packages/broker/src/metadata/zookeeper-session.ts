@@ -60,6 +60,7 @@ export class ZooKeeperSession {
   #earlierSession = 0n
   #isClosed = false
   #wasConnected = false
+  #isStarting = false
   /** When the connection was lost; null while there is one, and before the first. */
   #lostMs: number | null = null
 
@@ -101,6 +102,20 @@ export class ZooKeeperSession {
       await root.createRecursive(chroot, null, this.#acl(chroot))
     } finally {
       await root.close()
+    }
+  }
+
+  /**
+   * Runs the start of a broker. Meanwhile requests continue in the next session if theirs expires: the broker holds no role that
+   * would end with it, and would otherwise exit.
+   * @internal
+   */
+  async whileStarting(start: () => Promise<void>): Promise<void> {
+    this.#isStarting = true
+    try {
+      await start()
+    } finally {
+      this.#isStarting = false
     }
   }
 
@@ -268,7 +283,7 @@ export class ZooKeeperSession {
     request: (client: ZooKeeper) => Promise<T>,
     writes: readonly { path: string; data?: Uint8Array | string | null }[] = [],
   ): Promise<T> {
-    const client = this.#client
+    let client = this.#client
     const { clock, metrics } = this.#options
     const startMs = clock.monotonicMs()
     for (;;) {
@@ -278,14 +293,22 @@ export class ZooKeeperSession {
         metrics.zookeeperRequests.record(nowMs - startMs, nowMs)
         return answer
       } catch (error) {
-        if (!isCode(error, errorCode.CONNECTIONLOSS) || this.#isClosed) throw error
+        if (this.#isClosed) throw error
+        if (this.#isStarting && isCode(error, errorCode.SESSIONEXPIRED) && client !== this.#client) {
+          client = this.#client
+          continue
+        }
+        if (!isCode(error, errorCode.CONNECTIONLOSS)) throw error
         const sizeBytes = writes.reduce((sum, { data }) => sum + Buffer.byteLength(data ?? ''), 0)
         if (sizeBytes > maxZnodeBytes)
           throw new Error(
             `ZooKeeper closed the connection over ${sizeBytes} bytes for ${writes.at(-1)!.path}. Fix: raise jute.maxbuffer on its servers`,
             { cause: error },
           )
-        await client.connected()
+        await client.connected().catch(reason => {
+          // The next attempt fails with the same error.
+          if (!isCode(reason, errorCode.SESSIONEXPIRED)) throw reason
+        })
       }
     }
   }

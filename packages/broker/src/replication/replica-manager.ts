@@ -12,7 +12,7 @@ import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { paths, writeLogDirEvent } from '../metadata/zookeeper-layout.ts'
-import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
+import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
 import { logManagerSettings, minInSyncReplicas, topicLogConfig } from '../settings/log-config.ts'
@@ -210,7 +210,10 @@ export class ReplicaManager implements ControlledReplicas {
     const told = zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), {
       mode: 'persistent-sequential',
     })
-    background(told, reason => this.#onFailure(reason))
+    background(told, reason => {
+      // After a new registration, the controller sends all roles again, and learns of the failure from the response.
+      if (!isCode(reason, zooKeeperErrorCode.SESSIONEXPIRED)) this.#onFailure(reason)
+    })
   }
 
   /** The error for a request about a partition that has no role on this broker. */

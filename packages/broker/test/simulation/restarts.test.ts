@@ -177,3 +177,21 @@ test('a broker that no controller reaches answers logins, and disconnects client
   const known = await during(world, 'the controller has told the broker everything', next)
   assert.deepEqual([known.brokers.length, known.topics.map(({ name }) => name)], [3, [topic]])
 })
+
+test('a broker whose ZooKeeper session expires while it starts continues in a new one', async () => {
+  const { world, brokers, ensemble } = await cluster(1)
+  const broker = brokers[2]!
+  await during(world, 'it has stopped', broker.shutDown())
+  broker.boot()
+  await world.until('it has a session', 5_000, () => broker.broker?.zookeeper.isConnected === true)
+  world.partition(
+    [broker.host],
+    ensemble.members.map(({ host }) => host),
+    false,
+  )
+  await world.pass(5_000)
+  world.network.heal()
+  await world.until('it has started or exited', 30_000, () => broker.isServing || !broker.isUp)
+  assert.equal(broker.failure, null)
+  assert.match(broker.log, /has expired; starting a new one/)
+})
