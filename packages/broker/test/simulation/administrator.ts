@@ -11,6 +11,7 @@ import type { SimulatedCluster } from '../../../test-support/src/simulation/clus
 import { ClusterClient } from './client.ts'
 
 const timeoutMs = 2_000
+export const maxDeletedRecords = 50
 
 /** Creates, reassigns and deletes topics while the clients work. */
 export class Administrator extends ClusterClient {
@@ -70,7 +71,7 @@ export class Administrator extends ClusterClient {
       const topic = chance.pick(topics)
       const work = [
         () => this.#elect(controller, topic),
-        () => this.#reassign(controller, topic),
+        () => this.reassign(controller, topic),
         () => this.#endReassignments(controller, topic),
         () => this.#deleteRecords(topic),
       ]
@@ -87,7 +88,7 @@ export class Administrator extends ClusterClient {
     if (answer?.errorCode === errorCode.NONE) this.#events.add('preferred election')
   }
 
-  async #reassign(controller: number, topic: string): Promise<void> {
+  async reassign(controller: number, topic: string): Promise<void> {
     const left = [...this.#brokers]
     const replicas = Array.from({ length: 3 }, () => left.splice(this.world.chance.below(left.length), 1)[0]!)
     const code = await this.move(controller, topic, this.world.chance.below(2), replicas)
@@ -118,7 +119,9 @@ export class Administrator extends ClusterClient {
     const leader = await this.leader(topic, partitionIndex)
     if (leader === null) return
     const answer = await this.ask(leader.id, deleteRecords, 2, {
-      topics: [{ name: topic, partitions: [{ partitionIndex, offset: this.world.chance.below(50) }] }],
+      topics: [
+        { name: topic, partitions: [{ partitionIndex, offset: this.world.chance.below(maxDeletedRecords) }] },
+      ],
       timeoutMs,
     })
     if (answer?.topics[0]?.partitions[0]?.errorCode === errorCode.NONE) this.#events.add('records deleted')

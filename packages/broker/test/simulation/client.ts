@@ -4,17 +4,23 @@ import {
   type Encodable,
   errorCode,
   type Fields,
+  fetch,
+  findCoordinator,
   type Infer,
+  listOffsets,
   type MetadataResponse,
   metadata,
   produce,
 } from '@vivarium/kafka-protocol'
-import type { Clock } from '@vivarium/platform'
+import { type Clock, sleep } from '@vivarium/platform'
 import type { World } from '@vivarium/simulator'
 import { brokerPort, type SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import { BrokerChannels } from '../../src/cluster/broker-channels.ts'
 
 export type TopicMetadata = MetadataResponse['topics'][number]
+
+/** Asks ListOffsets for the first offset. */
+const earliest = -2
 
 /** The base of all simulated clients. Each runs on its own simulated machine. */
 export class ClusterClient {
@@ -39,7 +45,7 @@ export class ClusterClient {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise(resolve => this.clock.after(ms, resolve))
+    return sleep(this.clock, ms)
   }
 
   /** Sends a request. Returns null if no response came; the request may or may not have been carried out then. */
@@ -77,6 +83,41 @@ export class ClusterClient {
     const known = (await this.topic(topic))?.partitions.find(one => one.partitionIndex === partition)
     if (known === undefined || known.leaderId < 0) return null
     return { id: known.leaderId, epoch: known.leaderEpoch }
+  }
+
+  /** The coordinator of a group, as reported by a random broker. */
+  async coordinator(groupId: string): Promise<number | null> {
+    const broker = this.world.chance.pick(this.cluster.brokers).id
+    const found = await this.ask(broker, findCoordinator, 1, { key: groupId, keyType: 0 })
+    return found?.errorCode === errorCode.NONE ? found.nodeId : null
+  }
+
+  /** The first offset in a broker's log; null if it does not lead the partition or does not answer. */
+  async startOffset(broker: number, name: string, partitionIndex: number): Promise<number | null> {
+    const topics = [{ name, partitions: [{ partitionIndex, timestamp: earliest }] }]
+    const found = (await this.ask(broker, listOffsets, 1, { replicaId: -1, topics }))?.topics[0]
+      ?.partitions[0]
+    return found?.errorCode === errorCode.NONE ? found.offset : null
+  }
+
+  /** Fetches from one partition, once. Resolves to its part of the response, or to null without one. */
+  async fetch(
+    leader: { id: number; epoch: number },
+    topic: string,
+    partition: number,
+    fetchOffset: number,
+    maxWaitMs = 300,
+  ) {
+    const partitions = [
+      { partition, currentLeaderEpoch: leader.epoch, fetchOffset, partitionMaxBytes: 2_000 },
+    ]
+    const limits = { maxWaitMs, minBytes: 1, maxBytes: 100_000 }
+    const answer = await this.ask(leader.id, fetch, 11, {
+      replicaId: -1,
+      ...limits,
+      topics: [{ topic, partitions }],
+    })
+    return answer?.responses[0]?.partitions[0] ?? null
   }
 
   /** Writes one record with acks=all, once. Resolves to an error code, or to null without an answer. */

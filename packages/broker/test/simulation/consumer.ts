@@ -1,10 +1,7 @@
-import { decodeRecords, errorCode, fetch, listOffsets } from '@vivarium/kafka-protocol'
+import { decodeRecords, errorCode } from '@vivarium/kafka-protocol'
 import type { SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import { ClusterClient } from './client.ts'
 import type { History } from './history.ts'
-
-/** Asks ListOffsets for the first offset. */
-const earliest = -2
 
 /** Reads one partition from the start on, and now and then starts again. */
 export class Consumer extends ClusterClient {
@@ -40,32 +37,13 @@ export class Consumer extends ClusterClient {
   }
 
   /** Reads from one broker until it returns an error. */
-  async #readFrom({ id, epoch }: { id: number; epoch: number }): Promise<void> {
+  async #readFrom(leader: { id: number; epoch: number }): Promise<void> {
     const name = `${this.#topic}-${this.#partition}`
     while (!this.isStopped) {
-      const answer = await this.ask(id, fetch, 11, {
-        replicaId: -1,
-        maxWaitMs: 300,
-        minBytes: 1,
-        maxBytes: 100_000,
-        topics: [
-          {
-            topic: this.#topic,
-            partitions: [
-              {
-                partition: this.#partition,
-                currentLeaderEpoch: epoch,
-                fetchOffset: this.#position,
-                partitionMaxBytes: 2_000,
-              },
-            ],
-          },
-        ],
-      })
-      const result = answer?.responses[0]?.partitions[0]
-      if (result === undefined) return
+      const result = await this.fetch(leader, this.#topic, this.#partition, this.#position)
+      if (result === null) return
       if (result.errorCode === errorCode.OFFSET_OUT_OF_RANGE) {
-        const start = await this.#startAt(id)
+        const start = await this.startOffset(leader.id, this.#topic, this.#partition)
         if (start === null) return
         if (this.#position >= start)
           this.#history.surprises.push(
@@ -77,15 +55,6 @@ export class Consumer extends ClusterClient {
       if (result.errorCode !== errorCode.NONE) return
       this.#take(name, result.records ?? Buffer.alloc(0))
     }
-  }
-
-  /** The first offset in a broker's log; null if it does not lead the partition or does not answer. */
-  async #startAt(broker: number): Promise<number | null> {
-    const partitions = [{ partitionIndex: this.#partition, timestamp: earliest }]
-    const topics = [{ name: this.#topic, partitions }]
-    const found = (await this.ask(broker, listOffsets, 1, { replicaId: -1, topics }))?.topics[0]
-      ?.partitions[0]
-    return found?.errorCode === errorCode.NONE ? found.offset : null
   }
 
   #take(name: string, records: Buffer): void {

@@ -1,7 +1,6 @@
 import {
   decodeRecords,
   errorCode,
-  findCoordinator,
   shareAcknowledge,
   shareFetch,
   shareGroupHeartbeat,
@@ -137,16 +136,18 @@ class Worker extends ClusterClient {
     while (!this.isStopped) {
       if (this.#partitions.length === 0 || chance.happens(0.1)) await this.#beat()
       if (this.#partitions.length > 0) await this.#work(chance.pick([...this.#partitions]))
-      await this.pause(chance.between(20, 400))
+      await this.pause(chance.between(20, this.isDiligent ? 40 : 400))
     }
   }
 
+  get hasBegun(): boolean {
+    return this.#topicId !== ''
+  }
+
   async #beat(): Promise<void> {
-    const found = await this.ask(this.world.chance.pick([1, 2, 3]), findCoordinator, 1, {
-      ...{ key: groupId, keyType: 0 },
-    })
-    if (found?.errorCode !== errorCode.NONE) return
-    const answer = await this.ask(found.nodeId, shareGroupHeartbeat, 1, {
+    const coordinator = await this.coordinator(groupId)
+    if (coordinator === null) return
+    const answer = await this.ask(coordinator, shareGroupHeartbeat, 1, {
       ...{ groupId, memberId: this.name, memberEpoch: this.#epoch },
       subscribedTopicNames: [topic],
     })
@@ -184,7 +185,13 @@ class Worker extends ClusterClient {
     const askedMs = this.clock.monotonicMs()
     const answer = await this.ask(leader.id, shareFetch, 2, {
       ...{ groupId, memberId: this.name, shareSessionEpoch },
-      ...{ maxWaitMs: 300, minBytes: 1, maxBytes: 5_000, maxRecords: chance.between(1, 10), batchSize: 10 },
+      ...{
+        maxWaitMs: this.isDiligent ? 20 : 300,
+        minBytes: 1,
+        maxBytes: 5_000,
+        maxRecords: chance.between(1, this.isDiligent ? 50 : 10),
+        batchSize: 10,
+      },
       shareAcquireMode: chance.below(2),
       topics: [
         { topicId: this.#topicId, partitions: [{ partitionIndex: partition, acknowledgementBatches: [] }] },
@@ -276,8 +283,16 @@ export class Jobs {
     this.#work = Promise.all(this.#workers.map(worker => worker.run()))
   }
 
-  /** Lets the workers finish their jobs once nobody writes new ones. Returns what was wrong. */
-  async check(partitions: readonly number[]): Promise<string[]> {
+  /** Whether the group has been assigned partitions. */
+  get hasBegun(): boolean {
+    return this.#workers.some(worker => worker.hasBegun)
+  }
+
+  /**
+   * Lets the workers finish their jobs once nobody writes new ones. Returns what was wrong. `added` are the partitions that were created
+   * after the group had begun.
+   */
+  async check(partitions: readonly number[], added: readonly number[]): Promise<string[]> {
     const { world } = this.#cluster
     for (const worker of this.#workers) worker.isDiligent = true
     const missing = new Set<string>()
@@ -285,7 +300,7 @@ export class Jobs {
       const { start, records } = await recordsOf(this.#cluster, topic, partition)
       const seen = [...this.#ledger.jobs.keys()].filter(key => key.startsWith(`${partition}-`))
       // The group begins with the records that arrive after its first worker.
-      const first = Math.min(...seen.map(key => Number(key.split('-')[1])))
+      const first = added.includes(partition) ? -1 : Math.min(...seen.map(key => Number(key.split('-')[1])))
       for (const offset of records.keys())
         if (offset >= start && offset > first) missing.add(`${partition}-${offset}`)
     }

@@ -1,7 +1,8 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { Administrator } from './administrator.ts'
+import { recordsOf } from './replicas.ts'
 
-export const fleetingTopic = 'fleeting'
+const fleetingTopic = 'fleeting'
 
 /** Deletes a topic and creates another one of that name, over and over. */
 export class Namesakes extends Administrator {
@@ -9,7 +10,7 @@ export class Namesakes extends Administrator {
    * Acknowledged records of topics that were deleted, each with the id of its topic. No later topic may contain them. A controller that
    * has not heard of a new topic yet calls it unknown, and it stays. So only the id tells whether a topic is a later one.
    */
-  readonly deleted = new Map<string, string>()
+  readonly #deleted = new Map<string, string>()
 
   async replaceTopics(): Promise<void> {
     const { chance } = this.world
@@ -32,8 +33,17 @@ export class Namesakes extends Administrator {
         continue
       }
       await this.#delete()
-      for (const [value, id] of written) this.deleted.set(value, id)
+      for (const [value, id] of written) this.#deleted.set(value, id)
     }
+  }
+
+  /** Returns the records of deleted topics that the last one has. */
+  async check(): Promise<string[]> {
+    const { records } = await recordsOf(this.cluster, fleetingTopic, 0)
+    const id = this.cluster.brokers[0]!.broker!.metadata.topic(fleetingTopic)!.topicId
+    return [...records.values()]
+      .filter(value => (this.#deleted.get(value) ?? id) !== id)
+      .map(value => `${value} was deleted with the topic that had it`)
   }
 
   /** The id of the topic whose records this broker has; empty if there is none. */

@@ -1,4 +1,5 @@
 import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+import { requireFeatures } from './features.ts'
 import { tieringMistakes } from './planted-tiering-bugs.ts'
 
 const replication = 'broker/src/replication'
@@ -108,6 +109,20 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     right: 'await this.#store(change.batches)',
     wrong: '(void this.#store(change.batches), errorCode.NONE)',
   },
+  'starts a share group at the end of an added partition': {
+    file: 'broker/src/groups/share/membership/live-share-group.ts',
+    right: "? 'beginning' : 'configured'",
+    wrong: "? 'configured' : 'configured'",
+  },
+  'takes a directory offline when an idle log is moved': {
+    file: 'log-storage/src/partition-log.ts',
+    right: 'for (const files of this.files.all()) await files.pin()',
+    wrong: '',
+    also: [
+      { file: 'log-storage/src/log-copy.ts', right: 'return this.#copied.size === segments.length', wrong: 'return true' },
+      { file: 'log-storage/src/log-directory.ts', right: 'log === undefined || isDeviceError(error)', wrong: 'true' },
+    ],
+  },
   'tells readers of no aborted transaction': {
     file: 'broker/src/handlers/fetched-partition.ts',
     right: 'this.#sizeBytes === 0\n        ? []',
@@ -116,8 +131,32 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
   ...tieringMistakes,
 }
 
+/** The features that a seed needs to find a bug. */
+const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0]>> = {
+  'does not notice that the replicas of a reassignment are in sync': ['hasAdministrator'],
+  'counts records as durable that are not synced': ['isSynced'],
+  'takes a sync for proof that the one before, which failed, did its work': ['isSynced'],
+  'lets a fenced producer end the transaction of the next one': ['hasTransactions'],
+  'takes the first batch of a transaction for one of the last': ['hasTransactions'],
+  'keeps the offsets of aborted transactions': ['hasTransactions'],
+  'tells readers of no aborted transaction': ['hasTransactions'],
+  'lets the last leader of a share group go on': ['hasJobs'],
+  'counts a job as done before that is stored': ['hasJobs'],
+  'starts a share group at the end of an added partition': ['hasJobs', 'hasOperator'],
+  'takes a directory offline when an idle log is moved': ['hasTwoDisks', 'hasOperator'],
+  'takes segments off the disk before they are in remote storage': ['hasTiers'],
+  'goes on at the disk when records are only in remote storage': ['hasTiers'],
+  'leaves what an earlier leader has copied by half': ['hasTiers'],
+  'deletes the remote segments that a lost disk has cut from the log': ['hasTiers', 'hasOperator'],
+  'applies local retention to segments that are not copied': ['hasTiers', 'hasOperator'],
+  'stalls at the end of a compacted remote segment': ['hasTiers', 'hasOperator'],
+}
+
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
+  Object.entries(mistakes).map(([name, mistake]) => [name, () => {
+ plant(mistake)
+ requireFeatures(requirements[name] ?? [])
+}]),
 )
 
 /** Mistakes whose place in the code has changed since they were written down. */

@@ -8,15 +8,37 @@ import {
 } from '../../../test-support/src/simulation/cluster.ts'
 import type { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
 
+/** Whether every broker serves, and sees all partitions with a leader and three replicas in sync. */
+export function isWhole({ brokers }: SimulatedCluster): boolean {
+  return brokers.every(({ broker, isServing }) => {
+    if (!isServing || broker!.metadata.liveBrokers().length < brokers.length) return false
+    let count = 0
+    for (const topic of broker!.metadata.topics())
+      for (const { leader, isr, replicas } of broker!.metadata.topic(topic)!.partitions.values()) {
+        if (leader < 0 || isr.length !== 3 || replicas.length !== 3) return false
+        count++
+      }
+    return count > 0
+  })
+}
+
+export function hasFailedDirectory({ broker, isServing }: SimulatedBroker): boolean {
+  return isServing && broker!.replicas.directories().some(({ failure }) => failure !== null)
+}
+
+/** The replicas of a partition. On a slow disk, the deletion of one that was moved away waits for the writes that came before. */
+export function replicasOf({ brokers }: SimulatedCluster, topic: string, index: number) {
+  return brokers.flatMap(({ broker }) => broker!.replicas.partition(topic, index) ?? [])
+}
+
 /** Reads a partition on every broker that has it. Fails unless all three replicas are alike. Returns their records by offset. */
 export async function recordsOf(
-  { world, brokers }: SimulatedCluster,
+  cluster: SimulatedCluster,
   topic: string,
   index: number,
 ): Promise<{ start: number; records: ReadonlyMap<number, string> }> {
-  const replicas = brokers
-    .map(({ broker }) => broker!.replicas.partition(topic, index))
-    .filter(partition => partition !== null)
+  const { world, brokers } = cluster
+  const replicas = replicasOf(cluster, topic, index)
   assert.equal(replicas.length, 3, `${topic}-${index} has three replicas`)
   const start = Math.max(...replicas.map(({ log }) => log.logStartOffset))
   const contents = await during(
@@ -81,7 +103,7 @@ async function readAll(brokers: readonly SimulatedBroker[], log: Log, start: num
 
 /**
  * Readers share requests and connections. Those that began before the repair may still fail: one to remote storage, and one to each
- * other broker, because the list of segments can move meanwhile (seed 195407694). After that, the read must succeed.
+ * other broker, because the list of segments can move meanwhile. After that, the read must succeed.
  */
 async function afterOldFailures<T>(mostFailures: number, read: () => Promise<T>): Promise<T> {
   return mostFailures === 0 ? read() : read().catch(() => afterOldFailures(mostFailures - 1, read))

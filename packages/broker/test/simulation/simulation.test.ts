@@ -13,7 +13,14 @@ const mostSeeds = 60
 
 test('clusters keep every acknowledged record, in order, through kills, network partitions and power losses', async () => {
   if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
-  const missing = new Set(['kill of the controller', 'power loss', 'shutdown', 'reassignment'])
+  const missing = new Set([
+    'kill of the controller',
+    'power loss',
+    'shutdown',
+    'reassignment',
+    'replaced disk',
+    'move between disks',
+  ])
   let acknowledged = 0
   for (const seed of failedBefore) await live(seed)
   for (let seed = 1; seed <= leastSeeds || (missing.size > 0 && seed <= mostSeeds); seed++) {

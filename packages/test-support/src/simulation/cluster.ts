@@ -6,6 +6,8 @@ import type { SimulatedStore } from './remote-store.ts'
 
 const keptLines = 2_000
 export const brokerPort = 9092
+/** Logged when a broker exits without having been killed or shut down. */
+export const exitMessage = 'The process exits'
 
 /** Runs a real broker on a simulated machine. */
 export class SimulatedBroker {
@@ -19,6 +21,8 @@ export class SimulatedBroker {
   failure: Error | null = null
   /** Called with each new broker before it starts. */
   onCreated: (broker: KafkaBroker) => void = () => {}
+  /** Called with each error that it logs, including the one with which it exits. */
+  onError: (message: string, error: Error) => void = () => {}
   /** Shared by all brokers that use tiered storage. */
   remoteStore: SimulatedStore | null = null
 
@@ -58,8 +62,10 @@ export class SimulatedBroker {
     this.failure = null
     const access = this.#world.machine(this.host).start()
     const log = createLog({
-      layout: ({ level, name, message, error }) =>
-        `${this.#world.nowMs.toFixed(1)} ${level} ${name.split('.').at(-1)}: ${message}${error === undefined ? '' : `\n${error.stack}`}\n`,
+      layout: ({ level, name, message, error }) => {
+        if (error !== undefined) this.onError(message, error)
+        return `${this.#world.nowMs.toFixed(1)} ${level} ${name.split('.').at(-1)}: ${message}${error === undefined ? '' : `\n${error.stack}`}\n`
+      },
       sink: line => this.#lines.push(line) > keptLines && this.#lines.shift(),
       wallMs: access.clock.wallMs,
       name: 'kafka.Kafka',
@@ -68,7 +74,7 @@ export class SimulatedBroker {
     this.#boot = boot
     const end = (error: Error) => {
       if (boot.isOver) return
-      log.error('The process ends', error)
+      log.error(exitMessage, error)
       if (error instanceof AssertionError || error instanceof TypeError) throw error
       this.failure = error
       // As in main.ts, a fatal error ends the process.
@@ -87,7 +93,7 @@ export class SimulatedBroker {
     start().catch(end)
   }
 
-  /** Stops the broker cleanly: it hands over its partitions and closes its logs. */
+  /** Stops the broker gracefully: it hands over its partitions and closes its logs. */
   async shutDown(): Promise<void> {
     const boot = this.#boot
     if (this.#broker === null || boot === null) return
@@ -157,7 +163,7 @@ export const tieredSettings = {
   'log.segment.delete.delay.ms': 1_000,
 }
 
-/** Creates `count` brokers and their coordination servers, without starting any. */
+/** Creates `count` brokers and their ZooKeeper servers, without starting any. */
 export function clusterOf(
   count: number,
   world: World,
