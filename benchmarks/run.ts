@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { Command, InvalidArgumentError } from 'commander'
 import { fetchPeer } from '../tools/interop/peers.ts'
 import * as clients from './clients.ts'
+import * as compaction from './compaction.ts'
 import * as kafka from './kafka.ts'
 import { compileLoadPrograms } from './load-program.ts'
 import * as pages from './pages.ts'
@@ -33,6 +34,7 @@ const suites: Record<string, (options: Options) => Promise<Figures>> = {
   })),
   Kafka: kafka.measure,
   Partitions: kafka.measurePartitions,
+  Compaction: eachRound(compaction.measure),
   Queues: queues.measure,
   Streams: eachRound(streams.measure),
   Clients: eachRound(clients.measure),
@@ -40,6 +42,7 @@ const suites: Record<string, (options: Options) => Promise<Figures>> = {
 }
 const methods: Readonly<Record<string, string>> = {
   Clients: clients.method,
+  Compaction: compaction.method,
   Queues: queues.method,
   Pages: pages.method,
 }
@@ -50,7 +53,7 @@ const command = new Command('npm run bench --')
   )
   .argument(
     '[suites...]',
-    'zookeeper, scale, kafka, partitions, queues, streams, clients, pages; default: all',
+    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages; default: all',
   )
   .option('--rounds <count>', 'how often to measure each side, in turn', rounds, 3)
   .option(
