@@ -52,7 +52,7 @@ async function convert(
     // There were only control batches, which message sets cannot hold. Read on, or the consumer would be stuck before them.
     from = last + 1
     if (from < log.localLogStartOffset) {
-      const remote = await tiered?.reads.read(log, from, { maxBytes, wantsAborted: false })
+      const remote = await tiered?.reads.tryToRead(log, from, { maxBytes, wantsAborted: false })
       left = remote == null ? [] : [remote.bytes]
     } else {
       left = await log.read(from, maxBytes, upTo)
