@@ -355,7 +355,7 @@ export class KafkaBroker implements Broker {
     return generateBrokerId(this.zookeeper, this.settings.values['reserved.broker.max.id'])
   }
 
-  /** Moves partition leaders to other brokers, closes everything in order, and marks the logs as cleanly closed. */
+  /** Moves partition leaders to other brokers, closes everything gracefully, and marks the logs as cleanly closed. */
   async stop(): Promise<void> {
     if (this.#isStopped) return
     this.#isStopped = true

@@ -45,7 +45,7 @@ export class AppendableLog extends ReadableLog {
   #leavingEpochStart = Number.POSITIVE_INFINITY
   #willStoreEpochs = false
   /**
-   * Nothing has changed since an orderly stop, so the log can close without touching the disk. A broker has thousands of idle logs.
+   * Nothing has changed since a graceful shutdown, so the log can close without touching the disk. A broker has thousands of idle logs.
    */
   protected isComplete: boolean
   protected state: 'open' | 'being truncated' | 'being moved' | 'closed' = 'open'

@@ -9,12 +9,12 @@ import {
 
 const codecBits = 7
 const horizonBit = 64
-const mostRecordBytes = 256 * 1024 * 1024
+const maxRecordBytes = 256 * 1024 * 1024
 
 /** Returns the decompressed records of a batch. */
 export function recordBytesOf(batch: BatchCursor): Buffer {
   const stored = batch.buffer.subarray(batch.start + batchHeaderBytes, batch.position)
-  return decompress(batch.compression, stored, mostRecordBytes)
+  return decompress(batch.compression, stored, maxRecordBytes)
 }
 
 /** Returns the batch with other records. Offsets, sequence, producer, and everything that `header` leaves out stay the same. */

@@ -20,7 +20,7 @@ export async function readCheckpoint(disk: Disk, path: string, columns: number):
     throw new LogDirectoryError(
       path,
       'this is no checkpoint of version 0',
-      'restore the file, or remove it to have everything it points to checked anew',
+      'restore the file, or remove it to have everything it points to checked again',
     )
   }
   return lines

@@ -199,7 +199,7 @@ export class LogCatalogue {
 
   /**
    * Plans a truncation to `offset`: shortens the segment that holds it and drops the later ones. Returns null if the whole log is
-   * after `offset`: then it must begin anew there.
+   * after `offset`: then it must restart there.
    */
   planTruncation(offset: number): { shortened: SegmentInfo; dropped: readonly SegmentInfo[] } | null {
     const index = this.indexOf(offset)
@@ -225,7 +225,7 @@ export class LogCatalogue {
   }
 }
 
-/** Returns a time between 0 and `mostMs`, always the same for a segment. */
-function jitterOf({ baseOffset, createdMs }: SegmentInfo, mostMs: number): number {
-  return mostMs === 0 ? 0 : ((baseOffset * 7919 + createdMs * 104_729) % 1_000_003) * (mostMs / 1_000_003)
+/** Returns a time between 0 and `maxMs`, always the same for a segment. */
+function jitterOf({ baseOffset, createdMs }: SegmentInfo, maxMs: number): number {
+  return maxMs === 0 ? 0 : ((baseOffset * 7919 + createdMs * 104_729) % 1_000_003) * (maxMs / 1_000_003)
 }

@@ -412,7 +412,7 @@ export class LogDirectory {
     return this.#checkpoints.save('highWatermarks')
   }
 
-  /** Closes every log in order and marks the directory as clean. */
+  /** Closes every log gracefully and marks the directory as clean. */
   async close(): Promise<void> {
     this.#isClosing = true
     await each(this.#partitions.values(), log =>

@@ -15,7 +15,7 @@ import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
 /** The state of a log according to the checkpoints of its directory. */
 export interface KnownState {
-  /** Whether the last stop was orderly, so that every file is complete. */
+  /** Whether the last shutdown was graceful, so that every file is complete. */
   isClean: boolean
   /** Everything before it was synced; null if the checkpoint is lost. */
   recoveryPoint: number | null
@@ -34,7 +34,7 @@ export interface FoundState {
   unsynced: readonly SegmentFiles[]
   /** Leader epochs from this offset on may not be on the disk. */
   unstoredEpochStart: number
-  /** Whether every file is as after an orderly stop. */
+  /** Whether every file is as after a graceful shutdown. */
   isComplete: boolean
 }
 
@@ -51,11 +51,11 @@ export interface FoundState {
  * |                                                  |                                 | may have made the gap               |
  * | … with a batch of an older leader epoch          | power loss after a truncation   | cut there                           |
  * | damage before the recovery point                 | a disk that lost what it had    | the log does not open: people decide|
- * | index missing, too long, or full of zeros        | crash (preallocated)            | made anew                           |
+ * | index missing, too long, or full of zeros        | crash (preallocated)            | rebuilt                             |
  * | empty last segment inside the one before         | crash when a copy began inside  | removed                             |
  * |                                                  | a batch                         |                                     |
  * | first batch begins before the log start offset   | records were deleted            | kept; readers begin at the start    |
- * | log ends before its start offset                 | power loss after a deletion     | begins anew at the start offset     |
+ * | log ends before its start offset                 | power loss after a deletion     | restarts at the start offset        |
  * | recovery point past the end                      | crash after a truncation        | lowered                             |
  * | producer snapshot from the recovery point on     | crash                           | removed; batches tell the same      |
  * | leader epoch that begins where the log ends      | leader that wrote nothing       | kept                                |
@@ -75,7 +75,7 @@ export async function recoverLog(
   const { files, rebuilt } = await new Segments(place, { ...options, replaced }, epochs).open(names)
   const last = files.at(-1)
   const endOffset = last?.info.nextOffset ?? logStartOffset
-  // Nothing was removed or created, except indexes, which every start after a crash makes anew.
+  // Nothing was removed or created, except indexes, which every start after a crash rebuilds.
   const isAsFound =
     endOffset >= logStartOffset &&
     found !== null &&
@@ -403,7 +403,7 @@ async function loadSnapshot(
       return offset
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
-      log.warn(`${path} is damaged and is made anew`)
+      log.warn(`${path} is damaged and is rebuilt`)
       producers.clear()
       await place.disk.remove(path)
     }

@@ -10,13 +10,13 @@ export interface RestingFile {
  * The most recently used files stay open.
  */
 export class OpenFiles {
-  readonly #most: number
+  readonly #max: number
   #count = 0
   /** Files that are not used now, the longest idle first. */
   readonly #idle = new Set<RestingFile>()
 
-  constructor(most: number = Number.POSITIVE_INFINITY) {
-    this.#most = most
+  constructor(max: number = Number.POSITIVE_INFINITY) {
+    this.#max = max
   }
 
   /** Allows half of the process's limit, and leaves the rest for connections and other files. */
@@ -27,7 +27,7 @@ export class OpenFiles {
   /** Counts a file that is about to be opened, and closes idle ones if necessary. Files in use stay open, even above the limit. */
   async add(): Promise<void> {
     this.#count++
-    while (this.#count > this.#most) {
+    while (this.#count > this.#max) {
       const [longestIdle] = this.#idle
       if (longestIdle === undefined) return
       this.#idle.delete(longestIdle)

@@ -72,7 +72,7 @@ export class SegmentFiles {
   // ---- opening -----------------------------------------------------------------------------------------------------------
 
   /**
-   * Opens a segment that was closed in order. Returns null if its indexes cannot be trusted. Reads the last segment of a log from
+   * Opens a segment that was closed gracefully. Returns null if its indexes cannot be trusted. Reads the last segment of a log from
    * its last index entry on, because only its batches tell where the log ends.
    */
   static async load(

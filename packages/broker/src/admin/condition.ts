@@ -9,7 +9,7 @@ export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Brok
     return ['The broker is starting: it is opening its logs, or registering in ZooKeeper.']
   if (phase === 'stopping') return ['The broker is shutting down.']
   const reasons: string[] = []
-  if (!zookeeper.isConnected) reasons.push('The broker has lost the connection to the coordination servers.')
+  if (!zookeeper.isConnected) reasons.push('The broker has lost the connection to the ZooKeeper servers.')
   if (!earlyRequests.isClusterKnown)
     reasons.push('No controller has told the broker about the cluster yet, so clients have to wait.')
   return reasons
@@ -18,7 +18,7 @@ export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Brok
 /** Describes the problems that an operator should look at. The broker keeps running. */
 export function problemsOf({ zookeeper, replicas, tiered }: Broker): string[] {
   const problems: string[] = []
-  if (!zookeeper.isConnected) problems.push('The connection to the coordination servers is lost.')
+  if (!zookeeper.isConnected) problems.push('The connection to the ZooKeeper servers is lost.')
   for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
     else if (damaged.length > 0)

@@ -86,7 +86,7 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   gauge('kafka_log_logcleanermanager_uncleanable_partitions_count', 'Partitions that could not be compacted and grow until the next start, by log directory. The log says why.', uncleanable),
   gauge('kafka_log_logcleanermanager_max_dirty_percent', 'Share of new bytes in the log that most needs to be compacted.', ({ broker }) => 100 * dirtiest(broker)),
   ...durationsOf('kafka_log_logflushstats_logflushrateandtimems', 'Time that syncs of logs took.', ({ broker }) => [[{}, broker.metrics.logSyncs]]),
-  gauge('vivarium_log_lost', 'Partitions that this broker had to begin anew as their leader, because the disk came back empty: records are lost. Not a metric of Apache’s.', ({ broker }) => broker.replicas.lostLogs),
+  gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not a metric of Apache’s.', ({ broker }) => broker.replicas.lostLogs),
 
   ...remoteMetrics,
 
@@ -147,12 +147,12 @@ export const brokerMetrics: readonly BrokerMetric[] = [
 
   ...durationsOf('kafka_server_addpartitionstotxnmanager_verificationtimems', 'Time until a coordinator had confirmed that a transaction is open, before a partition took its first batch.', ({ broker }) => [[{}, broker.metrics.transactionVerifications]]),
 
-  // ---- Coordination servers, and the process ----
-  ...durationsOf('kafka_server_zookeeperclientmetrics_zookeeperrequestlatencyms', 'Time that requests to the coordination servers took.', ({ broker }) => [[{}, broker.metrics.zookeeperRequests]]),
-  meter('kafka_server_sessionexpirelistener_zookeepersyncconnects', 'Connections to coordination servers.', ({ broker }) => broker.metrics.zookeeperConnects),
-  meter('kafka_server_sessionexpirelistener_zookeeperdisconnects', 'Lost connections to coordination servers.', ({ broker }) => broker.metrics.zookeeperDisconnects),
+  // ---- ZooKeeper servers, and the process ----
+  ...durationsOf('kafka_server_zookeeperclientmetrics_zookeeperrequestlatencyms', 'Time that requests to the ZooKeeper servers took.', ({ broker }) => [[{}, broker.metrics.zookeeperRequests]]),
+  meter('kafka_server_sessionexpirelistener_zookeepersyncconnects', 'Connections to ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperConnects),
+  meter('kafka_server_sessionexpirelistener_zookeeperdisconnects', 'Lost connections to ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperDisconnects),
   meter('kafka_server_sessionexpirelistener_zookeeperexpires', 'Expired ZooKeeper sessions. The cluster considered the broker dead each time.', ({ broker }) => broker.metrics.zookeeperExpires),
-  meter('kafka_server_sessionexpirelistener_zookeeperauthfailures', 'Refused logins at coordination servers.', ({ broker }) => broker.metrics.zookeeperAuthFailures),
+  meter('kafka_server_sessionexpirelistener_zookeeperauthfailures', 'Refused logins at ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperAuthFailures),
   gauge('kafka_server_kafkaserver_brokerstate', '1 while the broker starts, 3 while it runs, 7 while it shuts down.', m => phaseNumbers[m.phase]),
   counter('kafka_server_kafkaserver_linux_disk_read_bytes', 'Bytes that the broker has read from disks.', m => m.diskBytes('read')),
   counter('kafka_server_kafkaserver_linux_disk_write_bytes', 'Bytes that the broker has written to disks.', m => m.diskBytes('write')),

@@ -4,7 +4,7 @@ import type { Broker } from '../broker.ts'
 
 const requestVersion = 3
 /** Longest pause before a stopping broker asks again whether others lead its partitions. */
-const longestPauseMs = 1000
+const maxBackoffMs = 1000
 
 /**
  * Asks the controller to move partition leaders to other brokers. Otherwise clients wait until this session expires. A broker that
@@ -15,8 +15,8 @@ export async function handOver(broker: Broker): Promise<void> {
   const log = broker.log.named('kafka.server.KafkaServer')
   const name = `[KafkaServer id=${broker.id}]`
   const backoffMs = settings.values['controlled.shutdown.retry.backoff.ms']
-  const patienceMs = settings.values['controlled.shutdown.max.retries'] * backoffMs
-  let endMs = clock.monotonicMs() + patienceMs
+  const maxWaitMs = settings.values['controlled.shutdown.max.retries'] * backoffMs
+  let endMs = clock.monotonicMs() + maxWaitMs
   let fewest = leadersToMove(broker)
   let hasComplained = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
@@ -32,9 +32,9 @@ export async function handOver(broker: Broker): Promise<void> {
     // There is no other broker that could take over.
     if (metadata.liveBrokers().length <= 1) return
     const left = leadersToMove(broker)
-    if (left < fewest) endMs = clock.monotonicMs() + patienceMs
+    if (left < fewest) endMs = clock.monotonicMs() + maxWaitMs
     fewest = Math.min(fewest, left)
-    await sleep(clock, Math.min(longestPauseMs, backoffMs))
+    await sleep(clock, Math.min(maxBackoffMs, backoffMs))
   }
 }
 

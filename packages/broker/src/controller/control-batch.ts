@@ -11,7 +11,7 @@ type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][nu
 const leaderDuringDelete = -2
 const epochDuringDelete = -2
 /** A new replica costs a broker several syncs of its disk, and it must answer within `controller.socket.timeout.ms`. */
-const mostRolesInARequest = 500
+const maxRolesPerRequest = 500
 
 /**
  * Collects the requests of one decision and sends them in the order that brokers need: LeaderAndIsr to new leaders and
@@ -80,7 +80,7 @@ export class ControlBatch {
     for (const [broker, states] of this.#leaders) {
       if (!this.#context.brokers.has(broker)) continue
       // A request that names all partitions of a broker cannot be divided, because the broker gives up the others.
-      const most = this.#complete.has(broker) ? Number.POSITIVE_INFINITY : mostRolesInARequest
+      const most = this.#complete.has(broker) ? Number.POSITIVE_INFINITY : maxRolesPerRequest
       for (const some of inPieces(states, most)) requests.push(this.#leaderAndIsr(broker, some))
     }
     if (this.#metadataBrokers.size > 0) {

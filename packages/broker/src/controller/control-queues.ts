@@ -18,7 +18,7 @@ const retryMs = 100
 /** From this number of waiting requests on, the queue leaves out those that later ones replace. */
 const manyWaiting = 100
 /** Clients wait at most this long for a broker to learn of their change. A broker that is later than this is not waited for. */
-const patienceMs = 2_000
+const maxWaitMs = 2_000
 
 /** Fixed versions, which brokers with inter.broker.protocol.version 3.4 or later understand. */
 const versions = { LeaderAndIsr: 7, UpdateMetadata: 8, StopReplica: 4 } as const
@@ -48,7 +48,7 @@ class ControlQueue {
   address: Address
   readonly #host: QueueHost
   #waiting: ControlRequest[] = []
-  #mostWaiting = manyWaiting
+  #maxWaiting = manyWaiting
   #isSending = false
   #isClosed = false
   #pushed = 0
@@ -66,11 +66,11 @@ class ControlQueue {
   push(request: ControlRequest): void {
     this.#waiting.push(request)
     this.#pushed++
-    if (this.#waiting.length > this.#mostWaiting) {
+    if (this.#waiting.length > this.#maxWaiting) {
       // The first request has already been sent.
       const [sent, ...others] = this.#waiting
       this.#waiting = [sent!, ...condensed(others)]
-      this.#mostWaiting = Math.max(manyWaiting, 2 * this.#waiting.length)
+      this.#maxWaiting = Math.max(manyWaiting, 2 * this.#waiting.length)
     }
     if (this.#isSending) return
     this.#isSending = true
@@ -82,7 +82,7 @@ class ControlQueue {
   /** Resolves when the broker has answered all requests so far, when one fails, or after `timeoutMs`. */
   async delivered(timeoutMs: number): Promise<void> {
     const { clock } = this.#host
-    const leftMs = Math.min(timeoutMs, this.#sentMs + patienceMs - clock.monotonicMs())
+    const leftMs = Math.min(timeoutMs, this.#sentMs + maxWaitMs - clock.monotonicMs())
     if (this.#waiting.length === 0 || leftMs <= 0) return
     const { promise, resolve } = Promise.withResolvers<void>()
     const watcher = { upTo: this.#pushed, call: resolve }

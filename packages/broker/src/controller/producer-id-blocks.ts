@@ -9,7 +9,7 @@ import {
 import type { ControllerContext } from './controller-context.ts'
 import { type Deciding, read, write, znodeCode } from './effects.ts'
 
-const maxTries = 20
+const maxAttempts = 20
 
 export interface AllocationAnswer {
   errorCode: number
@@ -27,7 +27,7 @@ export function* allocateProducerIds(
   if (known === undefined) return refused(errorCode.BROKER_ID_NOT_REGISTERED)
   if (known.epoch !== brokerEpoch) return refused(errorCode.STALE_BROKER_EPOCH)
   const path = paths.producerIdBlock
-  for (let attempt = 0; attempt < maxTries; attempt++) {
+  for (let attempt = 0; attempt < maxAttempts; attempt++) {
     const [znode] = yield* read([path])
     const block = nextProducerIdBlock(readProducerIdBlock(znode?.data ?? null), broker)
     const data = writeProducerIdBlock(block)

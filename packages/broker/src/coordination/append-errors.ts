@@ -24,7 +24,7 @@ export const groupErrors: ReadonlyMap<number, number> = new Map([
   [errorCode.RECORD_LIST_TOO_LARGE, errorCode.UNKNOWN_SERVER_ERROR],
 ])
 
-/** For transactional producers, and for members of consumer groups of the new kind. */
+/** For transactional producers, and for members of groups with the consumer protocol. */
 export const coordinatorErrors: ReadonlyMap<number, number> = new Map([
   ...forEveryone,
   [errorCode.REQUEST_TIMED_OUT, errorCode.COORDINATOR_NOT_AVAILABLE],

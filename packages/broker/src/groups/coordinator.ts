@@ -35,7 +35,7 @@ import type { ShareStateStore } from './share/state/store.ts'
 export const offsetsTopic = '__consumer_offsets'
 const tickMs = 100
 /** Time that a heartbeat waits until its partitions can be shared. */
-const heartbeatPatienceMs = 1_000
+const heartbeatTimeoutMs = 1_000
 const groupMetadataVersion = 3
 const offsetCommitVersion = 3
 
@@ -112,7 +112,7 @@ export class GroupCoordinator {
         Promise.race([
           task,
           new Promise<number>(resolve =>
-            broker.clock.after(heartbeatPatienceMs, () => resolve(errorCode.REQUEST_TIMED_OUT)),
+            broker.clock.after(heartbeatTimeoutMs, () => resolve(errorCode.REQUEST_TIMED_OUT)),
           ),
         ]),
       rebalancing: () => broker.metrics.shareGroupRebalances++,

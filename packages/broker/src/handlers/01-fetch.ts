@@ -114,11 +114,11 @@ async function readAll(
   limitBytes: number,
   memory: ResponseMemory,
 ): Promise<void> {
-  const mostBytes = Math.min(limitBytes, memory.fairBytes)
-  let leftBytes = mostBytes
+  const budgetBytes = Math.min(limitBytes, memory.fairBytes)
+  let leftBytes = budgetBytes
   for (const one of fetched) {
     // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
-    await one.read(leftBytes, leftBytes === mostBytes, memory)
+    await one.read(leftBytes, leftBytes === budgetBytes, memory)
     leftBytes -= one.sizeBytes
   }
 }

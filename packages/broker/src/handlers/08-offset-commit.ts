@@ -16,7 +16,7 @@ const firstVersionWithEpochs = 9
  *  v0   stores offsets in ZooKeeper, without checking the sender's membership
  *  v1   stores them in `__consumer_offsets`
  *  v7   knows static members (KIP-345)
- *  v9   members of groups of the new kind can commit (KIP-848)
+ *  v9   members of groups with the consumer protocol can commit (KIP-848)
  */
 export default handler(offsetCommit, [0, 9], async (request, { apiVersion }, broker) => {
   const { groupId, memberId, groupInstanceId, generationIdOrMemberEpoch: generation, topics } = request

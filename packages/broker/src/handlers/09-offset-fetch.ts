@@ -20,7 +20,7 @@ const firstVersionWithGroups = 8
  *  v2   null topics ask for all partitions; errors of the whole group have a field of their own
  *  v7   `requireStable`: offsets that an open transaction may change are withheld (KIP-447)
  *  v8   asks for several groups at once (KIP-709)
- *  v9   members of groups of the new kind name their epoch (KIP-848)
+ *  v9   members of groups with the consumer protocol name their epoch (KIP-848)
  */
 export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client }, broker) => {
   if (apiVersion === 0) {

@@ -33,7 +33,7 @@ export default handler(
         protocolData: '',
         members: [],
       }
-      // Newer clients first ask for groups of the new kind, with ConsumerGroupDescribe.
+      // Newer clients first ask for groups with the consumer protocol, with ConsumerGroupDescribe.
       if (group === errorCode.GROUP_ID_NOT_FOUND || (typeof group === 'object' && group.type !== 'classic'))
         return { ...none, ...operations, ...(apiVersion >= 6 && notFound(groupId, group)) }
       if (typeof group === 'number') return { ...none, errorCode: group, groupState: '' }

@@ -14,7 +14,7 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Describe Topic'] }
 
 /**
- * A member of a consumer group of the new kind joins, stays or leaves, and gets its partitions (KIP-848).
+ * A member of a group with the consumer protocol joins, stays or leaves, and gets its partitions (KIP-848).
  *
  *  v1   the client chooses the member's id; a subscription can be a regular expression
  */

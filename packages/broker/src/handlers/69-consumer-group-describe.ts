@@ -19,7 +19,7 @@ const classicMember = 0
 const newMember = 1
 
 /**
- * Describes consumer groups of the new kind: epochs, members, and the current and target partitions of each (KIP-848).
+ * Describes groups with the consumer protocol: epochs, members, and the current and target partitions of each (KIP-848).
  *
  *  v1   tells which members use the classic protocol
  */

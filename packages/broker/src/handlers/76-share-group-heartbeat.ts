@@ -8,7 +8,7 @@ import type { Permission } from '../requests/permissions.ts'
 
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Describe Topic'] }
 
-const longestMemberId = 36
+const maxMemberIdLength = 36
 
 /** A member of a share group joins, stays or leaves, and gets its partitions (KIP-932). The client chooses the member's id. */
 export default handler(shareGroupHeartbeat, [1, 1], async (request, context, broker) => {
@@ -59,7 +59,7 @@ function problemOf(request: ShareGroupHeartbeatRequest): string | null {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request
   if (groupId.trim() === '') return 'GroupId is missing.'
   if (memberId.trim() === '') return 'MemberId is missing.'
-  if (memberId.length > longestMemberId) return `MemberId has more than ${longestMemberId} characters.`
+  if (memberId.length > maxMemberIdLength) return `MemberId has more than ${maxMemberIdLength} characters.`
   if (rackId?.trim() === '') return 'RackId must not be empty.'
   if (memberEpoch < leaving) return `MemberEpoch is ${memberEpoch}, which has no meaning.`
   if (memberEpoch === joining && (subscribedTopicNames ?? []).length === 0)

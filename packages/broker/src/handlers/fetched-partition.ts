@@ -12,7 +12,7 @@ import { RemoteFetch } from './remote-fetch.ts'
 const debuggingConsumer = -2
 
 /** From this size on, records go from the log's file to the socket. */
-const leastSentFromFile = 32 * 1024
+const minSentFromFile = 32 * 1024
 
 /** The sender of a Fetch request, and how it wants to read. */
 export interface Reader {
@@ -225,9 +225,9 @@ export class FetchedPartition {
     { maxBytes, mayExceed }: { maxBytes: number; mayExceed: boolean },
     memory: ResponseMemory,
   ): void {
-    const { fetchOffset, maxBytes: mostBytes } = this.from
+    const { fetchOffset, maxBytes: budgetBytes } = this.from
     this.#remote ??= new RemoteFetch(this.#broker, partition, fetchOffset, {
-      maxBytes: Math.min(mostBytes, maxBytes),
+      maxBytes: Math.min(budgetBytes, maxBytes),
       wantsAborted: this.#reader.wantsCommittedOnly,
     })
     const records = this.#remote.take()
@@ -307,7 +307,7 @@ async function recordsOf(
   staysInFile: boolean,
   memory: ResponseMemory,
 ): Promise<Buffer | null> {
-  if (staysInFile && slice.length >= leastSentFromFile) return memory.reserve(slice)
+  if (staysInFile && slice.length >= minSentFromFile) return memory.reserve(slice)
   try {
     return await slice.read(sizeBytes => memory.allocate(sizeBytes))
   } finally {

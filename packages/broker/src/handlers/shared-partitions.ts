@@ -22,12 +22,14 @@ export interface ShareRequest {
   readonly topics: readonly RequestedTopic[]
 }
 
-const longestMemberId = 36
+const maxMemberIdLength = 36
 
 export function memberProblem({ groupId, memberId }: ShareRequest): string | null {
   if (groupId === null || groupId === '') return 'GroupId is missing.'
   if (memberId === null || memberId === '') return 'MemberId is missing.'
-  return memberId.length > longestMemberId ? `MemberId has more than ${longestMemberId} characters.` : null
+  return memberId.length > maxMemberIdLength
+    ? `MemberId has more than ${maxMemberIdLength} characters.`
+    : null
 }
 
 export interface Acknowledged {

@@ -7,7 +7,7 @@ import type { ZooKeeperSession } from './zookeeper-session.ts'
  * Extensions that work only if every broker of the cluster has them, and their newest level. Apache's brokers know them, by the same
  * names, only without ZooKeeper.
  *
- *  group.version        1   consumer groups of the new kind (KIP-848)
+ *  group.version        1   groups with the consumer protocol (KIP-848)
  *  share.version        1   share groups (KIP-932)
  *  transaction.version  2   each transaction has an epoch of its own, and partitions join it with their first batch (KIP-890)
  */

@@ -32,13 +32,13 @@ export class BrokerMetrics {
   offsetDeletions = 0
   /** Rebalances of classic groups that ended with an assignment. */
   completedRebalances = 0
-  /** Rebalances that began in groups of the new kind. */
+  /** Rebalances that began in groups with the consumer protocol. */
   consumerGroupRebalances = 0
   shareGroupRebalances = 0
   readonly shareGroups: ShareCounts = new ShareCounts()
   /** Questions to coordinators whether a transaction is open. */
   readonly transactionVerifications: Quantiles = new Quantiles()
-  /** Requests to the coordination servers. */
+  /** Requests to the ZooKeeper servers. */
   readonly zookeeperRequests: Quantiles = new Quantiles()
   zookeeperConnects = 0
   zookeeperDisconnects = 0

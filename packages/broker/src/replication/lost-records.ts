@@ -6,7 +6,7 @@ const systemBootId = '/proc/sys/kernel/random/boot_id'
 /** Apache's brokers have no such files, and ignore them. */
 const ownBootId = '.boot-id'
 const lossFile = '.may-lack-records'
-/** Written when a broker has closed its logs in order. */
+/** Written when a broker has closed its logs gracefully. */
 const cleanShutdownFile = '.kafka_cleanshutdown'
 
 interface Circumstances {

@@ -3,8 +3,8 @@ import { background, type Clock, type Log, type Timer } from '@vivarium/platform
 import { CloseConnection } from './late-requests.ts'
 
 /** Most requests that may wait, and their total size. Clients that find no room must connect again. */
-const mostWaiting = 5_000
-const mostBytes = 16 * 1024 * 1024
+const maxWaiting = 5_000
+const maxBytes = 16 * 1024 * 1024
 
 /** After this time a client is sent away, because another broker may know the cluster. */
 const longestWaitMs = 5_000
@@ -51,7 +51,7 @@ export class EarlyRequests {
   /** Resolves when the cluster is known. Rejects if that takes too long, or too many others wait. */
   wait(sizeBytes: number): Promise<void> {
     if (this.#isStopped) return Promise.reject(new CloseConnection(shuttingDown))
-    if (this.#waiting.size >= mostWaiting || this.#waitingBytes + sizeBytes > mostBytes)
+    if (this.#waiting.size >= maxWaiting || this.#waitingBytes + sizeBytes > maxBytes)
       return Promise.reject(new CloseConnection('too many clients wait until this broker knows the cluster'))
     return new Promise((resolve, reject) => {
       const settle = (error: CloseConnection | null) => {

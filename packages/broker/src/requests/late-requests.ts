@@ -1,4 +1,4 @@
-const mostSenders = 1_000
+const maxSenders = 1_000
 
 /** Thrown by a handler when the connection must be closed instead of answered. */
 export class CloseConnection extends Error {
@@ -25,6 +25,6 @@ export class LateRequests {
       throw new CloseConnection('its sender has sent such requests over a newer connection')
     this.#newest.delete(sender)
     this.#newest.set(sender, connectedMs)
-    if (this.#newest.size > mostSenders) this.#newest.delete([...this.#newest.keys()][0]!)
+    if (this.#newest.size > maxSenders) this.#newest.delete([...this.#newest.keys()][0]!)
   }
 }

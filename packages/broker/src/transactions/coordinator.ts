@@ -14,7 +14,7 @@ import { type Entry, recordOf, TransactionsOfPartition } from './transactions-of
 export const transactionTopic = '__transaction_state'
 const retryMs = 100
 /** Time that a request waits for the end of the producer's last transaction, which usually ends sooner. */
-const patienceMs = 50
+const maxWaitMs = 50
 
 /** The parts of its broker that the coordinator uses. */
 export interface TransactionHost extends MarkerHost {
@@ -131,7 +131,7 @@ export class TransactionCoordinator {
     protocol: TransactionProtocol,
   ): Promise<number> {
     const { clock } = this.#broker
-    const endMs = clock.monotonicMs() + patienceMs
+    const endMs = clock.monotonicMs() + maxWaitMs
     // In protocol 2 partition leaders ask, each over one connection for all producers. Waiting for the end of the last transaction
     // would hold the others up. A change that is being written is soon done.
     const isBusy = ({ isChanging, transaction }: Entry) =>

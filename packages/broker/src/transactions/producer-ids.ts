@@ -6,7 +6,7 @@ import {
 } from '../metadata/zookeeper-layout.ts'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
 
-const maxTries = 20
+const maxAttempts = 20
 
 /**
  * Allocates producer ids that are unique in the cluster. Each broker reserves blocks of a thousand in ZooKeeper, as Apache's
@@ -33,7 +33,7 @@ export class ProducerIds {
   }
 
   async #takeBlock(): Promise<void> {
-    for (let attempt = 0; attempt < maxTries; attempt++) {
+    for (let attempt = 0; attempt < maxAttempts; attempt++) {
       const { zookeeper, id } = this.#broker
       const { data, stat } = await zookeeper.getData(paths.producerIdBlock)
       const block = nextProducerIdBlock(readProducerIdBlock(data), id)
@@ -47,6 +47,6 @@ export class ProducerIds {
         if (!isCode(error, zooKeeperErrorCode.BADVERSION)) throw error
       }
     }
-    throw new Error(`could not reserve a block of producer ids in ${maxTries} attempts`)
+    throw new Error(`could not reserve a block of producer ids in ${maxAttempts} attempts`)
   }
 }

@@ -35,9 +35,9 @@ interface Question {
 const version = 4
 
 /** Pauses between questions about a producer whose last transaction is still being ended, and their time limit. */
-const shortestPauseMs = 1
-const longestPauseMs = 50
-const patienceMs = 1_000
+const minBackoffMs = 1
+const maxBackoffMs = 50
+const retryTimeoutMs = 1_000
 
 /**
  * Asks coordinators whether a partition belongs to a producer's open transaction before the partition takes the transaction's first
@@ -102,13 +102,13 @@ export class TransactionVerification {
       const code = await this.#ask(producer, key)
       const isEnding = code === errorCode.CONCURRENT_TRANSACTIONS && producer.protocol >= 2
       const nowMs = clock.monotonicMs()
-      if (!isEnding || nowMs >= startMs + patienceMs) {
+      if (!isEnding || nowMs >= startMs + retryTimeoutMs) {
         metrics.transactionVerifications.record(nowMs - startMs, nowMs)
         return code
       }
       // Transactions usually end within milliseconds. The pauses grow with the time waited, so that little of it is lost at the end.
-      const pauseMs = Math.min(Math.max((nowMs - startMs) / 4, shortestPauseMs), longestPauseMs)
-      await sleep(clock, pauseMs)
+      const backoffMs = Math.min(Math.max((nowMs - startMs) / 4, minBackoffMs), maxBackoffMs)
+      await sleep(clock, backoffMs)
     }
   }
 

@@ -10,8 +10,8 @@ import {
 import type { RecordError } from '../log-error.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
 
-const mostRecordBytes = 256 * 1024 * 1024
-const leastFreedBytes = 4_096
+const maxRecordBytes = 256 * 1024 * 1024
+const minFreedBytes = 4_096
 
 /** The topic's rules for each record. Plain data like the findings, so that both can be sent between threads. */
 export interface RecordRules {
@@ -88,7 +88,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
     if (needsKeys && !hasKey) withoutKey.push({ batchIndex, batchIndexErrorMessage: keyIsMissing })
     batchIndex++
   }
-  const records = decompress(compression, stored, mostRecordBytes)
+  const records = decompress(compression, stored, maxRecordBytes)
   const largestDelta = checkRecords(records, recordCount, needsKeys || times !== null ? look : null)
   if (records !== stored) free(records)
   return {
@@ -101,7 +101,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
 /** Gives the memory of a large array back at once. The garbage collector would let hundreds of MB pile up first. */
 export function free({ buffer, length }: Uint8Array): void {
   // An array that is only a part of its memory may share it with others.
-  if (length >= leastFreedBytes && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
+  if (length >= minFreedBytes && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
 }
 
 const keyIsMissing = 'the topic is compacted and takes no record without key'

@@ -28,7 +28,7 @@ export interface ClassicHost {
 }
 
 /**
- * Lets clients of the classic protocol take part in a group of the new kind, so that they can be updated one by one. A member's epoch is
+ * Lets clients of the classic protocol take part in a group with the consumer protocol, so that they can be updated one by one. A member's epoch is
  * its generation. It is asked to join again when the coordinator has other partitions for it, and never assigns any itself.
  */
 export class ClassicMembers {

@@ -35,7 +35,7 @@ interface Session {
 }
 
 /**
- * Serves a consumer group of the new kind (KIP-848). `consumer-group.ts` decides; this class stores each decision before a member
+ * Serves a group with the consumer protocol (KIP-848). `consumer-group.ts` decides; this class stores each decision before a member
  * learns of it, and handles timeouts.
  */
 export class LiveGroup {

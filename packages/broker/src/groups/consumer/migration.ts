@@ -7,7 +7,7 @@ import { type ConsumerGroup, type ConsumerMember, emptyGroup, newMember } from '
 import { partitionsNamed, type TopicCatalogue, withTopics } from './targets.ts'
 
 /**
- * Converts a classic group into one of the new kind, whose members keep their partitions. Returns null if only clients can read the
+ * Converts a classic group into one with the consumer protocol, whose members keep their partitions. Returns null if only clients can read the
  * members' metadata.
  */
 export function upgraded(group: Group, catalogue: TopicCatalogue): ConsumerGroup | null {

@@ -149,7 +149,7 @@ const keySchemas = [
   consumerGroupRegexKey,
 ]
 
-/** The group that a record is about; null if it is no record of a consumer group of the new kind. */
+/** The group that a record is about; null if it is no record of a group with the consumer protocol. */
 export function groupIdIn(key: Buffer): string | null {
   const schema = keySchemas.find(({ versions }) => versions[0] === key.readInt16BE(0))
   return schema === undefined ? null : decodeStored(schema, key).value.groupId

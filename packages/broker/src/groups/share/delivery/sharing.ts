@@ -21,7 +21,7 @@ export interface SharingBroker extends DeadLetterHost {
 }
 
 /** Time that a new leader may need to learn which records consumers can see. */
-const patienceMs = 30_000
+const highWatermarkTimeoutMs = 30_000
 /** Pause after remote storage has not answered. */
 const searchAgainMs = 1_000
 
@@ -78,7 +78,10 @@ export class Sharing {
     const reset = offsetResetOf(setting)
     if (reset === 'earliest') return partition.log.logStartOffset
     // Otherwise the group might get old records again.
-    await waitFor(partition, () => partition.isHighWatermarkKnown, { clock, timeoutMs: patienceMs })
+    await waitFor(partition, () => partition.isHighWatermarkKnown, {
+      clock,
+      timeoutMs: highWatermarkTimeoutMs,
+    })
     if (reset === 'latest') return partition.highWatermark
     const sinceMs = clock.wallMs() - reset.ageMs
     const search = async () => (await this.#broker.tiered?.reads.tryToFind(partition.log, sinceMs)) ?? null

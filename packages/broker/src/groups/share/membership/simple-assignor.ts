@@ -40,8 +40,8 @@ export function sharedTargets(
       const topicId = topicOf(partition)
       if (owned.get(id)!.size >= Math.max(1, Math.ceil(share))) break
       if (!partitions.has(partition) || !topicIds.has(topicId)) continue
-      const mostReaders = Math.ceil(subscribers.get(topicId)!.length / byTopic.get(topicId)!.length)
-      if (readerCounts.get(partition)! < mostReaders) give(id, partition)
+      const maxReaders = Math.ceil(subscribers.get(topicId)!.length / byTopic.get(topicId)!.length)
+      if (readerCounts.get(partition)! < maxReaders) give(id, partition)
     }
   }
   for (const [partition, count] of readerCounts) {
