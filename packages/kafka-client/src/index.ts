@@ -19,15 +19,24 @@ export type { Logger } from './common/client-log.ts'
 export type {
   BatchOutcome,
   ClientWarning,
+  CommitOutcome,
   ConnectionChange,
+  DeadLetter,
   JobAttempt,
+  LagReport,
+  PartitionLag,
+  ProcessTrace,
+  Rebalance,
+  RecordsConsumed,
   RequestTrace,
   SendTrace,
 } from './common/diagnostics.ts'
 export {
+  BufferFullError,
   ConnectionError,
   DamagedRecordsError,
   KafkaError,
+  NonRetriableError,
   PartitionsError,
   type Refusal,
   ServerError,
@@ -41,13 +50,21 @@ export type {
   TimestampType,
   TopicPartition,
 } from './common/records.ts'
-export { GroupConsumer, type GroupConsumerOptions } from './consumer/group-consumer.ts'
-export type { Attempt, ProcessingOptions } from './consumer/processing/record-loop.ts'
+export type { GroupConsumerOptions } from './consumer/consumer-options.ts'
+export { GroupConsumer } from './consumer/group-consumer.ts'
+export type { Attempt, ProcessingOptions } from './consumer/processing/options.ts'
 export { type ReadFrom, type ReadOptions, readTopics } from './consumer/read-topics.ts'
 export { type Topic, topic } from './formats/topic.ts'
 export * from './legacy.ts'
-export { Producer, type ProducerOptions } from './producer/producer.ts'
-export { TransactionalProducer, type TransactionOptions } from './producer/transactional-producer.ts'
+export type { RecordMetadata } from './producer/delivery.ts'
+export type { Partitioner } from './producer/partitioner.ts'
+export { Producer } from './producer/producer.ts'
+export type { ProducerOptions } from './producer/producer-options.ts'
+export {
+  type Transaction,
+  TransactionalProducer,
+  type TransactionOptions,
+} from './producer/transactional-producer.ts'
 export type { Job } from './share/job.ts'
 export { type JobOptions, JobQueue } from './share/job-queue.ts'
 export type { JobQueueOptions } from './share/job-source.ts'

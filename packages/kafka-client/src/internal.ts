@@ -1,6 +1,12 @@
 // Building blocks for Vivarium's own packages. They may change in any release.
 export { groupProgress } from './admin/group-progress.ts'
 export { clusterOptionsOf } from './cluster/cluster-options.ts'
+export {
+  type Assignment,
+  decodeAssignment,
+  decodeSubscription,
+  type Subscription,
+} from './cluster/consumer-protocol.ts'
 export { commitOffsets } from './cluster/group-offsets.ts'
 export { logOf } from './cluster/internals.ts'
 export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
@@ -8,12 +14,6 @@ export { TopicWatch } from './cluster/topic-watch.ts'
 export { RecordCursor } from './common/record-cursor.ts'
 export type { GroupMemberOptions } from './consumer/membership/classic-member.ts'
 export { GroupMember, type GroupRole } from './consumer/membership/group-member.ts'
-export {
-  type Assignment,
-  decodeAssignment,
-  decodeSubscription,
-  type Subscription,
-} from './consumer/membership/subscription.ts'
 export {
   type Fetched,
   PartitionReader,

@@ -75,6 +75,12 @@ export {
   /** @deprecated Use `Admin.alterUserScramCredentials`. */ setPassword,
 } from './admin/users.ts'
 export {
+  /** @deprecated Use `GroupMemberInfo.partitions`. */ type Assignment,
+  /** @deprecated Use `GroupMemberInfo.partitions`. */ decodeAssignment,
+  /** @deprecated Use `Admin.describeConsumerGroups`. */ decodeSubscription,
+  /** @deprecated Use `Admin.describeConsumerGroups`. */ type Subscription,
+} from './cluster/consumer-protocol.ts'
+export {
   /** @deprecated Use `Admin.alterConsumerGroupOffsets`. */ commitOffsets,
   /** @deprecated Use `Admin.listConsumerGroupOffsets`. */ committedOffsets,
 } from './cluster/group-offsets.ts'
@@ -101,12 +107,6 @@ export {
   /** @deprecated Use `GroupConsumer`. */ type GroupRole,
 } from './consumer/membership/group-member.ts'
 export {
-  /** @deprecated Use `GroupMemberInfo.partitions`. */ type Assignment,
-  /** @deprecated Use `GroupMemberInfo.partitions`. */ decodeAssignment,
-  /** @deprecated Use `Admin.describeConsumerGroups`. */ decodeSubscription,
-  /** @deprecated Use `Admin.describeConsumerGroups`. */ type Subscription,
-} from './consumer/membership/subscription.ts'
-export {
   /** @deprecated Use `readTopics`. */ type Fetched,
   /** @deprecated Use `readTopics`. */ PartitionReader,
   /** @deprecated Use `ReadOptions`. */ type ReaderOptions,
@@ -115,5 +115,5 @@ export type {
   /** @deprecated Use `readTopics`. */ KnownEnd,
 } from './consumer/reading.ts'
 export {
-  /** @deprecated Use `partitioners.java`. */ partitionOf,
+  /** @deprecated `Producer.produce` returns the partition of each record. */ partitionOf,
 } from './producer/partitioner.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Candidate, cooperativeSticky, range } from '../src/consumer/membership/assignors.ts'
+import { type Candidate, cooperativeSticky, range, roundRobin } from '../src/consumer/membership/assignors.ts'
 
 // Members are written as `topics / owned partitions @ generation`, shares as lists of partitions.
 
@@ -79,4 +79,25 @@ test('partitions of deleted topics, of former subscriptions and beyond the end a
 
 test('the two assignors differ in whether members keep reading', () => {
   assert.deepEqual([range.isCooperative, cooperativeSticky.isCooperative], [false, true])
+})
+
+test('round robin deals out the partitions of all topics among their subscribers', () => {
+  const member = (...topics: string[]) => ({ topics, owned: [], generationId: -1 })
+  const members = new Map([
+    ['c0', member('t0')],
+    ['c1', member('t0', 't1')],
+    ['c2', member('t0', 't1', 't2')],
+  ])
+  const shares = roundRobin.assign(
+    members,
+    new Map([
+      ['t0', 1],
+      ['t1', 2],
+      ['t2', 3],
+    ]),
+  )
+  assert.deepEqual(
+    [...shares.values()].map(share => share.map(({ topic, partition }) => `${topic}-${partition}`).join()),
+    ['t0-0', 't1-0', 't1-1,t2-0,t2-1,t2-2'],
+  )
 })

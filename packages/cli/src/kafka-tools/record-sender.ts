@@ -22,7 +22,7 @@ export class RecordSender {
       requestTimeoutMs: number
       topic: string
     } & ClientSecurity &
-      Required<ProducerOptions>,
+      ProducerOptions,
   ) {
     const { bootstrapServers, clientId, requestTimeoutMs, tls, sasl, topic, ...producerOptions } = options
     this.#cluster = new Cluster({ bootstrapServers, clientId, requestTimeoutMs, tls, sasl })

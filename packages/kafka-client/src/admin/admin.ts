@@ -3,6 +3,7 @@ import type { BrokerInfo, Cluster } from '../cluster/cluster.ts'
 import { commitOffsets, committedOffsets } from '../cluster/group-offsets.ts'
 import type { TopicInfo } from '../cluster/known-topics.ts'
 import { listOffsets, type OffsetSpec } from '../cluster/log-offsets.ts'
+import { needShareGroups } from '../cluster/share-support.ts'
 import { checkNames } from '../common/checks.ts'
 import type { PartitionOffset, TopicPartition } from '../common/records.ts'
 import * as acls from './acls.ts'
@@ -25,6 +26,17 @@ export interface ClusterInfo {
   controllerId: number
   /** The live brokers, sorted by id. */
   brokers: (BrokerInfo & { id: number })[]
+}
+
+/** One result for each id, so that `const [group] = …` is known to exist. */
+type OneEach<Ids extends readonly string[], Result> = { -readonly [I in keyof Ids]: Result }
+
+async function describeEach<Ids extends readonly string[], Result>(
+  ids: Ids,
+  describe: (id: string) => Promise<Result>,
+): Promise<OneEach<Ids, Result>> {
+  checkNames(ids, 'ids')
+  return Promise.all(ids.map(describe)) as Promise<OneEach<Ids, Result>>
 }
 
 /**
@@ -146,14 +158,16 @@ export class Admin {
   // Groups
 
   /** Lists the groups of all types, sorted by id. */
-  listGroups(filter?: groups.GroupFilter): Promise<groups.ListedGroup[]> {
+  async listGroups(filter?: groups.GroupFilter): Promise<groups.ListedGroup[]> {
+    if (filter?.types?.length === 1 && filter.types[0] === 'share') await needShareGroups(this.#cluster)
     return groups.findGroups(this.#cluster, filter)
   }
 
   /** Describes groups of any type, with their members. A group that does not exist has the state `Dead`. */
-  async describeConsumerGroups(groupIds: readonly string[]): Promise<groups.GroupInfo[]> {
-    checkNames(groupIds, 'group ids')
-    return Promise.all(groupIds.map(id => groups.describeGroup(this.#cluster, id)))
+  describeConsumerGroups<const Ids extends readonly string[]>(
+    groupIds: Ids,
+  ): Promise<OneEach<Ids, groups.GroupInfo>> {
+    return describeEach(groupIds, id => groups.describeGroup(this.#cluster, id))
   }
 
   /** Deletes groups of any type, with their offsets. They must have no members. */
@@ -191,9 +205,10 @@ export class Admin {
 
   // Share groups, which `JobQueue` uses
 
-  async describeShareGroups(groupIds: readonly string[]): Promise<shareGroups.ShareGroupInfo[]> {
-    checkNames(groupIds, 'group ids')
-    return Promise.all(groupIds.map(id => shareGroups.describeShareGroup(this.#cluster, id)))
+  describeShareGroups<const Ids extends readonly string[]>(
+    groupIds: Ids,
+  ): Promise<OneEach<Ids, shareGroups.ShareGroupInfo>> {
+    return describeEach(groupIds, id => shareGroups.describeShareGroup(this.#cluster, id))
   }
 
   /** Returns the start offset and lag of a share group in each partition that it reads or has read. */
@@ -327,9 +342,10 @@ export class Admin {
   }
 
   /** Rejects with TRANSACTIONAL_ID_NOT_FOUND if no producer has used one of the ids. */
-  async describeTransactions(transactionalIds: readonly string[]): Promise<transactions.TransactionInfo[]> {
-    checkNames(transactionalIds, 'transactional ids')
-    return Promise.all(transactionalIds.map(id => transactions.describeTransaction(this.#cluster, id)))
+  describeTransactions<const Ids extends readonly string[]>(
+    transactionalIds: Ids,
+  ): Promise<OneEach<Ids, transactions.TransactionInfo>> {
+    return describeEach(transactionalIds, id => transactions.describeTransaction(this.#cluster, id))
   }
 
   /** Lists the producers known to the leaders of partitions, or to their replicas on `broker`. */

@@ -11,14 +11,10 @@ import {
 } from '@vivarium/kafka-protocol'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
+import { decodeAssignment, encodeAssignment, encodeSubscription } from '../cluster/consumer-protocol.ts'
 import { shareGroupVersions } from '../cluster/share-support.ts'
 import { check, isRetriable, PartitionsError, ServerError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
-import {
-  decodeAssignment,
-  encodeAssignment,
-  encodeSubscription,
-} from '../consumer/membership/subscription.ts'
 
 export type GroupType = 'classic' | 'consumer' | 'share'
 

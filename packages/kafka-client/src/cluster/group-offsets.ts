@@ -3,6 +3,40 @@ import { check, ServerError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
 import type { Cluster } from './cluster.ts'
 
+/** An offset with the leader epoch of the record before it, which lets the next reader notice a truncation (KIP-320). */
+export interface EpochOffset extends PartitionOffset {
+  lastEpoch?: number
+}
+
+/** A coordinator writes the offsets of a request as one batch, which must stay well below `message.max.bytes` (1 MiB). */
+const maxCommitBytes = 256 * 1024
+const bytesPerOffset = 64
+
+/** Divides offsets among requests, and returns the `topics` of each. */
+export function commitRequestsOf(groupId: string, offsets: readonly EpochOffset[]) {
+  const chunks: EpochOffset[][] = []
+  let bytes = maxCommitBytes
+  for (const one of offsets) {
+    if (bytes >= maxCommitBytes) {
+      chunks.push([])
+      bytes = 0
+    }
+    chunks.at(-1)!.push(one)
+    bytes += bytesPerOffset + Buffer.byteLength(`${groupId}${one.topic}${one.metadata ?? ''}`)
+  }
+  return chunks.map(chunk =>
+    [...Map.groupBy(chunk, ({ topic }) => topic)].map(([name, list]) => ({
+      name,
+      partitions: list.map(({ partition, offset, metadata = '', lastEpoch = -1 }) => ({
+        partitionIndex: partition,
+        committedOffset: offset,
+        committedLeaderEpoch: lastEpoch,
+        committedMetadata: metadata,
+      })),
+    })),
+  )
+}
+
 /** Commits offsets for a group. Throws ServerError if the group has rebalanced since. */
 export async function commitOffsets(
   cluster: Cluster,
@@ -26,38 +60,40 @@ export async function commitOnce(
   offsets: readonly PartitionOffset[],
   member: Membership | { groupId: string },
 ): Promise<{ left: PartitionOffset[]; error: ServerError | null }> {
-  if (offsets.length === 0) return { left: [], error: null }
+  const { groupId } = member
   const isMember = 'memberId' in member
-  const answer = await cluster.coordinator(
-    'group',
-    member.groupId,
-    offsetCommit,
-    {
-      groupId: member.groupId,
-      generationIdOrMemberEpoch: isMember ? member.generationId : -1,
-      memberId: isMember ? member.memberId : '',
-      groupInstanceId: isMember ? member.groupInstanceId : null,
-      topics: [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, list]) => ({
-        name,
-        partitions: list.map(({ partition, offset, metadata = '' }) => ({
-          partitionIndex: partition,
-          committedOffset: offset,
-          committedMetadata: metadata,
-        })),
-      })),
-    },
-    a => a.topics[0]?.partitions[0]?.errorCode ?? 0,
-  )
+  const who = {
+    groupId,
+    generationIdOrMemberEpoch: isMember ? member.generationId : -1,
+    memberId: isMember ? member.memberId : '',
+    groupInstanceId: isMember ? member.groupInstanceId : null,
+  }
   const refused = new Set<string>()
   let error: ServerError | null = null
-  for (const { name, partitions } of answer.topics)
-    for (const { partitionIndex, errorCode: code } of partitions) {
-      if (code === errorCode.NONE) continue
-      error = new ServerError(code, `committing the offset of ${name}-${partitionIndex}`)
-      if (!error.isRetriable) throw error
-      refused.add(`${name} ${partitionIndex}`)
-    }
+  for (const topics of commitRequestsOf(groupId, offsets)) {
+    const answer = await cluster.coordinator(
+      'group',
+      groupId,
+      offsetCommit,
+      { ...who, topics },
+      firstCommitError,
+    )
+    for (const { name, partitions } of answer.topics)
+      for (const { partitionIndex, errorCode: code } of partitions) {
+        if (code === errorCode.NONE) continue
+        error = new ServerError(code, `committing the offset of ${name}-${partitionIndex}`)
+        if (!error.isRetriable) throw error
+        refused.add(`${name} ${partitionIndex}`)
+      }
+  }
   return { left: offsets.filter(({ topic, partition }) => refused.has(`${topic} ${partition}`)), error }
+}
+
+/** Errors of the coordinator are repeated for each partition. */
+export function firstCommitError(answer: {
+  topics: readonly { partitions: readonly { errorCode: number }[] }[]
+}): number {
+  return answer.topics[0]?.partitions[0]?.errorCode ?? 0
 }
 
 /**
@@ -71,6 +107,16 @@ export async function committedOffsets(
   partitions: readonly TopicPartition[] | null,
   { awaitsTransactions = true } = {},
 ): Promise<PartitionOffset[]> {
+  const found = await committedEpochOffsets(cluster, groupId, partitions, awaitsTransactions)
+  return found.map(({ lastEpoch: _, ...offset }) => offset)
+}
+
+export async function committedEpochOffsets(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[] | null,
+  awaitsTransactions = true,
+): Promise<EpochOffset[]> {
   if (partitions?.length === 0) return []
   const topics =
     partitions === null
@@ -88,9 +134,15 @@ export async function committedOffsets(
       throw error
     })
     check(answer.errorCode, `the offsets of group ${groupId}`)
-    const found: PartitionOffset[] = []
+    const found: EpochOffset[] = []
     for (const { name, partitions: list } of answer.topics)
-      for (const { partitionIndex, committedOffset, metadata, errorCode: code } of list) {
+      for (const {
+        partitionIndex,
+        committedOffset,
+        committedLeaderEpoch,
+        metadata,
+        errorCode: code,
+      } of list) {
         if (code !== errorCode.NONE) throw new ServerError(code, `the offset of ${name}-${partitionIndex}`)
         if (committedOffset >= 0)
           found.push({
@@ -98,6 +150,7 @@ export async function committedOffsets(
             partition: partitionIndex,
             offset: committedOffset,
             metadata: metadata ?? '',
+            lastEpoch: committedLeaderEpoch,
           })
       }
     return found

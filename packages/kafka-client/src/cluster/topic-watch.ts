@@ -10,7 +10,8 @@ const assigningMs = 3_000
 /** Tracks the topics that a consumer reads, and their numbers of partitions. Topics are given by name or by a pattern. */
 export class TopicWatch {
   readonly #cluster: Cluster
-  readonly #wanted: readonly (string | RegExp)[]
+  readonly #named: ReadonlySet<string>
+  readonly #patterns: readonly RegExp[]
   readonly #onChange: (mustAssign: boolean) => void
   #counts: ReadonlyMap<string, number> | null = null
   /** Numbers of partitions that this member has assigned, by topic. Includes topics that only other members read. */
@@ -30,15 +31,15 @@ export class TopicWatch {
     onChange: (mustAssign: boolean) => void,
   ) {
     this.#cluster = cluster
-    this.#wanted = wanted
+    this.#named = new Set(wanted.filter(topic => typeof topic === 'string'))
+    this.#patterns = wanted.filter(topic => typeof topic !== 'string')
     this.#onChange = onChange
   }
 
   /** The names of the topics to read. Includes those that are given by name but do not exist yet. */
   async names(): Promise<string[]> {
     const counts = await this.counts()
-    const named = this.#wanted.filter(topic => typeof topic === 'string')
-    return [...new Set([...named, ...counts.keys()])]
+    return [...new Set([...this.#named, ...counts.keys()])]
   }
 
   /** Numbers of partitions by topic. */
@@ -66,7 +67,7 @@ export class TopicWatch {
   }
 
   async #look(): Promise<ReadonlyMap<string, number>> {
-    const names = [...new Set([...(this.#wanted as string[]), ...this.#assigned.keys()])]
+    const names = [...new Set([...this.#named, ...this.#assigned.keys()])]
     const found = await this.#cluster.topics(this.#hasPattern ? null : names)
     const topics = found.filter(topic => this.#isWanted(topic))
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
@@ -93,19 +94,17 @@ export class TopicWatch {
   }
 
   get #hasPattern(): boolean {
-    return this.#wanted.some(topic => typeof topic !== 'string')
+    return this.#patterns.length > 0
   }
 
   #isWanted({ name, isInternal }: TopicInfo): boolean {
-    return this.#wanted.some(topic =>
-      typeof topic === 'string' ? topic === name : !isInternal && name.search(topic) >= 0,
-    )
+    return this.#named.has(name) || (!isInternal && this.#patterns.some(pattern => name.search(pattern) >= 0))
   }
 
   #lookLater(): void {
     if (this.#isClosed) return
     this.#timer?.cancel()
-    const isMissing = this.#wanted.some(topic => typeof topic === 'string' && !this.#counts?.has(topic))
+    const isMissing = this.#named.values().some(topic => !this.#counts?.has(topic))
     // For a pattern, brokers describe all topics, which may be many.
     const mustHurry = this.#assigned.size > 0 && !this.#hasPattern
     const maxMs = isMissing ? missingTopicMs : mustHurry ? assigningMs : Number.POSITIVE_INFINITY

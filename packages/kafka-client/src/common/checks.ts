@@ -29,13 +29,18 @@ export function checkNumbers<T extends object>(options: T, least: { [Option in k
 }
 
 /** Checks the options that members of all kinds of groups have. */
-export function checkReader(options: { groupId: unknown; topics: unknown; startAt?: unknown }): void {
+export function checkReader(
+  options: { groupId: unknown; topics: unknown; startAt?: unknown },
+  isTyped: (topic: unknown) => boolean,
+): void {
   const { groupId, topics, startAt } = options
   if (typeof groupId !== 'string')
-    throw new KafkaError(`the option groupId is ${describe(groupId)}; it takes a text`)
+    throw new KafkaError(`the option groupId is ${describe(groupId)}; it takes a string`)
   const isTopic = (topic: unknown) => typeof topic === 'string' || topic instanceof RegExp
-  if (!Array.isArray(topics) || !topics.every(isTopic))
-    throw new KafkaError(`the option topics is ${describe(topics)}; it takes an array of names and patterns`)
+  if (!Array.isArray(topics) || !(topics.every(isTopic) || topics.every(isTyped)))
+    throw new KafkaError(
+      `the option topics is ${describe(topics)}; it takes an array of names and patterns, or one of topics declared with topic()`,
+    )
   checkChoice('startAt', startAt, ['earliest', 'latest'])
 }
 
@@ -54,4 +59,10 @@ export function checkList(list: unknown, key: string, example: string): void {
 export function checkNames(names: unknown, what: string): void {
   if (!Array.isArray(names) || names.some(name => typeof name !== 'string'))
     throw new KafkaError(`expected an array of ${what}, not ${describe(names)}`)
+}
+
+/** Throws a KafkaError unless `offset` is one. NaN would read nothing, for ever. */
+export function checkOffset(call: string, { offset }: { offset: unknown }): void {
+  if (!Number.isSafeInteger(offset) || (offset as number) < 0)
+    throw new KafkaError(`the offset for ${call} is ${describe(offset)}; it takes a whole number from 0`)
 }

@@ -1,8 +1,15 @@
 import type { Clock } from '@vivarium/platform'
+import { checkNumbers } from './checks.ts'
 
 export interface CloseOptions {
   /** Longest time to wait for work in progress. After it, that work is abandoned. */
   timeoutMs?: number
+}
+
+/** Infinity if there is none. Programs pass `close` to event emitters, so `options` may be anything. */
+export function closeTimeoutOf(options: CloseOptions): number {
+  checkNumbers(options ?? {}, { timeoutMs: 0 })
+  return Number(options?.timeoutMs ?? Number.POSITIVE_INFINITY)
 }
 
 /** Resolves to whether `work` has settled within `timeoutMs`. Never rejects. */

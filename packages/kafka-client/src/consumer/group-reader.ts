@@ -1,43 +1,22 @@
+import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
-import { committedOffsets } from '../cluster/group-offsets.ts'
+import { committedEpochOffsets, committedOffsets } from '../cluster/group-offsets.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
-import { KafkaError } from '../common/errors.ts'
+import type { PartitionLag } from '../common/diagnostics.ts'
+import { asError, KafkaError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
+import { byPartition } from '../common/records.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
+import { type ConsumerSettings, shareForWork } from './consumer-options.ts'
+import { readerOptionsOf } from './fetch-options.ts'
+import { GroupEvents } from './group-events.ts'
 import { type Batch, Inbox } from './inbox.ts'
-import type { GroupMemberOptions } from './membership/classic-member.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
 import { PartitionReader } from './partition-reader.ts'
 import { PollWatchdog } from './poll-watchdog.ts'
 import { OffsetCommits } from './progress/offset-commits.ts'
 import { type Position, Positions } from './progress/positions.ts'
 import { startsOf } from './progress/starts.ts'
-
-export interface GroupReaderOptions extends GroupMemberOptions {
-  /** Names of topics, or patterns for names. Includes topics that are created later. */
-  topics: readonly (string | RegExp)[]
-  /** Start in partitions for which the group has no committed offset. Partitions added later start at their first record. */
-  startAt?: 'earliest' | 'latest'
-  isReadCommitted?: boolean
-  /** Whether to commit offsets. Default: yes. */
-  commits?: boolean
-  commitIntervalMs?: number
-  /** Most records to return at once. Default: all that have been fetched. */
-  maxRecords?: number
-  /**
-   * Longest time that the program may work on records without asking for more. After that, other members get its partitions,
-   * until it asks again.
-   */
-  maxPollIntervalMs?: number
-  /** This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class` (KIP-392). */
-  rackId?: string
-  /** Called after each rebalance with the partitions that this consumer reads from then on. */
-  onAssigned?: (partitions: readonly TopicPartition[]) => void
-  /**
-   * Called before partitions are given up: after the program has processed their records, and before their offsets are
-   * committed.
-   */
-  onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
-}
 
 /** The reader's view of its membership. */
 export interface Member {
@@ -50,8 +29,6 @@ export interface Member {
   close(): Promise<void>
 }
 
-/** Part of the time limit for a rebalance in which the program may finish its work. The rest is for the commit and for joining. */
-const shareForWork = 0.8
 const longestRebalanceMs = 30_000
 
 /**
@@ -63,7 +40,8 @@ export class GroupReader {
   readonly topics: TopicWatch
   readonly watch: PollWatchdog
   readonly timeSlicer: TimeSlicer
-  readonly options: GroupReaderOptions
+  readonly options: ConsumerSettings
+  readonly events: GroupEvents
   readonly #cluster: Cluster
   readonly #reader: PartitionReader
   readonly #inbox: Inbox
@@ -72,26 +50,40 @@ export class GroupReader {
   readonly #ends = new Map<Position, AbortController>()
   /** Partitions that are not fetched, because their records wait in the inbox. */
   readonly #stalled = new Set<Position>()
+  readonly #lagTimer: Timer
+  readonly #closing = Promise.withResolvers<void>()
   #failure: Error | null = null
+  /** Whether partitions that are assigned later start paused. */
+  #isAllPaused = false
+  /** No records are handed out until `onAssigned` has ended. */
+  #isAssigning = false
   #isClosing = false
   #isInterrupted = false
   /** Called when the program has finished work or begins to hang, and when the reader closes. */
   readonly #onProgress = new Set<() => void>()
 
-  constructor(cluster: Cluster, options: GroupReaderOptions, memberOf: (reader: GroupReader) => Member) {
+  constructor(cluster: Cluster, options: ConsumerSettings, memberOf: (reader: GroupReader) => Member) {
     this.#cluster = cluster
     this.options = options
     this.timeSlicer = new TimeSlicer(cluster.clock)
-    const { isReadCommitted = false, startAt = 'latest', rackId } = options
+    this.events = new GroupEvents(cluster, options.groupId)
+    const { isReadCommitted = false, rackId } = options
     this.#reader = new PartitionReader(cluster, {
-      ...{ isReadCommitted, outOfRange: startAt, rackId },
+      ...readerOptionsOf(options),
+      ...{ isReadCommitted, outOfRange: this.#startAt, rackId },
       awaitsPartitions: true,
     })
-    this.#inbox = new Inbox(this.positions, position => this.#readFrom(position, position.next))
+    this.#inbox = new Inbox(
+      this.positions,
+      position => this.#readFrom(position, position.next),
+      position => this.#stalled.delete(position) && this.#updatePause(position),
+    )
     this.topics = new TopicWatch(cluster, options.topics, mustAssign => {
       if (mustAssign) this.#member.topicsChanged()
     })
     this.watch = new PollWatchdog(cluster.clock, hangs => {
+      if (hangs)
+        this.events.warn('the program has exceeded maxPollIntervalMs, so other members get its partitions')
       if (hangs) this.#member.suspend()
       else this.#member.resume()
       this.#progressed()
@@ -99,16 +91,35 @@ export class GroupReader {
     this.watch.limit(options.maxPollIntervalMs)
     const intervalMs = options.commits === false ? null : (options.commitIntervalMs ?? 5_000)
     const membership = () => this.membership
-    this.#commits = new OffsetCommits(cluster, this.positions, membership, intervalMs, error =>
+    this.#commits = new OffsetCommits(cluster, this.positions, this.events, membership, intervalMs, error =>
       this.fail(error),
     )
+    this.#lagTimer = this.events.watchLag(() => this.lag)
     this.#member = memberOf(this)
     this.#member.run().catch((error: Error) => this.fail(error))
-    cluster.closing.addEventListener('abort', this.#stop)
+    cluster.closing.addEventListener('abort', this.stop)
   }
 
   get membership(): Membership | null {
     return this.#member.membership
+  }
+
+  readonly #startAt = (topic: string) =>
+    this.options.decoder?.startOf(topic) ?? this.options.startAt ?? 'latest'
+
+  /** Omits partitions before their first fetch response. */
+  get lag(): PartitionLag[] {
+    return this.positions.owned.flatMap(position => {
+      const { topic, partition, done: offset } = position
+      const endOffset = this.#endOffsetOf(position)
+      return endOffset === null
+        ? []
+        : [{ topic, partition, offset, endOffset, lag: Math.max(0, endOffset - offset) }]
+    })
+  }
+
+  #endOffsetOf(position: Position): number | null {
+    return this.#reader.knownEndOf(position)?.offset ?? position.endOffset
   }
 
   fail(error: Error): void {
@@ -123,8 +134,8 @@ export class GroupReader {
     const deadlineMs = this.#cluster.clock.monotonicMs() + timeoutMs
     for (let isLate = false; ; ) {
       if (this.#failure !== null) throw this.#failure
-      const batches = this.#inbox.take(most)
-      this.#resumeEmptied()
+      const batches = this.#isAssigning ? [] : this.#inbox.take(most)
+      for (const { position, records } of batches) this.events.consumed(position, records.length)
       if (batches.length > 0 || isLate || this.#isClosing || this.#isInterrupted) return batches
       // The program is busy with these records, so no more are fetched yet.
       for (const position of this.#inbox.waiting) {
@@ -138,17 +149,8 @@ export class GroupReader {
     }
   }
 
-  /** Fetches again for partitions whose records no longer wait in the inbox. */
-  #resumeEmptied(): void {
-    if (this.#stalled.size === 0) return
-    const waiting = new Set(this.#inbox.waiting)
-    for (const position of this.#stalled) {
-      if (waiting.has(position)) continue
-      this.#stalled.delete(position)
-      // The partition may have another position by now.
-      if (position.state !== 'gone')
-        this.#reader.pause(position, position.isPaused || position.state !== 'owned')
-    }
+  #updatePause(position: Position): void {
+    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
   }
 
   /** Makes a waiting `take` return at once. */
@@ -181,7 +183,7 @@ export class GroupReader {
     position.done = offset
     if (position.done !== position.next || position.state === 'gone') return
     this.#progressed()
-    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+    this.#updatePause(position)
     this.#reader.wake()
   }
 
@@ -213,15 +215,21 @@ export class GroupReader {
     this.#ends.delete(position)
   }
 
-  commit(): Promise<void> {
-    return this.options.commits === false ? Promise.resolve() : this.#commits.now()
+  /** Aborts the signals of all work in progress. */
+  abortWork(): void {
+    for (const position of this.#ends.keys()) this.#end(position)
+  }
+
+  commit(offsets?: readonly PartitionOffset[]): Promise<void> {
+    return this.#commits.now(offsets)
   }
 
   setPaused(partitions: readonly TopicPartition[] | undefined, isPaused: boolean): void {
-    for (const { topic, partition } of partitions ?? this.positions.owned) {
-      const position = this.#owned(topic, partition)
+    if (partitions === undefined) this.#isAllPaused = isPaused
+    for (const position of partitions?.map(({ topic, partition }) => this.#owned(topic, partition)) ??
+      this.positions.all) {
       position.isPaused = isPaused
-      this.#reader.pause(position, isPaused)
+      this.#updatePause(position)
     }
     this.#reader.wake()
   }
@@ -265,20 +273,26 @@ export class GroupReader {
     // Also before the answer, because partitions can return in the meantime.
     this.positions.forgetWork()
     const held = this.positions.held
-    const committed = await committedOffsets(this.#cluster, this.options.groupId, held)
+    const committed = byPartition(await committedOffsets(this.#cluster, this.options.groupId, held))
     for (const position of held) {
-      const { topic, partition, done } = position
-      const found = committed.find(other => other.topic === topic && other.partition === partition)
-      if (position.state !== 'gone') this.#moveTo(position, found?.offset ?? done, found?.offset ?? null)
+      const found = committed.get(`${position.topic} ${position.partition}`)
+      if (position.state === 'gone') continue
+      this.#moveTo(
+        position,
+        found?.offset ?? position.done,
+        found?.offset ?? null,
+        position.epochs.before(position.next),
+      )
     }
     this.positions.forgetWork()
     this.#progressed()
   }
 
-  #moveTo(position: Position, offset: number, committed: number | null): Position {
+  #moveTo(position: Position, offset: number, committed: number | null, epochs?: LeaderEpochs): Position {
     this.#end(position)
+    this.#stalled.delete(position)
     const { topic, partition, state } = position
-    const fresh = this.positions.start({ topic, partition, offset }, committed)
+    const fresh = this.positions.start({ topic, partition, offset }, committed, epochs)
     fresh.state = state
     this.#readFrom(fresh, offset)
     return fresh
@@ -286,9 +300,10 @@ export class GroupReader {
 
   #readFrom(position: Position, offset: number): void {
     position.next = offset
+    position.endOffset = this.#endOffsetOf(position)
     this.#inbox.remove(position)
-    this.#reader.add(position, offset)
-    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+    this.#reader.add(position, offset, position.epochs)
+    this.#updatePause(position)
   }
 
   /** Waits for the end of a rebalance. Returns null if that takes too long. */
@@ -315,7 +330,10 @@ export class GroupReader {
       this.#reader.pause(position)
     }
     await this.#workDone()
-    if (leaving.length > 0) await this.options.onRevoked?.(leaving.map(nameOf))
+    if (leaving.length > 0) {
+      this.events.rebalanced('revoked', leaving.map(nameOf))
+      await this.options.onRevoked?.(leaving.map(nameOf))
+    }
     if (this.options.commits !== false && !this.#isTransactionStuck) await this.#commits.last()
   }
 
@@ -331,8 +349,13 @@ export class GroupReader {
       this.positions.unfinished.every(position => this.watch.isStuckIn(position))
     if (isDone()) return
     const { promise, resolve } = Promise.withResolvers<void>()
-    const limitMs = (this.options.rebalanceTimeoutMs ?? 60_000) * shareForWork
-    const timer = this.#cluster.clock.after(limitMs, resolve)
+    const limitMs = this.options.rebalanceTimeoutMs * shareForWork
+    const timer = this.#cluster.clock.after(limitMs, () => {
+      this.events.warn(
+        `a rebalance has waited ${limitMs} ms for records in progress, which may now be processed twice; raise maxPollIntervalMs, and rebalanceTimeoutMs if it is set`,
+      )
+      resolve()
+    })
     const check = () => isDone() && resolve()
     this.#onProgress.add(check)
     await promise
@@ -353,20 +376,28 @@ export class GroupReader {
       ({ topic, partition }) => this.positions.get(topic, partition)?.state !== 'owned',
     )
     const leaving = new Set(this.positions.held.filter(({ state }) => state === 'leaving'))
-    const committed = await committedOffsets(this.#cluster, this.options.groupId, fresh)
+    const committed = await committedEpochOffsets(this.#cluster, this.options.groupId, fresh)
+    // Positions that are kept must not hand out records before `onAssigned`, either.
+    this.#isAssigning = this.options.onAssigned !== undefined
     const open = this.positions.adopt(fresh, committed)
-    const { startAt = 'latest' } = this.options
-    const starts = await startsOf(this.#cluster, this.options.groupId, open, startAt, this.topics)
+    const starts = await startsOf(this.#cluster, this.options.groupId, open, this.#startAt, this.topics)
     for (const position of starts) this.positions.start(position, null)
     for (const { topic, partition } of fresh) {
       const position = this.positions.get(topic, partition)!
-      if (leaving.has(position)) this.#reader.pause(position, position.isPaused)
+      if (this.#isAllPaused && !leaving.has(position)) position.isPaused = true
+      if (leaving.has(position)) this.#updatePause(position)
       else this.#readFrom(position, position.next)
     }
     // Without this commit, a group that starts at the end and reads no record would skip those written while it is stopped.
     if (open.length > 0 && this.options.commits !== false) this.#commits.inBackground()
-    this.#reader.wake()
-    this.options.onAssigned?.(partitions)
+    this.events.rebalanced('assigned', partitions)
+    try {
+      // The callback may wait for `close`.
+      await Promise.race([this.options.onAssigned?.(partitions), this.#closing.promise])
+    } finally {
+      this.#isAssigning = false
+      this.#reader.wake()
+    }
   }
 
   /** Drops all partitions, which may already have other owners. */
@@ -375,28 +406,37 @@ export class GroupReader {
   }
 
   #drop(positions: readonly Position[]): void {
+    const lost = positions.filter(({ state }) => state === 'owned').map(nameOf)
     for (const position of positions) {
       position.state = 'gone'
       this.#reader.remove(position)
       this.#inbox.remove(position)
+      this.#stalled.delete(position)
       this.#end(position)
     }
     this.#progressed()
+    if (lost.length === 0 || this.#cluster.isClosed) return
+    this.events.rebalanced('lost', lost)
+    const notify = async () => this.options.onLost?.(lost)
+    notify().catch(error => this.fail(asError(error)))
   }
 
   /** Commits the processed records and leaves the group. */
   async close(): Promise<void> {
     this.#isClosing = true
+    this.#closing.resolve()
     this.#progressed()
     this.#reader.wake()
     await this.#member.close()
-    this.#cluster.closing.removeEventListener('abort', this.#stop)
-    this.#stop()
+    this.stop()
   }
 
   /** Ends all timers and connections that would keep the process alive. */
-  readonly #stop = (): void => {
+  readonly stop = (): void => {
+    this.#cluster.closing.removeEventListener('abort', this.stop)
     if (this.#cluster.isClosed) this.fail(new KafkaError('the client is closed'))
+    this.abortWork()
+    this.#lagTimer.cancel()
     this.#commits.stop()
     this.watch.close()
     this.topics.close()

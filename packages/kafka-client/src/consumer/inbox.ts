@@ -19,32 +19,44 @@ export interface Portion {
 export class Inbox {
   readonly #positions: Positions
   readonly #fetchAgain: (position: Position) => void
-  #fetched: Fetched[] = []
+  readonly #onEmptied: (position: Position) => void
+  /** By partition, in the order of arrival. No list is empty. */
+  readonly #fetched = new Map<string, Fetched[]>()
   /** The offsets at which records could not be read. They may only have been damaged in transit. */
-  readonly #suspects = new Map<Position, number>()
+  readonly #suspects = new WeakMap<Position, number>()
   #failure: KafkaError | null = null
 
   /** `fetchAgain` is called for a partition whose records are damaged from `next` on. */
-  constructor(positions: Positions, fetchAgain: (position: Position) => void) {
+  constructor(
+    positions: Positions,
+    fetchAgain: (position: Position) => void,
+    onEmptied: (position: Position) => void,
+  ) {
+    this.#onEmptied = onEmptied
     this.#positions = positions
     this.#fetchAgain = fetchAgain
   }
 
   add(fetched: readonly Fetched[]): void {
-    this.#fetched.push(...fetched)
+    for (const part of fetched) {
+      const key = `${part.topic} ${part.partition}`
+      const parts = this.#fetched.get(key)
+      if (parts === undefined) this.#fetched.set(key, [part])
+      else parts.push(part)
+    }
   }
 
   remove({ topic, partition }: TopicPartition): void {
-    this.#fetched = this.#fetched.filter(part => part.topic !== topic || part.partition !== partition)
+    this.#fetched.delete(`${topic} ${partition}`)
   }
 
   /** The partitions whose records wait here. */
   get waiting(): Position[] {
-    return this.#fetched.map(({ topic, partition }) => this.#positions.get(topic, partition)!)
+    return [...this.#fetched.values()].map(([part]) => this.#positions.get(part!.topic, part!.partition)!)
   }
 
   /**
-   * TimeSlicer records into objects. Keeps those of partitions that are being given up, are paused, or are still being processed.
+   * Turns records into objects. Keeps those of partitions that are being given up, are paused, or are still being processed.
    * Throws DamagedRecordsError if records are damaged in the log, not only in transit.
    */
   take(most: Portion): Batch[] {
@@ -53,45 +65,50 @@ export class Inbox {
       this.#failure = null
       throw failure
     }
-    const batches = new Map<Position, Batch>()
-    const fetched = this.#fetched
-    this.#fetched = []
+    const batches: Batch[] = []
     let left = most.records
-    for (const [i, part] of fetched.entries()) {
-      const position = this.#positions.get(part.topic, part.partition)
-      if (position === undefined || position.state === 'gone') continue
-      const known = batches.get(position)
-      const isFree =
-        known !== undefined || (position.done === position.next && batches.size < most.partitions)
-      if (!isFree || position.state === 'leaving' || position.isPaused || left === 0) {
-        this.#fetched.push(part)
-        continue
+    for (const [key, parts] of this.#fetched) {
+      if (left === 0 || batches.length >= most.partitions || this.#failure !== null) break
+      const position = this.#positions.get(parts[0]!.topic, parts[0]!.partition)
+      if (position === undefined || position.state === 'gone') this.#fetched.delete(key)
+      if (position?.state !== 'owned' || position.isPaused || position.done !== position.next) continue
+      const records = this.#unpack(position, parts, left)
+      if (parts.length === 0) {
+        this.#fetched.delete(key)
+        this.#onEmptied(position)
       }
-      const records = known?.records ?? []
-      const before = records.length
+      left -= records.length
+      if (records.length > 0 && records[0]!.offset < position.done) {
+        // The log was truncated, or the topic is new, with the name of an old one. So these records are not processed yet.
+        position.done = records[0]!.offset
+        position.committed = null
+      }
+      if (records.length > 0) batches.push({ position, records })
+      // Control records and records of aborted transactions need no processing.
+      else position.done = position.next
+    }
+    return this.#failure !== null && batches.length === 0 ? this.take(most) : batches
+  }
+
+  /** Takes up to `most` records of one partition out of `parts`. */
+  #unpack(position: Position, parts: Fetched[], most: number): ReceivedRecord[] {
+    const records: ReceivedRecord[] = []
+    for (let part = parts[0]; part !== undefined; part = parts[0]) {
+      // The offsets in a batch must ascend.
+      if (part.isRewind === true && records.length > 0) break
+      position.epochs = part.epochs ?? position.epochs
       try {
-        const isEmpty = unpack(part, position, records, left)
-        if (!isEmpty) this.#fetched.push(part)
+        if (!unpack(part, position, records, most - records.length)) break
+        parts.shift()
       } catch (error) {
-        this.#fetched.push(...fetched.slice(i + 1))
-        if (records.length > 0) batches.set(position, { position, records })
         if (this.#suspects.get(position) === position.next)
           this.#failure = damaged(position, part.records.nextBatchOffset, error)
         this.#suspects.set(position, position.next)
         this.#fetchAgain(position)
         break
       }
-      left -= records.length - before
-      if (records.length > 0 && records[0]!.offset < position.done) {
-        // The topic is new, with the name of an old one. So these records are not processed yet.
-        position.done = records[0]!.offset
-        position.committed = null
-      }
-      if (records.length > 0) batches.set(position, { position, records })
-      // Control records and records of aborted transactions need no processing.
-      else position.done = position.next
     }
-    return this.#failure !== null && batches.size === 0 ? this.take(most) : [...batches.values()]
+    return records
   }
 }
 

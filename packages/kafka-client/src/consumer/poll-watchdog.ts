@@ -5,7 +5,7 @@ import type { Position } from './progress/positions.ts'
 export interface Work {
   /** The partitions of the records. */
   readonly positions: readonly Position[]
-  /** Quarters of the time limit since the program got its present part; `resting` if it has none. */
+  /** Quarters of the timeout since the program got its present part; `resting` if it has none. */
   idleParts: number
 }
 
@@ -13,7 +13,7 @@ const partsOfLimit = 4
 const resting = Number.NEGATIVE_INFINITY
 
 /**
- * Notices a program that hangs. Counts quarters of the time limit, so that a machine that was suspended does not look like a
+ * Notices a program that hangs. Counts quarters of the timeout, so that a machine that was suspended does not look like a
  * hanging program.
  */
 export class PollWatchdog {
@@ -82,6 +82,7 @@ export class PollWatchdog {
   }
 }
 
-function hangs({ idleParts }: Work): boolean {
-  return idleParts >= partsOfLimit
+export function hangs({ idleParts }: Work): boolean {
+  // The first quarter may have ended just after the work began.
+  return idleParts > partsOfLimit
 }

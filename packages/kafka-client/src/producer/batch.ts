@@ -3,32 +3,11 @@ import { RecordCursor } from '../common/record-cursor.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import type { BatchMemory } from './batch-memory.ts'
 import { BatchWriter } from './batch-writer.ts'
+import type { Waiter } from './delivery.ts'
 
-/** The records of one call of `send`, which can be in several batches. */
-export class Delivery {
-  readonly done: Promise<void>
-  #left: number
-  #error: Error | null = null
-  #finish!: (error: Error | null) => void
-
-  constructor(recordCount: number) {
-    this.#left = recordCount
-    this.done = new Promise((resolve, reject) => {
-      this.#finish = error => (error === null ? resolve() : reject(error))
-    })
-    if (recordCount === 0) this.#finish(null)
-  }
-
-  settle(count: number, error: Error | null): void {
-    this.#error ??= error
-    this.#left -= count
-    if (this.#left === 0) this.#finish(this.#error)
-  }
-}
-
-/** Records of a batch from one call: those up to the index `end`. `delivery` is null if no call waits for them. */
+/** Records of a batch from one call: those up to the index `end`. `waiter` is null if no call waits for them. */
 interface Share {
-  readonly delivery: Delivery | null
+  readonly waiter: Waiter | null
   end: number
 }
 
@@ -41,12 +20,16 @@ export class Batch {
   /** Number of the transaction that it belongs to, counted by the producer. */
   readonly turn: number
   /**
-   * Number of attempts to send it. After the first one it must not change, because brokers recognise a repetition by its
+   * Number of attempts to send it. After the first one it must not change, because brokers recognise a retry by its
    * records.
    */
   attempts = 0
   /** Whether brokers may have written it although no response confirms it. */
   isUncertain = false
+  /** The brokers that have received it without answering; null if there are none. */
+  unansweredBy: Set<number> | null = null
+  /** It waits for more records until this time. */
+  lingerUntilMs = 0
   /** Resolves to the first error when all records are written or abandoned. */
   readonly done: Promise<Error | null>
   #finish!: (error: Error | null) => void
@@ -74,7 +57,7 @@ export class Batch {
 
   /** Whether it has records for which no call of `send` waits. */
   get isUnwatched(): boolean {
-    return this.#shares.some(({ delivery }) => delivery === null)
+    return this.#shares.some(({ waiter }) => waiter === null)
   }
 
   append(
@@ -82,20 +65,20 @@ export class Batch {
     value: Content,
     timestampMs: number,
     headers: readonly OutgoingHeader[] | undefined,
-    delivery: Delivery | null,
+    waiter: Waiter | null,
   ): void {
     const before = this.writer.sizeBytes
     this.writer.append(key, value, timestampMs, headers)
     this.bufferedBytes += this.writer.sizeBytes - before
     const last = this.#shares.at(-1)
-    if (last !== undefined && last.delivery === delivery) last.end++
-    else this.#shares.push({ delivery, end: this.writer.recordCount })
+    if (last !== undefined && last.waiter === waiter) last.end++
+    else this.#shares.push({ waiter, end: this.writer.recordCount })
   }
 
-  settle(error: Error | null): void {
+  settle(error: Error | null, baseOffset = -1, appendTimeMs = -1): void {
     let start = 0
-    for (const { delivery, end } of this.#shares) {
-      delivery?.settle(end - start, error)
+    for (const { waiter, end } of this.#shares) {
+      waiter?.settle(end - start, error, baseOffset < 0 ? -1 : baseOffset + start, appendTimeMs)
       start = end
     }
     this.#finish(error)
@@ -115,7 +98,7 @@ export class Batch {
       if (index > 0 && (isHalfFull || index === lastIndex)) half = halves[1]
       while (this.#shares[share]!.end <= index) share++
       const { key, value, timestampMs, headers } = records
-      half.append(key, value, timestampMs, headers, this.#shares[share]!.delivery)
+      half.append(key, value, timestampMs, headers, this.#shares[share]!.waiter)
     }
     // Records take fewer bytes at the beginning of a batch.
     halves[0].bufferedBytes = this.bufferedBytes - halves[1].bufferedBytes

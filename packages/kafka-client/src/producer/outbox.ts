@@ -1,10 +1,10 @@
 import { errorCode, retriableErrors } from '@vivarium/kafka-protocol'
+import { backoff, type Random } from '@vivarium/platform'
 import type { Batch } from './batch.ts'
 import type { Identity } from './identity.ts'
 
 const fullBatchBytes = 512 * 1024
-const firstPauseMs = 50
-const longestPauseMs = 1_000
+const retryBackoff = { initialMs: 50, maxMs: 1_000 }
 const lastEpoch = 32_767
 
 /** Errors after which the broker may still have written the batch. */
@@ -16,7 +16,7 @@ const uncertain: ReadonlySet<number> = new Set([
   errorCode.INVALID_PRODUCER_EPOCH,
 ])
 const tooLarge: ReadonlySet<number> = new Set([errorCode.MESSAGE_TOO_LARGE, errorCode.RECORD_LIST_TOO_LARGE])
-/** The broker has lost the numbers of this producer, so it cannot have the batch. */
+/** The broker no longer knows this producer's sequence numbers, so it cannot have the batch. */
 const forgotten: ReadonlySet<number> = new Set([
   errorCode.UNKNOWN_PRODUCER_ID,
   errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
@@ -47,7 +47,7 @@ export class Outbox {
   /** The identity under which this partition's batches are numbered; null before the first. */
   identity: Identity | null = null
   #nextSequence = 0
-  #pauseMs = firstPauseMs
+  #retries = 0
   /** Size at which a batch is full. The last record may go a little beyond it. */
   #fullBytes = fullBatchBytes
   /** Size of the smallest batch that brokers found too large. */
@@ -77,6 +77,12 @@ export class Outbox {
     )
   }
 
+  /** Whether the first batch should wait for more records. */
+  isLingering(nowMs: number): boolean {
+    const first = this.queue[0]!
+    return first.lingerUntilMs > nowMs && this.queue.length === 1 && first.writer.sizeBytes < this.#fullBytes
+  }
+
   /** The next batch to send. It is divided first if brokers have refused one of its size. */
   next(): Batch | undefined {
     let batch = this.queue[0]
@@ -89,10 +95,9 @@ export class Outbox {
   }
 
   /** Delays the first batch after an error, each time longer. */
-  postpone(error: Error, nowMs: number): void {
+  postpone(error: Error, nowMs: number, random: Random): void {
     this.problem = error
-    this.notBeforeMs = nowMs + this.#pauseMs
-    this.#pauseMs = Math.min(this.#pauseMs * 2, longestPauseMs)
+    this.notBeforeMs = nowMs + backoff(retryBackoff, this.#retries++, random)
   }
 
   /** Removes the first batch, which is written. */
@@ -101,7 +106,7 @@ export class Outbox {
     this.lastBytes = batch.writer.sizeBytes
     this.#nextSequence = (this.#nextSequence + batch.writer.recordCount) % 2 ** 31
     this.problem = null
-    this.#pauseMs = firstPauseMs
+    this.#retries = 0
     return batch
   }
 

@@ -1,26 +1,41 @@
-import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
-import { checkChoice, checkNumbers, describe } from '../common/checks.ts'
+import { checkOptionNames } from '../cluster/internals.ts'
+import { describe } from '../common/checks.ts'
 import { diagnostics } from '../common/diagnostics.ts'
-import { KafkaError } from '../common/errors.ts'
+import { ConnectionError, KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
-import { Delivery } from './batch.ts'
-import { checkRecord } from './batch-writer.ts'
+import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
+import { Delivery, type RecordMetadata } from './delivery.ts'
 import { type Identity, requestIdentity } from './identity.ts'
-import { partitionOf } from './partitioner.ts'
-import { Sender, type SenderOptions, type Terms } from './sender.ts'
+import {
+  type AnyRecord,
+  checkDestination,
+  copyOf,
+  isTyped,
+  loadSchemas,
+  neededPartitions,
+  type SerializedRecord,
+  serialize,
+  sizeOf,
+  type TypedRecord,
+  withoutContent,
+} from './outgoing.ts'
+import { PartitionChooser } from './partitioner.ts'
+import {
+  type ProducerOptions,
+  producerOptionNames,
+  type SenderOptions,
+  senderOptionsOf,
+} from './producer-options.ts'
+import { Sender, type Terms } from './sender.ts'
 
-export interface ProducerOptions {
-  compression?: (typeof compressionTypes)[number]
-  /**
-   * Replicas that must have a record before it is acknowledged: all in-sync ones, which other clients call −1, or only the
-   * leader. 0: send without acknowledgement.
-   */
-  acks?: 'all' | -1 | 1 | 0
-  /** Whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`. */
-  isIdempotent?: boolean
-  /** Time for which a record is retried before `send` and `flush` reject. */
-  deliveryTimeoutMs?: number
+/** Serializes typed records into their places in a list, once their schemas are loaded. */
+type Completion = (into: SerializedRecord[]) => Promise<void>
+
+const senders = new WeakMap<Producer, Sender>()
+
+export function senderOf(producer: Producer): Sender {
+  return senders.get(producer)!
 }
 
 /** Rules for records outside of transactions. */
@@ -52,27 +67,32 @@ export class Producer implements AsyncDisposable {
   protected readonly cluster: Cluster
   protected readonly options: SenderOptions
   protected readonly sender: Sender
-  readonly #nextRoundRobin = new Map<string, number>()
-  /** The last call of `send` for each topic whose partitions are not known yet. */
+  readonly #chooser: PartitionChooser
+  /** The last call of `send` for each topic whose partitions or schemas are not known yet. */
   readonly #placing = new Map<string, Promise<void>>()
+  /** Ends the waiting of those calls. */
+  readonly #interrupts = new Set<(error: Error) => void>()
 
   /** `terms` are for `TransactionalProducer`. */
   constructor(cluster: Cluster, options: ProducerOptions = {}, terms?: Terms) {
-    checkChoice('acks', options.acks, ['all', -1, 1, 0])
-    checkNumbers(options, { deliveryTimeoutMs: 0 })
-    const { compression = 'none', deliveryTimeoutMs = 120_000 } = options
-    const acks = options.acks === -1 ? 'all' : (options.acks ?? 'all')
-    if (!compressionTypes.includes(compression))
-      throw new KafkaError(`compression '${compression}' does not exist; use ${compressionTypes.join(', ')}`)
-    const isIdempotent = options.isIdempotent ?? acks === 'all'
+    if (terms === undefined) checkOptionNames(cluster, 'Producer', options, producerOptionNames)
     this.cluster = cluster
-    this.options = { compression, acks, isIdempotent, deliveryTimeoutMs }
+    this.options = senderOptionsOf(options)
     this.sender = new Sender(cluster, this.options, terms ?? new SingleRecords(cluster))
+    this.#chooser = new PartitionChooser(cluster, options.partitioner ?? 'murmur2', (topic, partition) =>
+      this.sender.isFailing(topic, partition),
+    )
+    senders.set(this, this.sender)
   }
 
-  /** Number of bytes that are not acknowledged yet. When adding many records, await `flush` if this grows too large. */
+  /** Number of bytes that are not acknowledged yet. */
   get bufferedBytes(): number {
-    return this.sender.bufferedBytes
+    return this.sender.buffer.bytes
+  }
+
+  /** Waits until there is room below `maxBufferedBytes`. A `send` that follows at once is then accepted. */
+  ready(): Promise<void> {
+    return this.sender.buffer.ready()
   }
 
   /** Adds a record to the next batch of its partition. Await `flush` to be sure that it was written. */
@@ -85,7 +105,8 @@ export class Producer implements AsyncDisposable {
     headers?: readonly OutgoingHeader[],
   ): void {
     this.sender.checkOpen()
-    checkPlace(topic, partition)
+    checkDestination(topic, partition)
+    this.sender.buffer.admit()
     this.sender.add(topic, partition, key, value, timestampMs, headers, null)
   }
 
@@ -94,30 +115,89 @@ export class Producer implements AsyncDisposable {
 
   /**
    * Writes records, and resolves when all are acknowledged. The key chooses the partition, as in Apache's clients. If one of them is
-   * invalid, none is written. The program may change the array, the records and their bytes as soon as this returns.
+   * invalid, none is written. The program may change the array, the records and their bytes as soon as this returns; typed
+   * values whose schema must be loaded first, only when it has resolved.
    */
-  send(records: readonly OutgoingRecord[]): Promise<void> {
+  send(records: readonly OutgoingRecord[]): Promise<void>
+  send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>
+  send(records: readonly AnyRecord[]): Promise<void> {
+    return this.#submit(records, null)
+  }
+
+  /** Like `send`, but resolves to the partition and offset of each record, in their order. */
+  produce<K = never, V = never>(
+    records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
+  ): Promise<RecordMetadata[]> {
+    const metadata: RecordMetadata[] = []
+    return this.#submit(records as readonly AnyRecord[], metadata).then(() => metadata)
+  }
+
+  #submit(records: readonly AnyRecord[], metadata: RecordMetadata[] | null): Promise<void> {
     if (!Array.isArray(records))
       return Promise.reject(
         new KafkaError(`send takes an array such as [{ topic, value }], not ${describe(records)}`),
       )
-    const { send } = diagnostics
-    if (!send.hasSubscribers) return this.#send(records)
-    const trace = { clientId: this.cluster.clientId, records: records.map(record => ({ ...record })) }
-    return send.tracePromise(() => this.#send(trace.records), trace)
+    if (diagnostics.send.hasSubscribers || records.some(isTyped))
+      return this.#serializeAndSend(records, metadata)
+    return this.#send(records, metadata, null)
   }
 
-  async #send(records: readonly OutgoingRecord[]): Promise<void> {
-    const delivery = new Delivery(records.length)
+  async #serializeAndSend(records: readonly AnyRecord[], metadata: RecordMetadata[] | null): Promise<void> {
+    const loading = loadSchemas(records)
+    // The completion reports a failure, unless the records are refused before.
+    loading?.catch(() => {})
+    const completion =
+      loading === null
+        ? null
+        : this.#completionOf(
+            records.map(record => ({ ...record })),
+            loading,
+          )
+    const trace = {
+      clientId: this.cluster.clientId,
+      records: records.map(loading === null ? serialize : withoutContent),
+    }
+    const send = () => this.#send(trace.records, metadata, completion)
+    await (diagnostics.send.hasSubscribers ? diagnostics.send.tracePromise(send, trace) : send())
+  }
+
+  #completionOf(records: readonly AnyRecord[], loading: Promise<unknown>): Completion {
+    return async into => {
+      let isFirst = true
+      await this.cluster.retry(async () => {
+        this.sender.checkOpen()
+        const attempt = isFirst ? loading : loadSchemas(records)
+        isFirst = false
+        await attempt
+      }, this.options.deliveryTimeoutMs)
+      for (const [i, record] of records.entries()) {
+        if (!isTyped(record)) continue
+        // Subscribers of the `send` channel may have changed the headers.
+        const { headers: _, ...content } = serialize(record)
+        Object.assign(into[i]!, content)
+      }
+      neededPartitions(into)
+    }
+  }
+
+  async #send(
+    records: readonly SerializedRecord[],
+    metadata: RecordMetadata[] | null,
+    completion: Completion | null,
+  ): Promise<void> {
+    const delivery = new Delivery(records.length, metadata)
     const counts = neededPartitions(records)
+    this.sender.buffer.admit()
     this.accepted++
     this.sender.checkOpen()
-    const isKnown = [...counts].every(
-      ([topic, count]) =>
-        !this.#placing.has(topic) && this.cluster.isCurrent(topic) && this.#partitionCount(topic) >= count,
-    )
+    const isKnown =
+      completion === null &&
+      [...counts].every(
+        ([topic, count]) =>
+          !this.#placing.has(topic) && this.cluster.isCurrent(topic) && this.#partitionCount(topic) >= count,
+      )
     if (isKnown) this.#place(records, delivery)
-    else await this.#placeLater(counts, records.map(copyOf), delivery)
+    else await this.#placeLater(counts, records.map(copyOf), delivery, completion)
     await delivery.done
   }
 
@@ -125,29 +205,48 @@ export class Producer implements AsyncDisposable {
     return this.cluster.known(topic)?.partitions.length ?? 0
   }
 
-  #place(records: readonly OutgoingRecord[], delivery: Delivery): void {
+  #place(records: readonly SerializedRecord[], delivery: Delivery): void {
     const nowMs = this.cluster.clock.wallMs()
-    for (const { topic, key = null, value, timestampMs = nowMs, headers, partition } of records) {
-      const keyBytes = typeof key === 'string' ? Buffer.from(key) : key
-      const place = partition ?? this.#choosePartition(topic, keyBytes)
-      this.sender.add(topic, place, keyBytes, value, timestampMs, headers, delivery)
+    try {
+      for (const record of this.#chooser.withCustomChoices(records)) {
+        const { topic, key = null, value, timestampMs = nowMs, headers } = record
+        const keyBytes = typeof key === 'string' ? Buffer.from(key) : key
+        const partition = record.partition ?? this.#chooser.choose(topic, record.partitionKey ?? keyBytes)
+        this.sender.add(
+          topic,
+          partition,
+          keyBytes,
+          value,
+          timestampMs,
+          headers,
+          delivery.waiterFor(topic, partition, timestampMs),
+        )
+      }
+    } catch (error) {
+      this.sender.refuse(error as Error)
+      throw error
     }
   }
 
-  /** Reads the metadata of topics first. Later records for them also wait, to keep the order. */
+  /** Reads the metadata and schemas of topics first. Later records for them also wait, to keep the order. */
   async #placeLater(
     counts: ReadonlyMap<string, number>,
-    records: readonly OutgoingRecord[],
+    records: SerializedRecord[],
     delivery: Delivery,
+    completion: Completion | null,
   ): Promise<void> {
-    const { round } = this.sender
+    const { round, buffer } = this.sender
+    const bytes = sizeOf(records)
+    buffer.add(bytes)
     const earlier = [...counts.keys()].map(topic => this.#placing.get(topic))
     const placed = (async () => {
-      await Promise.allSettled(earlier)
-      await Promise.all([...counts].map(([topic, count]) => this.#findPartitions(topic, count)))
+      const lookups = [...counts].map(([topic, count]) => this.#findPartitions(topic, count))
+      const prepared = this.#inTime(Promise.all([...lookups, completion?.(records)]), counts)
+      await Promise.allSettled([prepared, ...earlier])
+      await prepared
       this.sender.checkOpen(round)
       this.#place(records, delivery)
-    })()
+    })().finally(() => buffer.release(bytes))
     for (const topic of counts.keys()) this.#placing.set(topic, placed)
     try {
       await placed
@@ -159,6 +258,29 @@ export class Producer implements AsyncDisposable {
     }
   }
 
+  /** Rejects early after `deliveryTimeoutMs`, or when the producer stops. */
+  async #inTime(work: Promise<unknown>, topics: ReadonlyMap<string, unknown>): Promise<void> {
+    const { deliveryTimeoutMs } = this.options
+    const { promise: interrupted, reject } = Promise.withResolvers<never>()
+    const timer = this.cluster.clock.after(deliveryTimeoutMs, () => {
+      const cause = this.cluster.isUnreachable
+        ? 'no broker is reachable'
+        : 'its metadata or schema could not be loaded'
+      reject(
+        new ConnectionError(
+          `${[...topics.keys()].join(', ')} took no records within ${deliveryTimeoutMs} ms: ${cause}`,
+        ),
+      )
+    })
+    this.#interrupts.add(reject)
+    try {
+      await Promise.race([work, interrupted])
+    } finally {
+      timer.cancel()
+      this.#interrupts.delete(reject)
+    }
+  }
+
   async #findPartitions(topic: string, count: number): Promise<void> {
     const { partitions } = await this.cluster.topic(topic)
     if (partitions.length >= count) return
@@ -167,14 +289,6 @@ export class Producer implements AsyncDisposable {
     const known = this.#partitionCount(topic)
     if (known < count)
       throw new KafkaError(`partition ${count - 1} of ${topic} does not exist: the last one is ${known - 1}`)
-  }
-
-  #choosePartition(topic: string, key: Uint8Array | null): number {
-    const count = this.#partitionCount(topic)
-    if (key !== null) return partitionOf(key, count)
-    const next = this.#nextRoundRobin.get(topic) ?? this.cluster.random.below(count)
-    this.#nextRoundRobin.set(topic, next + 1)
-    return next % count
   }
 
   /** Offset of the last record acknowledged in a partition; null if this producer has written none. */
@@ -199,10 +313,19 @@ export class Producer implements AsyncDisposable {
     return results.find(result => result.status === 'rejected')?.reason ?? null
   }
 
-  /** Sends the remaining records, then stops. */
-  async close(): Promise<void> {
+  /** Sends the remaining records, then stops. After `timeoutMs`, it rejects, as do the calls of `send` that are left. */
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
     try {
-      await this.flush()
+      const flushing = this.flush()
+      if (
+        timeoutMs < Number.POSITIVE_INFINITY &&
+        !(await settlesWithin(this.cluster.clock, flushing, timeoutMs))
+      )
+        throw new KafkaError(
+          `the producer was closed after ${timeoutMs} ms with ${this.bufferedBytes} bytes unacknowledged`,
+        )
+      await flushing
     } finally {
       this.stop()
     }
@@ -210,50 +333,12 @@ export class Producer implements AsyncDisposable {
 
   /** Stops at once. Records that are not acknowledged are rejected. */
   stop(): void {
-    this.sender.stop(new KafkaError('the producer was closed'))
+    const error = new KafkaError('the producer was closed')
+    this.sender.stop(error)
+    for (const interrupt of this.#interrupts) interrupt(error)
   }
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.close()
   }
-}
-
-/** Checks records, and returns the number of partitions that each topic needs for them. */
-function neededPartitions(records: readonly OutgoingRecord[]): Map<string, number> {
-  const counts = new Map<string, number>()
-  for (const { topic, partition = 0, key = null, value, timestampMs = 0, headers } of records) {
-    checkPlace(topic, partition)
-    checkRecord(key, value, timestampMs, headers)
-    if ((counts.get(topic) ?? 0) <= partition) counts.set(topic, partition + 1)
-  }
-  return counts
-}
-
-/** Copies a record with its bytes, because the program may reuse both while the record waits for its partition. */
-function copyOf({
-  topic,
-  partition,
-  key = null,
-  value,
-  timestampMs,
-  headers,
-}: OutgoingRecord): OutgoingRecord {
-  const own = (content: Content) => (content instanceof Uint8Array ? Buffer.from(content) : content)
-  return {
-    topic,
-    key: own(key),
-    value: own(value),
-    ...(partition !== undefined && { partition }),
-    ...(timestampMs !== undefined && { timestampMs }),
-    ...(headers !== undefined && {
-      headers: headers.map(([name, content]) => [name, own(content)] as const),
-    }),
-  }
-}
-
-function checkPlace(topic: string, partition: number): void {
-  if (typeof topic !== 'string' || topic === '')
-    throw new KafkaError(`a record must name its topic, which is ${topic === '' ? 'empty' : topic}`)
-  if (!Number.isInteger(partition) || partition < 0)
-    throw new KafkaError(`a record for ${topic} has the partition ${partition}; it takes a number from 0`)
 }

@@ -1,4 +1,4 @@
-import { compressionTypes, errorCode, produce } from '@vivarium/kafka-protocol'
+import { errorCode, produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
@@ -6,17 +6,15 @@ import { logOf } from '../cluster/internals.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, TopicPartition } from '../common/records.ts'
-import { Batch, type Delivery } from './batch.ts'
+import { Batch } from './batch.ts'
 import { BatchMemory } from './batch-memory.ts'
+import { BufferLimit } from './buffer-limit.ts'
+import type { Waiter } from './delivery.ts'
 import type { Identity } from './identity.ts'
 import { Outbox } from './outbox.ts'
-
-export interface SenderOptions {
-  compression: (typeof compressionTypes)[number]
-  acks: 'all' | 1 | 0
-  isIdempotent: boolean
-  deliveryTimeoutMs: number
-}
+import { ProduceRequest } from './produce-request.ts'
+import type { SenderOptions } from './producer-options.ts'
+import { RequestLimits } from './request-limits.ts'
 
 /** The part of writing that differs between transactions and other records. */
 export interface Terms {
@@ -30,10 +28,17 @@ export interface Terms {
   prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>
 }
 
-const anonymous: Identity = { producerId: -1, producerEpoch: -1 }
+interface PartitionResponse {
+  errorCode: number
+  errorMessage: string | null
+  baseOffset: number
+  logAppendTimeMs: number
+}
+
 /** The first version of Produce that allows zstd (KIP-110). */
 const zstdVersion = 7
-const maxRequestBytes = 16 * 1024 * 1024
+/** A request takes no further batch once it has this size. */
+const fullRequestBytes = 16 * 1024 * 1024
 const recheckMs = 50
 /** A broker may learn late of a new topic or partition. After this time, it counts as missing. */
 const missingForMs = 5_000
@@ -42,6 +47,10 @@ const missingForMs = 5_000
 export class Sender {
   /** The error after which a transaction cannot continue. */
   failure: Error | null = null
+  readonly buffer: BufferLimit
+  /** Topics whose batches are compressed with gzip if the options ask for no compression. */
+  readonly compressedTopics = new Set<string>()
+  readonly #limits: RequestLimits
   readonly #cluster: Cluster
   readonly #options: SenderOptions
   readonly #terms: Terms
@@ -49,6 +58,7 @@ export class Sender {
   readonly #outboxes = new Map<string, Outbox>()
   /** Partitions with records that are not acknowledged. */
   readonly #busy = new Set<Outbox>()
+  readonly #failing = new Set<Outbox>()
   readonly #busyLeaders = new Set<number>()
   /** Requests without an answer. They never reject. */
   readonly #requests = new Set<Promise<void>>()
@@ -59,21 +69,28 @@ export class Sender {
   #turn = 0
   #round = 0
   #openTurn = 0
-  #bufferedBytes = 0
   #isPreparing = false
   #isLocating = false
   #isScheduled = false
   #isStopped = false
   #timer: Timer | null = null
+  #lingerTimer: Timer | null = null
 
   constructor(cluster: Cluster, options: SenderOptions, terms: Terms) {
     this.#cluster = cluster
     this.#options = options
     this.#terms = terms
+    this.buffer = new BufferLimit(cluster, options.maxBufferedBytes)
+    this.#limits = new RequestLimits(cluster, options.maxRequestBytes)
   }
 
-  get bufferedBytes(): number {
-    return this.#bufferedBytes
+  get isStopped(): boolean {
+    return this.#isStopped
+  }
+
+  /** Whether the last attempt to write to a partition has failed. */
+  isFailing(topic: string, partition: number): boolean {
+    return this.#failing.size > 0 && this.#failing.has(this.#outboxOf(topic, partition))
   }
 
   get identity(): Identity | null {
@@ -114,23 +131,26 @@ export class Sender {
     value: Content,
     timestampMs: number,
     headers: readonly OutgoingHeader[] | undefined,
-    delivery: Delivery | null,
+    waiter: Waiter | null,
   ): void {
     const outbox = this.#outboxOf(topic, partition)
     const room = (key?.length ?? 0) + (value?.length ?? 0)
     const isNew = !outbox.hasRoomFor(room, this.#turn)
     const batch = isNew ? this.#newBatch(outbox) : outbox.queue.at(-1)!
     const before = batch.bufferedBytes
-    batch.append(key, value, timestampMs, headers, delivery)
+    batch.append(key, value, timestampMs, headers, waiter)
     if (isNew) outbox.queue.push(batch)
-    this.#bufferedBytes += batch.bufferedBytes - before
+    this.buffer.add(batch.bufferedBytes - before)
     this.#busy.add(outbox)
     this.#schedule()
   }
 
   #newBatch({ lastBytes }: Outbox): Batch {
-    const deadlineMs = this.#cluster.clock.monotonicMs() + this.#options.deliveryTimeoutMs
-    return new Batch(deadlineMs, this.#turn, this.#memory, lastBytes)
+    const { deliveryTimeoutMs, lingerMs } = this.#options
+    const nowMs = this.#cluster.clock.monotonicMs()
+    const batch = new Batch(nowMs + deliveryTimeoutMs, this.#turn, this.#memory, lastBytes)
+    if (lingerMs > 0) batch.lingerUntilMs = nowMs + lingerMs
+    return batch
   }
 
   #outboxOf(topic: string, partition: number): Outbox {
@@ -146,6 +166,8 @@ export class Sender {
   /** Waits for the records added so far. Returns their first error, or an earlier error that was not reported yet. */
   async flush(turn: number = this.#turn): Promise<Error | null> {
     const batches = [...this.#busy].flatMap(({ queue }) => queue.filter(batch => batch.turn <= turn))
+    for (const batch of batches) batch.lingerUntilMs = 0
+    if (this.#lingerTimer !== null) this.#schedule()
     const errors = await Promise.all(batches.map(({ done }) => done))
     const error = this.failure ?? this.#unreported ?? errors.find(one => one !== null) ?? null
     this.#unreported = null
@@ -185,18 +207,21 @@ export class Sender {
   #discard(error: Error): void {
     this.#timer?.cancel()
     this.#timer = null
+    this.#lingerTimer?.cancel()
     for (const outbox of this.#busy)
       for (const batch of outbox.queue.splice(0)) this.#settle(outbox, batch, error)
     this.#busy.clear()
   }
 
-  #settle({ topic, partition }: Outbox, batch: Batch, error: Error | null): void {
+  #settle(outbox: Outbox, batch: Batch, error: Error | null, baseOffset = -1, appendTimeMs = -1): void {
+    const { topic, partition } = outbox
+    this.#failing.delete(outbox)
     const { recordCount: records, sizeBytes: bytes } = batch.writer
     if (diagnostics.batch.hasSubscribers)
       diagnostics.batch.publish({ clientId: this.#cluster.clientId, topic, partition, records, bytes, error })
-    this.#bufferedBytes -= batch.bufferedBytes
+    this.buffer.release(batch.bufferedBytes)
     if (error !== null && batch.isUnwatched) this.#unreported ??= error
-    batch.settle(error)
+    batch.settle(error, baseOffset, appendTimeMs)
   }
 
   #schedule(): void {
@@ -223,6 +248,7 @@ export class Sender {
     const sizes = new Map<number, number>()
     const lost: Outbox[] = []
     const unprepared: Outbox[] = []
+    let lingerEndMs = Number.POSITIVE_INFINITY
     for (const outbox of this.#busy) {
       if (outbox.isSending) continue
       const batch = outbox.next()
@@ -237,9 +263,11 @@ export class Sender {
       if (leader === null) lost.push(outbox)
       else if (!this.#isReady(outbox)) unprepared.push(outbox)
       else if (outbox.notBeforeMs > nowMs) this.#later()
+      else if (outbox.isLingering(nowMs) && !this.buffer.isFull)
+        lingerEndMs = Math.min(lingerEndMs, batch.lingerUntilMs)
       else if (!this.#busyLeaders.has(leader)) {
         const size = sizes.get(leader) ?? 0
-        if (size > maxRequestBytes) continue
+        if (size > fullRequestBytes) continue
         sizes.set(leader, size + batch.writer.sizeBytes)
         const list = byLeader.get(leader)
         if (list === undefined) byLeader.set(leader, [outbox])
@@ -252,6 +280,11 @@ export class Sender {
     }
     if (unprepared.length > 0) void this.#prepare(unprepared)
     if (lost.length > 0) void this.#locate(lost)
+    this.#lingerTimer?.cancel()
+    this.#lingerTimer =
+      lingerEndMs === Number.POSITIVE_INFINITY
+        ? null
+        : this.#cluster.clock.after(Math.ceil(lingerEndMs - nowMs), () => this.#pump())
   }
 
   #lateness({ name, problem }: Outbox): Error {
@@ -333,32 +366,36 @@ export class Sender {
     this.#busyLeaders.add(leader)
     for (const outbox of list) outbox.isSending = true
     const sent = new Map(list.map(outbox => [outbox, outbox.queue[0]!]))
-    let wasSent = false
+    let sentBytes = 0
     try {
       // If the connection cannot be opened, it is certain that the batch was not written.
       const connection = await this.#cluster.connection(leader, 'produce')
       if (this.#options.compression === 'zstd' && (connection.versionOf(produce) ?? 0) < zstdVersion)
         throw new KafkaError('the compression zstd needs Kafka 2.1 or newer; use gzip, lz4 or snappy')
-      const request = this.#request(list)
-      wasSent = true
+      const { body: request, sizeBytes } = this.#request(leader, sent)
+      if (sent.size === 0) return
+      sentBytes = sizeBytes
       if (this.#options.acks === 0) {
         connection.send(produce, request)
-        for (const [outbox, batch] of sent) this.#take(outbox, batch, 0, null, -1)
+        for (const [outbox, batch] of sent)
+          this.#take(outbox, batch, { errorCode: 0, errorMessage: null, baseOffset: -1, logAppendTimeMs: -1 })
         return
       }
       const { versions } = this.#terms
       const answer = await this.#cluster.broker(leader, produce, request, { lane: 'produce', versions })
       for (const { name, partitionResponses } of answer.responses)
-        for (const { index, errorCode: code, errorMessage, baseOffset } of partitionResponses) {
-          const outbox = this.#outboxOf(name, index)
+        for (const response of partitionResponses) {
+          const outbox = this.#outboxOf(name, response.index)
           const batch = sent.get(outbox)
           sent.delete(outbox)
-          if (batch !== undefined) this.#take(outbox, batch, code, errorMessage, baseOffset)
+          if (batch !== undefined) this.#take(outbox, batch, response)
         }
       if (sent.size > 0) throw new ConnectionError(`broker ${leader} left out partitions in its answer`)
     } catch (error) {
       logOf(this.#cluster).retrying(error as Error)
-      for (const [outbox, batch] of sent) this.#miss(outbox, batch, wasSent, error as Error)
+      for (const [outbox, batch] of sent)
+        this.#miss(outbox, batch, sentBytes > 0 ? leader : null, error as Error)
+      void this.#limits.suspect(leader, sentBytes)
       if (isRetriable(error)) void this.#locate(list)
     } finally {
       for (const outbox of list) outbox.isSending = false
@@ -367,43 +404,48 @@ export class Sender {
     }
   }
 
-  #request(list: readonly Outbox[]) {
-    const { acks } = this.#options
-    const byTopic = Map.groupBy(list, ({ topic }) => topic)
-    return {
-      transactionalId: this.#terms.transactionalId,
-      acks: acks === 'all' ? -1 : acks,
-      timeoutMs: 30_000,
-      topicData: [...byTopic].map(([name, parts]) => ({
-        name,
-        partitionData: parts.map(outbox => ({ index: outbox.partition, records: this.#stamp(outbox) })),
-      })),
+  /** Builds a request, and removes from `sent` the batches that it does not hold. */
+  #request(leader: number, sent: Map<Outbox, Batch>): ProduceRequest {
+    const request = new ProduceRequest(this.#options, this.#terms.transactionalId, this.#cluster.clientId)
+    const maxBytes = this.#limits.of(leader)
+    for (const [outbox, batch] of sent) {
+      // The batch may have been dropped while the connection was opened.
+      if (outbox.queue[0] === batch) {
+        const records = request.encode(outbox, this.#identity, this.#compressionOf(outbox))
+        if (request.add(outbox, records, maxBytes)) {
+          batch.attempts++
+          continue
+        }
+        if (request.isEmpty) this.#tooLarge(outbox, leader, records.length)
+      }
+      sent.delete(outbox)
     }
+    return request
   }
 
-  #stamp(outbox: Outbox): Buffer {
-    const batch = outbox.queue[0]!
-    batch.attempts++
-    const { isIdempotent, compression } = this.#options
-    if (isIdempotent && outbox.identity === null) outbox.startOver(this.#identity)
-    return batch.writer.finish(
-      {
-        ...(outbox.identity ?? anonymous),
-        baseSequence: isIdempotent ? outbox.nextSequence : -1,
-        isTransactional: this.#terms.transactionalId !== null,
-      },
-      compressionTypes.indexOf(compression),
-    )
+  #compressionOf({ topic }: Outbox): SenderOptions['compression'] {
+    const { compression } = this.#options
+    return compression === 'none' && this.compressedTopics.has(topic) ? 'gzip' : compression
   }
 
-  /** Handles the answer to a batch. */
-  #take(outbox: Outbox, batch: Batch, code: number, detail: string | null, baseOffset: number): void {
+  /** Handles a batch that does not fit into a request. Its halves would be written twice if a broker had the whole already. */
+  #tooLarge(outbox: Outbox, leader: number, bytes: number): void {
+    const { writer, isUncertain, unansweredBy } = outbox.queue[0]!
+    const wasUnreadable =
+      unansweredBy?.size === 1 && unansweredBy.has(leader) && bytes > this.#limits.of(leader)
+    if (writer.recordCount > 1 && (!isUncertain || wasUnreadable)) outbox.split()
+    else this.#giveUp(outbox, this.#limits.refusalOf(leader, outbox.name, bytes))
+  }
+
+  /** Handles the response to a batch. */
+  #take(outbox: Outbox, batch: Batch, response: PartitionResponse): void {
+    const { errorCode: code, errorMessage: detail, baseOffset, logAppendTimeMs } = response
     // The batch was dropped in the meantime.
     if (outbox.queue[0] !== batch) return
     const verdict = outbox.judge(code, this.#terms.transactionalId !== null)
     if (verdict === 'written') {
       if (baseOffset >= 0) outbox.lastOffset = baseOffset + batch.writer.recordCount - 1
-      this.#settle(outbox, outbox.complete(), null)
+      this.#settle(outbox, outbox.complete(), null, baseOffset, logAppendTimeMs)
       // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier one may still be
       // in a connection's buffer.
       if (batch.attempts === 1 && this.#options.acks !== 0) batch.writer.release()
@@ -413,15 +455,23 @@ export class Sender {
     const error = new ServerError(code, `writing to ${outbox.name}`, detail)
     if (verdict === 'refused') return this.#giveUp(outbox, error)
     logOf(this.#cluster).retrying(error)
-    outbox.postpone(error, this.#cluster.clock.monotonicMs())
+    this.#postpone(outbox, error)
     void this.#locate([outbox])
   }
 
-  /** Handles a failed request, after which it is unknown whether the broker has the batch. */
-  #miss(outbox: Outbox, batch: Batch, wasSent: boolean, error: Error): void {
+  #postpone(outbox: Outbox, error: Error): void {
+    this.#failing.add(outbox)
+    outbox.postpone(error, this.#cluster.clock.monotonicMs(), this.#cluster.random)
+  }
+
+  /** Handles a failed request, after which it is unknown whether the broker `sentTo` has the batch. */
+  #miss(outbox: Outbox, batch: Batch, sentTo: number | null, error: Error): void {
     if (outbox.queue[0] !== batch) return
-    if (wasSent) batch.isUncertain = true
-    if (isRetriable(error)) outbox.postpone(error, this.#cluster.clock.monotonicMs())
+    if (sentTo !== null) {
+      batch.isUncertain = true
+      batch.unansweredBy = new Set(batch.unansweredBy).add(sentTo)
+    }
+    if (isRetriable(error)) this.#postpone(outbox, error)
     else this.#giveUp(outbox, error)
   }
 

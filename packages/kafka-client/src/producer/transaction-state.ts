@@ -1,9 +1,16 @@
-import { addPartitionsToTxn, endTxn, initProducerId, txnOffsetCommit } from '@vivarium/kafka-protocol'
+import {
+  addOffsetsToTxn,
+  addPartitionsToTxn,
+  endTxn,
+  initProducerId,
+  txnOffsetCommit,
+} from '@vivarium/kafka-protocol'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
+import { commitRequestsOf, type EpochOffset, firstCommitError } from '../cluster/group-offsets.ts'
 import { check, KafkaError } from '../common/errors.ts'
-import type { TopicPartition } from '../common/records.ts'
+import type { Membership, TopicPartition } from '../common/records.ts'
 import { type Identity, requestIdentity } from './identity.ts'
 import type { Terms } from './sender.ts'
 
@@ -36,6 +43,8 @@ export class TransactionState implements Terms {
   canCheckMembers = false
   /** Null if partitions and groups must be added to a transaction before their data. */
   joining: typeof joiningVersions | null = null
+  /** Whether a consumer with `exactlyOnce` begins and ends the transactions. */
+  isDrivenByConsumer = false
   /** `unsure`: the coordinator may have opened it, but has not confirmed it. */
   state: 'none' | 'unsure' | 'open' = 'none'
 
@@ -101,6 +110,40 @@ export class TransactionState implements Terms {
       this.state = 'open'
     }
     for (const { topic, partition } of partitions) this.#partitions.add(`${topic} ${partition}`)
+  }
+
+  async addOffsets(offsets: readonly EpochOffset[], member: Membership, identity: Identity): Promise<void> {
+    const { groupId, generationId, memberId, groupInstanceId } = member
+    if (memberId !== '' && !this.canCheckMembers)
+      throw new KafkaError(
+        `group ${groupId} needs Kafka 2.5 or newer for exactly once: older brokers take offsets from members that have lost their partitions`,
+      )
+    const cluster = this.#cluster
+    const who = { transactionalId: this.transactionalId, ...identity, groupId }
+    if (this.state === 'none') this.state = 'unsure'
+    if (this.joining === null) {
+      await cluster.retry(async () => {
+        const added = await cluster.coordinator(
+          'transaction',
+          this.transactionalId,
+          addOffsetsToTxn,
+          who,
+          a => a.errorCode,
+        )
+        check(added.errorCode, `adding offsets of group ${groupId} to a transaction`)
+      })
+      this.state = 'open'
+    }
+    for (const topics of commitRequestsOf(groupId, offsets))
+      await cluster.retry(async () => {
+        const body = { ...who, generationIdOrMemberEpoch: generationId, memberId, groupInstanceId, topics }
+        const answer = await cluster.coordinator('group', groupId, txnOffsetCommit, body, firstCommitError, {
+          versions: this.joining?.offsets,
+        })
+        for (const { name, partitions } of answer.topics)
+          for (const { partitionIndex, errorCode: code } of partitions)
+            check(code, `committing the offset of ${name}-${partitionIndex} in a transaction`)
+      })
   }
 
   async #addPartitions(partitions: readonly TopicPartition[], identity: Identity): Promise<void> {

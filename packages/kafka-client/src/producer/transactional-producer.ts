@@ -1,17 +1,24 @@
-import {
-  addOffsetsToTxn,
-  describeTransactions,
-  endTxn,
-  errorCode,
-  txnOffsetCommit,
-} from '@vivarium/kafka-protocol'
+import { AsyncLocalStorage } from 'node:async_hooks'
+import { describeTransactions, endTxn, errorCode } from '@vivarium/kafka-protocol'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { logOf } from '../cluster/internals.ts'
+import { checkOptionNames, logOf } from '../cluster/internals.ts'
+import { checkNumbers } from '../common/checks.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
-import type { Membership, OutgoingRecord, PartitionOffset } from '../common/records.ts'
+import type { OptionNames } from '../common/options.ts'
+import type {
+  Content,
+  Membership,
+  OutgoingHeader,
+  OutgoingRecord,
+  PartitionOffset,
+} from '../common/records.ts'
+import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
+import type { RecordMetadata } from './delivery.ts'
 import { type Identity, requestIdentity } from './identity.ts'
-import { Producer, type ProducerOptions } from './producer.ts'
+import type { AnyRecord, TypedRecord } from './outgoing.ts'
+import { Producer } from './producer.ts'
+import { type ProducerOptions, producerOptionNames } from './producer-options.ts'
 import { TransactionState } from './transaction-state.ts'
 
 export interface TransactionOptions extends ProducerOptions {
@@ -20,10 +27,33 @@ export interface TransactionOptions extends ProducerOptions {
   transactionTimeoutMs?: number
 }
 
+/** The transaction of one call of `transaction`. It refuses calls after that has ended. */
+export type Transaction = Pick<TransactionalProducer, 'send' | 'produce' | 'sendOffsets'>
+
+/** One run of the function of `transaction`. */
+interface Scope {
+  readonly producer: TransactionalProducer
+  isOpen: boolean
+}
+
+const optionNames: OptionNames<TransactionOptions> = {
+  ...producerOptionNames,
+  transactionalId: true,
+  transactionTimeoutMs: true,
+}
+/** Time that `close` allows for an abort. If it fails, the brokers abort the transaction after its timeout. */
+const abortLimits = { minMs: 2_000, maxMs: 10_000 }
+const scopes = new AsyncLocalStorage<Scope>()
+const states = new WeakMap<TransactionalProducer, TransactionState>()
+
+export function transactionStateOf(producer: TransactionalProducer): TransactionState {
+  return states.get(producer)!
+}
+
 /**
- * A producer with transactions: consumers see either all of a transaction's records and offsets, or none. A transaction starts
- * with the first record or offset, and ends with `commit` or `abort`. If a record or offset fails, its transaction can only be
- * aborted.
+ * A producer with transactions: consumers see either all of a transaction's records and offsets, or none. Use `transaction`, or
+ * end each transaction yourself: it starts with the first record or offset, and ends with `commit` or `abort`. If a record or offset
+ * fails, its transaction can only be aborted.
  *
  * Another producer that starts with the same transactional id takes over. This one is then fenced: all its calls reject.
  */
@@ -32,8 +62,17 @@ export class TransactionalProducer extends Producer {
   /** Whether the brokers may have committed although no answer confirms it. */
   #isCommitUnsure = false
   #fenced: Error | null = null
+  #scope: Scope | null = null
+  /** Settles when all calls of `transaction` so far have ended. */
+  #lastTransaction: Promise<unknown> = Promise.resolve()
+  /** Whether the abort after a failed call of `transaction` has failed, too. */
+  #mustAbort = false
+  /** Calls of `sendOffsets` and `commit` that are running. */
+  readonly #calls = new Set<Promise<void>>()
 
   constructor(cluster: Cluster, options: TransactionOptions) {
+    checkOptionNames(cluster, 'TransactionalProducer', options, optionNames)
+    checkNumbers(options, { transactionTimeoutMs: 1 })
     const { transactionalId, transactionTimeoutMs = 60_000 } = options
     if (typeof transactionalId !== 'string' || transactionalId === '')
       throw new KafkaError(
@@ -42,6 +81,11 @@ export class TransactionalProducer extends Producer {
     const transaction = new TransactionState(cluster, transactionalId, transactionTimeoutMs)
     super(cluster, { ...options, acks: 'all', isIdempotent: true }, transaction)
     this.#transaction = transaction
+    states.set(this, transaction)
+    if (options.acks === 0 || options.acks === 1 || options.isIdempotent === false)
+      logOf(cluster).warn(
+        new KafkaError('TransactionalProducer ignores acks and isIdempotent: transactions need both'),
+      )
   }
 
   /**
@@ -52,78 +96,146 @@ export class TransactionalProducer extends Producer {
     this.sender.identity = await this.#transaction.identify()
   }
 
-  /** Like `Producer.send`. Calls need not be awaited: if their records are not written, `commit` rejects. */
-  override send(records: readonly OutgoingRecord[]): Promise<void> {
+  /**
+   * Runs `work` in a transaction of its own: commits when it returns, aborts when it throws. Calls wait for each other, so that
+   * concurrent requests can share a producer. A lost response to the commit is resolved; if the brokers stay down, it rejects, and the
+   * transaction may have been committed.
+   */
+  async transaction<T>(work: (transaction: Transaction) => T | PromiseLike<T>): Promise<T> {
+    if (this.#isInOwnScope) throw new KafkaError('transactions cannot be nested; use the one that is running')
+    if (this.#transaction.isDrivenByConsumer)
+      throw new KafkaError(
+        'a consumer with exactlyOnce runs the transactions of this producer; call send in the handler',
+      )
+    const result = this.#lastTransaction.then(() => this.#transact(work))
+    this.#lastTransaction = result.catch(() => {})
+    return result
+  }
+
+  async #transact<T>(work: (transaction: Transaction) => T | PromiseLike<T>): Promise<T> {
+    if (this.#mustAbort && !(await this.#rollBack()))
+      logOf(this.cluster).warn(
+        new KafkaError(
+          `the last transaction of ${this.#transaction.transactionalId} was committed, although its call had failed`,
+        ),
+      )
+    this.sender.checkOpen()
+    if (this.#isOpen)
+      throw new KafkaError('records were sent outside of transaction(); commit or abort them first')
+    const scope = { producer: this, isOpen: true }
+    this.#scope = scope
+    let result: T | undefined
+    try {
+      try {
+        result = await scopes.run(scope, work, {
+          send: (records: readonly AnyRecord[]) => scopes.run(scope, () => this.send(records)),
+          produce: records => scopes.run(scope, () => this.produce(records)),
+          sendOffsets: (offsets, member) => scopes.run(scope, () => this.sendOffsets(offsets, member)),
+        })
+      } finally {
+        scope.isOpen = false
+      }
+      await this.#commitAll()
+    } catch (error) {
+      const isAborted = await this.#rollBack().catch((problem: Error) => {
+        logOf(this.cluster).warn(problem)
+        return true
+      })
+      if (isAborted) throw error
+    } finally {
+      this.#scope = null
+    }
+    return result as T
+  }
+
+  async #rollBack(): Promise<boolean> {
+    this.#mustAbort = true
+    const isAborted = await this.#abortAll()
+    this.#mustAbort = false
+    return isAborted
+  }
+
+  get #isOpen(): boolean {
+    return this.#transaction.state !== 'none' || this.bufferedBytes > 0
+  }
+
+  get #isInOwnScope(): boolean {
+    return this.#scope?.isOpen === true && scopes.getStore() === this.#scope
+  }
+
+  /** Returns an error if the caller's records would end up in the transaction of another caller. */
+  #trespass(): KafkaError | null {
+    const own = scopes.getStore()
+    if (own?.producer === this)
+      return own.isOpen
+        ? null
+        : new KafkaError('this transaction has ended; await every call inside transaction()')
+    return this.#scope === null
+      ? null
+      : new KafkaError('another caller is inside transaction(); use transaction() here, too')
+  }
+
+  /** Like `Producer.send`. Calls need not be awaited: if their records are not written, the commit fails. */
+  override send(records: readonly OutgoingRecord[]): Promise<void>
+  override send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>
+  override send(records: readonly AnyRecord[]): Promise<void> {
+    return this.#include(() => super.send(records))
+  }
+
+  override produce<K = never, V = never>(
+    records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
+  ): Promise<RecordMetadata[]> {
+    return this.#include(() => super.produce(records))
+  }
+
+  override add(
+    topic: string,
+    partition: number,
+    key: Content,
+    value: Content,
+    timestampMs: number,
+    headers?: readonly OutgoingHeader[],
+  ): void {
+    const trespass = this.#trespass()
+    if (trespass !== null) throw trespass
+    super.add(topic, partition, key, value, timestampMs, headers)
+  }
+
+  #include<T>(send: () => Promise<T>): Promise<T> {
+    const trespass = this.#trespass()
+    if (trespass !== null) return Promise.reject(trespass)
     const before = this.accepted
-    const sent = super.send(records)
+    const sent = send()
     // Without this, Node would end the program before it learns of the error from `commit`, or when it aborts by choice.
     if (this.accepted > before) sent.catch(() => {})
     return sent
   }
 
-  /** Adds consumed offsets to the transaction. */
-  async sendOffsets(offsets: readonly PartitionOffset[], member: Membership): Promise<void> {
+  /** Adds consumed offsets to the transaction. With a consumer's `groupMetadata`, brokers refuse them after a rebalance. */
+  sendOffsets(offsets: readonly PartitionOffset[], member: Membership | { groupId: string }): Promise<void> {
+    const trespass = this.#trespass()
+    if (trespass !== null) return Promise.reject(trespass)
+    return this.#track(
+      this.#addOffsets(offsets, { generationId: -1, memberId: '', groupInstanceId: null, ...member }),
+    )
+  }
+
+  #track(call: Promise<void>): Promise<void> {
+    this.#calls.add(call)
+    return call.finally(() => this.#calls.delete(call))
+  }
+
+  async #addOffsets(offsets: readonly PartitionOffset[], member: Membership): Promise<void> {
     if (offsets.length === 0) return
     this.sender.checkOpen()
     const { round } = this.sender
     try {
       if (this.sender.identity === null) await this.start()
-      await this.#sendOffsets(offsets, member)
+      await this.#transaction.addOffsets(offsets, member, this.sender.identity!)
     } catch (error) {
       this.sender.refuse(error as Error, round)
       throw error
     }
-  }
-
-  async #sendOffsets(offsets: readonly PartitionOffset[], member: Membership): Promise<void> {
-    const transaction = this.#transaction
-    if (member.memberId !== '' && !transaction.canCheckMembers)
-      throw new KafkaError(
-        `group ${member.groupId} needs Kafka 2.5 or newer for exactly once: older brokers take offsets from members that have lost their partitions`,
-      )
-    const { transactionalId } = transaction
-    const who = { transactionalId, ...this.sender.identity!, groupId: member.groupId }
-    if (transaction.state === 'none') transaction.state = 'unsure'
-    if (transaction.joining === null) {
-      await this.cluster.retry(async () => {
-        const added = await this.cluster.coordinator(
-          'transaction',
-          transactionalId,
-          addOffsetsToTxn,
-          who,
-          a => a.errorCode,
-        )
-        check(added.errorCode, `adding offsets of group ${member.groupId} to a transaction`)
-      })
-      transaction.state = 'open'
-    }
-    const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([name, list]) => ({
-      name,
-      partitions: list.map(({ partition, offset, metadata = '' }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedMetadata: metadata,
-      })),
-    }))
-    await this.cluster.retry(async () => {
-      const answer = await this.cluster.coordinator(
-        'group',
-        member.groupId,
-        txnOffsetCommit,
-        {
-          ...who,
-          generationIdOrMemberEpoch: member.generationId,
-          memberId: member.memberId,
-          groupInstanceId: member.groupInstanceId,
-          topics,
-        },
-        a => a.topics[0]?.partitions[0]?.errorCode ?? 0,
-        { versions: transaction.joining?.offsets },
-      )
-      for (const { name, partitions } of answer.topics)
-        for (const { partitionIndex, errorCode: code } of partitions)
-          check(code, `committing the offset of ${name}-${partitionIndex} in a transaction`)
-    })
   }
 
   /**
@@ -131,10 +243,24 @@ export class TransactionalProducer extends Producer {
    * rejects, call `abort`.
    */
   async commit(): Promise<void> {
+    this.#refuseInScope('commit')
+    await this.#track(this.#commitAll())
+  }
+
+  #refuseInScope(call: string): void {
+    if (this.#scope !== null)
+      throw new KafkaError(
+        `${call}() cannot be called while transaction() is running, which does that itself`,
+      )
+  }
+
+  async #commitAll(): Promise<void> {
     const { round } = this.sender
     try {
+      if (this.#calls.size > 0) await Promise.allSettled(this.#calls)
       const problem = await this.placed()
       if (problem !== null) throw problem
+      if (this.sender.isStopped) throw new KafkaError('the producer is closed')
       await this.sender.endTurn(async () => {
         if (this.#transaction.state !== 'none') await this.#commit()
       })
@@ -171,6 +297,43 @@ export class TransactionalProducer extends Producer {
    * case, too.
    */
   async abort(): Promise<void> {
+    this.#refuseInScope('abort')
+    if (!(await this.#abortAll()))
+      throw new CommittedError(
+        `the transaction of ${this.#transaction.transactionalId} was committed already`,
+      )
+  }
+
+  /**
+   * Waits for running calls of `transaction` and `commit`, at most for `timeoutMs`. Then aborts what is still open, because it would hold
+   * up all readers of committed records.
+   */
+  override async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
+    const { clock } = this.cluster
+    const deadlineMs = clock.monotonicMs() + timeoutMs
+    if (!this.#isInOwnScope)
+      await settlesWithin(clock, Promise.allSettled([this.#lastTransaction, ...this.#calls]), timeoutMs)
+    const mustAbort = this.#isOpen && this.#fenced === null && !this.sender.isStopped
+    this.stop()
+    if (!mustAbort) return
+    const limitMs = Math.min(Math.max(deadlineMs - clock.monotonicMs(), abortLimits.minMs), abortLimits.maxMs)
+    const aborting = this.#abortAll()
+    const outcome = (await settlesWithin(clock, aborting, limitMs))
+      ? await aborting.then(
+          isAborted => (isAborted ? 'it is aborted; call commit() first' : 'it was committed'),
+          (error: Error) => `aborting it has failed: ${error.message}`,
+        )
+      : 'the brokers will abort it after its timeout'
+    logOf(this.cluster).warn(
+      new KafkaError(
+        `the producer ${this.#transaction.transactionalId} was closed with an open transaction: ${outcome}`,
+      ),
+    )
+  }
+
+  /** Returns false if the transaction was committed. */
+  async #abortAll(): Promise<boolean> {
     if (this.#fenced !== null) throw this.#fenced
     await this.sender.abandon(new KafkaError('the transaction was aborted'))
     let isCommitted = false
@@ -183,10 +346,7 @@ export class TransactionalProducer extends Producer {
     this.#isCommitUnsure = false
     this.#transaction.ended()
     this.sender.resume()
-    if (isCommitted)
-      throw new CommittedError(
-        `the transaction of ${this.#transaction.transactionalId} was committed already`,
-      )
+    return !isCommitted
   }
 
   /** Returns false if the transaction was committed. */
@@ -266,7 +426,7 @@ export class TransactionalProducer extends Producer {
 /** A transaction cannot be aborted because it was committed: only the answer was lost. */
 export class CommittedError extends KafkaError {}
 
-function isFencing(error: unknown): boolean {
+export function isFencing(error: unknown): boolean {
   const codes: readonly number[] = [errorCode.PRODUCER_FENCED, errorCode.INVALID_PRODUCER_EPOCH]
   return error instanceof ServerError && codes.includes(error.code)
 }

@@ -1,12 +1,21 @@
+import { errorCode } from '@vivarium/kafka-protocol'
 import { describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
+import { asError, KafkaError, ServerError } from '../common/errors.ts'
 import { DeadLetters } from '../consumer/processing/dead-letters.ts'
 import type { HeldJob } from './job.ts'
 
 const defaultLimit = 5
+const limitKey = 'share.delivery.count.limit'
 
-/** Writes jobs that no attempt can finish to a topic, before the broker learns that they are done. */
+/**
+ * Writes jobs that no attempt can finish to a topic, before the broker learns that they are done.
+ *
+ * A worker that dies in a job's last delivery can report nothing, and the broker drops the job. So a job whose handler fails in the
+ * delivery before gets its last attempt here, without being released. Any job that still arrives for its last delivery has lost a
+ * worker before, and is written to the topic before the attempt.
+ */
 export class DeadLetterQueue {
   readonly #cluster: Cluster
   readonly #letters: DeadLetters
@@ -22,20 +31,31 @@ export class DeadLetterQueue {
   static async open(cluster: Cluster, groupId: string, topic: string): Promise<DeadLetterQueue> {
     const letters = new DeadLetters(cluster, topic, groupId, null)
     await letters.start()
-    return new DeadLetterQueue(cluster, letters, await maxAttempts(cluster, groupId))
+    return new DeadLetterQueue(cluster, letters, await deliveryLimit(cluster, groupId))
   }
 
-  /** TimeSlicer the rejection of a job into a dead letter. */
-  watch(job: HeldJob): void {
-    job.bury = async reason => {
-      const error = reason instanceof Error ? reason : new Error(`${reason ?? 'rejected by the program'}`)
-      try {
-        await this.#letters.add(job, error, job.deliveries)
-        return true
-      } catch (problem) {
-        logOf(this.#cluster).warn(problem as Error)
-        return false
-      }
+  /** Makes the rejection of a job write a dead letter. Returns a promise if one must be written before the attempt. */
+  watch(job: HeldJob): Promise<unknown> | null {
+    job.retriesHere = job.deliveries === this.#maxAttempts - 1
+    job.writeDeadLetter = reason => this.#write(job, asError(reason ?? 'rejected by the program'))
+    if (!this.isLastAttempt(job) || job.wasRetriedHere) return null
+    const reason = new Error(
+      'this is its last delivery, and the one before ended without a result: the worker may have crashed',
+    )
+    return this.#write(job, reason).then(isWritten => {
+      if (isWritten) job.writeDeadLetter = async () => true
+    })
+  }
+
+  async #write(job: HeldJob, error: Error): Promise<boolean> {
+    try {
+      await this.#letters.add(job, error, job.deliveries)
+      return true
+    } catch (problem) {
+      const { topic, partition, offset } = job
+      const message = `the dead letter of ${topic}-${partition} at offset ${offset} could not be written: ${asError(problem).message}`
+      logOf(this.#cluster).warn(new KafkaError(message, { cause: problem }))
+      return false
     }
   }
 
@@ -48,13 +68,23 @@ export class DeadLetterQueue {
   }
 }
 
-/** Reads how often the brokers give out a job. Since Kafka 4.3, groups can have a limit of their own. */
-async function maxAttempts(cluster: Cluster, groupId: string): Promise<number> {
-  const key = 'share.delivery.count.limit'
-  const [own] = await describeConfigs(cluster, { type: 'group', name: groupId }, [key])
-  const [id] = cluster.brokers.keys()
-  const [limit] = own
-    ? [own]
-    : await describeConfigs(cluster, { type: 'broker', name: `${id}` }, [`group.${key}`])
-  return Number(limit?.value ?? defaultLimit)
+/** Reads how often the brokers deliver a job. Since Kafka 4.3, groups can have a limit of their own. */
+async function deliveryLimit(cluster: Cluster, groupId: string): Promise<number> {
+  try {
+    const [own] = await describeConfigs(cluster, { type: 'group', name: groupId }, [limitKey])
+    const [id] = cluster.brokers.keys()
+    const [limit] = own
+      ? [own]
+      : await describeConfigs(cluster, { type: 'broker', name: `${id}` }, [`group.${limitKey}`])
+    return Number(limit?.value ?? defaultLimit)
+  } catch (error) {
+    const denials: readonly number[] = [
+      errorCode.GROUP_AUTHORIZATION_FAILED,
+      errorCode.CLUSTER_AUTHORIZATION_FAILED,
+    ]
+    if (!(error instanceof ServerError && denials.includes(error.code))) throw error
+    const problem = `queue ${groupId} assumes that ${limitKey} is ${defaultLimit}, because it lacks the ACL DescribeConfigs on its group`
+    logOf(cluster).warn(new KafkaError(problem, { cause: error }))
+    return defaultLimit
+  }
 }

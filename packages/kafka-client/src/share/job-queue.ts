@@ -1,21 +1,26 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cluster } from '../cluster/cluster.ts'
-import { logOf } from '../cluster/internals.ts'
+import { checkOptionNames } from '../cluster/internals.ts'
 import { checkNumbers, checkReader } from '../common/checks.ts'
-import { diagnostics } from '../common/diagnostics.ts'
 import { KafkaError } from '../common/errors.ts'
+import type { OptionNames } from '../common/options.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
+import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
+import { Decoder, isTypedTopic, type WithTopics } from '../formats/decoding.ts'
 import { DeadLetterQueue } from './dead-letter-queue.ts'
 import type { HeldJob, Job } from './job.ts'
+import { type FailurePolicy, type JobHandler, JobRunner } from './job-runner.ts'
 import { type JobQueueOptions, JobSource } from './job-source.ts'
 
 export interface JobOptions {
   /** Most jobs to work on at the same time. Default: 10. */
   concurrency?: number
   /**
-   * The pause before a failed job is given out again. Each further pause of the same job is twice as long, up to a minute. Default: 1
-   * second.
+   * The delay before a failed job is delivered again. Each further one is twice as long, up to a minute. A waiting job stalls its
+   * partition after 2,000 later ones. Default: 1 second, cut short before that happens.
    */
+  retryBackoffMs?: number
+  /** @deprecated Use `retryBackoffMs`. */
   retryPauseMs?: number
   /**
    * A topic for jobs that are rejected or fail in their last attempt, with the reason in headers. The brokers'
@@ -24,10 +29,23 @@ export interface JobOptions {
   deadLetters?: string
 }
 
-const longestPauseMs = 60_000
+const queueOptionNames: OptionNames<JobQueueOptions> = {
+  groupId: true,
+  topics: true,
+  startAt: true,
+  rackId: true,
+}
+const jobOptionNames: OptionNames<JobOptions> = {
+  concurrency: true,
+  retryBackoffMs: true,
+  retryPauseMs: true,
+  deadLetters: true,
+}
+/** Time that `close` allows for telling the brokers, after its timeout. */
+const leaveGraceMs = 2_000
 
 /** The loop from which the program's function is called. */
-const calling = new AsyncLocalStorage<JobQueue>()
+const calling = new AsyncLocalStorage<object>()
 
 /**
  * Shares the records of topics with other programs, as jobs: each is given to one free worker at a time, whatever its partition, until
@@ -37,7 +55,7 @@ const calling = new AsyncLocalStorage<JobQueue>()
  *
  * Needs Kafka 4.2 or newer, where queues are called share groups (KIP-932).
  */
-export class JobQueue implements AsyncDisposable {
+export class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
   readonly #cluster: Cluster
   readonly #options: JobQueueOptions
   readonly #timeSlicer: TimeSlicer
@@ -45,41 +63,59 @@ export class JobQueue implements AsyncDisposable {
   /** Number of loops that use the source. */
   #loops = 0
   readonly #running = new Set<Promise<void>>()
+  readonly #runner: JobRunner
+  /** Resolves when `close` no longer waits for running handlers. */
+  readonly #abandoned = Promise.withResolvers<void>()
+  /** Resolves when the last loop has ended after `close`. */
+  readonly #loopsEnded = Promise.withResolvers<void>()
   #isClosed = false
 
-  constructor(cluster: Cluster, options: JobQueueOptions) {
-    checkReader(options)
+  constructor(cluster: Cluster, options: JobQueueOptions | WithTopics<JobQueueOptions, K, V>) {
+    checkOptionNames(cluster, 'JobQueue', options, queueOptionNames)
+    checkReader(options, isTypedTopic)
     this.#cluster = cluster
-    this.#options = options
+    this.#options = {
+      ...options,
+      topics: options.topics.map(topic => (isTypedTopic(topic) ? topic.name : topic)),
+    }
+    this.#runner = new JobRunner(cluster, options.groupId, Decoder.of(options.topics))
+    if (
+      options.topics.some(
+        topic => isTypedTopic(topic) && topic.startAt !== undefined && topic.startAt !== options.startAt,
+      )
+    )
+      this.#runner.events.warn('a queue has one startAt for all its topics, and ignores that of a topic')
     this.#timeSlicer = new TimeSlicer(cluster.clock)
   }
 
   /**
    * Calls a function for each job, until `close`. A job is accepted when the function returns or its promise resolves, and given out
-   * again, to any worker, when it fails.
+   * again, to any worker, when it fails. A NonRetriableError rejects it.
    */
-  async eachJob(process: (job: Job) => unknown, options: JobOptions = {}): Promise<void> {
-    const { concurrency = 10, deadLetters } = options
+  async eachJob(process: (job: Job<K, V>) => unknown, options: JobOptions = {}): Promise<void> {
+    checkOptionNames(this.#cluster, 'eachJob', options, jobOptionNames)
+    const { concurrency = 10, retryBackoffMs = options.retryPauseMs } = options
     if (!Number.isInteger(concurrency) || concurrency < 1)
       throw new RangeError(
         `concurrency is ${concurrency}: give the number of jobs to work on at the same time`,
       )
-    checkNumbers(options, { retryPauseMs: 0 })
+    checkNumbers(options, { retryBackoffMs: 0, retryPauseMs: 0 })
     const running = calling.run(this, async () => {
-      const deadLetterQueue =
-        deadLetters === undefined
+      const deadLetters =
+        options.deadLetters === undefined
           ? null
-          : await DeadLetterQueue.open(this.#cluster, this.#options.groupId, deadLetters)
+          : await DeadLetterQueue.open(this.#cluster, this.#options.groupId, options.deadLetters)
       const source = this.#enter()
       try {
+        const policy = { retryBackoffMs, deadLetters }
         const workers = Array.from({ length: concurrency }, () =>
-          this.#work(source, process, options, deadLetterQueue),
+          this.#work(source, process as JobHandler, policy),
         )
-        const results = await Promise.allSettled(workers)
-        for (const result of results) if (result.status === 'rejected') throw result.reason
+        const results = await Promise.race([Promise.allSettled(workers), this.#abandoned.promise])
+        for (const result of results ?? []) if (result.status === 'rejected') throw result.reason
       } finally {
         await this.#exit(source)
-        await deadLetterQueue?.close()
+        await deadLetters?.close()
       }
     })
     this.#running.add(running)
@@ -90,66 +126,19 @@ export class JobQueue implements AsyncDisposable {
     }
   }
 
-  async #work(
-    source: JobSource,
-    process: (job: Job) => unknown,
-    { retryPauseMs = 1_000 }: JobOptions,
-    deadLetterQueue: DeadLetterQueue | null,
-  ): Promise<void> {
+  async #work(source: JobSource, handler: JobHandler, policy: FailurePolicy): Promise<void> {
     for (let job = await source.next(); job !== null; job = await source.next()) {
       const turn = this.#timeSlicer.next()
       if (turn !== null) await turn
-      const startMs = this.#cluster.clock.monotonicMs()
-      let error: Error | null = null
-      deadLetterQueue?.watch(job)
-      try {
-        await process(job)
-        job.accept()
-      } catch (thrown) {
-        error = thrown instanceof Error ? thrown : new Error(`${thrown}`)
-        if (deadLetterQueue?.isLastAttempt(job) === true) job.reject(error)
-        this.#failed(job, error, retryPauseMs)
-      }
-      await job.buried
-      source.finished()
-      this.#tell(job, startMs, error)
+      source.finished(await this.#runner.attempt(job, handler, policy))
     }
-  }
-
-  #failed(job: HeldJob, error: Error, retryPauseMs: number): void {
-    const { topic, partition, offset, deliveries } = job
-    const place = `${topic}-${partition} at offset ${offset}`
-    const problem = `attempt ${deliveries} with the job of ${place} has failed: ${error.message}`
-    logOf(this.#cluster).warn(new KafkaError(problem, { cause: error }))
-    const pauseMs = Math.min(retryPauseMs * 2 ** (deliveries - 1), longestPauseMs)
-    job.releaseAt(this.#cluster.clock.monotonicMs() + pauseMs)
-  }
-
-  /** Informs subscribers of an attempt. */
-  #tell(job: HeldJob, startMs: number, error: Error | null): void {
-    if (!diagnostics.job.hasSubscribers) return
-    const { topic, partition, offset, deliveries, outcome } = job
-    const durationMs = this.#cluster.clock.monotonicMs() - startMs
-    const { clientId } = this.#cluster
-    const { groupId } = this.#options
-    diagnostics.job.publish({
-      clientId,
-      groupId,
-      topic,
-      partition,
-      offset,
-      deliveries,
-      durationMs,
-      outcome,
-      error,
-    })
   }
 
   /**
    * Gives out one job after another. Asking for the next one accepts the last, unless the loop has called its `release` or `reject`.
    * When an error, `break` or `return` ends the loop, its last job is released. Several loops at the same time are several workers.
    */
-  async *[Symbol.asyncIterator](): AsyncGenerator<Job, void, void> {
+  async *[Symbol.asyncIterator](): AsyncGenerator<Job<K, V>, void, void> {
     const source = this.#enter()
     let job: HeldJob | null = null
     let startMs = 0
@@ -157,15 +146,22 @@ export class JobQueue implements AsyncDisposable {
       for (job = await source.next(); job !== null; job = await source.next()) {
         await this.#timeSlicer.next()
         startMs = this.#cluster.clock.monotonicMs()
-        yield job
-        job.accept()
-        source.finished()
-        this.#tell(job, startMs, null)
+        const held = job
+        let error: Error | null = null
+        const decoded = await this.#runner.decode(held).catch((problem: Error) => {
+          error = problem
+          this.#runner.fail(held, problem, { retryBackoffMs: undefined, deadLetters: null })
+          return null
+        })
+        if (decoded !== null) yield decoded as Job<K, V>
+        held.finish()
+        source.finished(false)
+        this.#runner.report(held, startMs, error)
       }
     } finally {
       if (job !== null) {
         job.release()
-        this.#tell(job, startMs, null)
+        this.#runner.report(job, startMs, null)
       }
       await this.#exit(source)
     }
@@ -182,18 +178,37 @@ export class JobQueue implements AsyncDisposable {
     this.#loops--
     if (this.#loops > 0) return
     this.#source = null
+    if (this.#isClosed) this.#loopsEnded.resolve()
     await source.end()
   }
 
   /**
    * Gives out no more jobs, and waits until the function of `eachJob` has finished its current ones. Loops with `for await` end after
    * their current job; when they have ended, the brokers know its outcome.
+   *
+   * After `timeoutMs`, aborts the signals of running jobs and releases them. It then allows two more seconds for telling the brokers.
    */
-  async close(): Promise<void> {
+  async close(options: CloseOptions = {}): Promise<void> {
+    const timeoutMs = closeTimeoutOf(options)
     this.#isClosed = true
     this.#source?.stop()
+    const ending = Promise.allSettled(this.#running)
+    const closing = timeoutMs === Number.POSITIVE_INFINITY ? ending : this.#limit(ending, timeoutMs)
     // The function may close the queue, too, but must not wait for its own end. The caller of `eachJob` gets its error.
-    if (calling.getStore() !== this) await Promise.allSettled(this.#running)
+    if (calling.getStore() !== this) await closing
+  }
+
+  async #limit(ending: Promise<unknown>, timeoutMs: number): Promise<void> {
+    const { clock } = this.#cluster
+    const loops = this.#source === null ? null : this.#loopsEnded.promise
+    if (await settlesWithin(clock, Promise.all([ending, loops]), timeoutMs)) return
+    const count = this.#source?.abandon() ?? 0
+    if (count > 0)
+      this.#runner.events.warn(
+        `close() has timed out with ${count} jobs running; they will be delivered again`,
+      )
+    this.#abandoned.resolve()
+    await settlesWithin(clock, ending, leaveGraceMs)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

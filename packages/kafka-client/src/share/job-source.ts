@@ -1,10 +1,11 @@
 import type { Timer } from '@vivarium/platform'
-import { alterConfigs, describeConfigs } from '../admin/configs.ts'
 import type { Cluster } from '../cluster/cluster.ts'
-import { logOf } from '../cluster/internals.ts'
+import type { Lane } from '../cluster/connection-pool.ts'
+import { internalsOf, logOf } from '../cluster/internals.ts'
 import { needShareGroups } from '../cluster/share-support.ts'
 import { TopicWatch } from '../cluster/topic-watch.ts'
 import { isRetriable, KafkaError } from '../common/errors.ts'
+import { settlesWithin } from '../common/timeouts.ts'
 import { type Acknowledgement, verdict } from './acknowledgements.ts'
 import type { HeldJob } from './job.ts'
 import { LeaderSession, type Report } from './leader-session.ts'
@@ -12,6 +13,7 @@ import { divide, type Leader, type Portion } from './leaders.ts'
 import { Pace } from './pace.ts'
 import { type AssignedPartition, ShareMember } from './share-member.ts'
 import { SharedPartition } from './shared-partition.ts'
+import { StartOffsets } from './start-offsets.ts'
 
 export interface JobQueueOptions {
   /** The name of the queue. All programs with the same name share its jobs; in Kafka's terms, they are a share group. */
@@ -20,13 +22,15 @@ export interface JobQueueOptions {
   topics: readonly (string | RegExp)[]
   /**
    * Where a new queue begins: with the oldest records, or with those that come from then on. Sets the group's
-   * `share.auto.offset.reset`, which the program must have the right to do. Default: what that says, which is `latest` unless somebody has
+   * `share.auto.offset.reset`, which needs the ACL AlterConfigs on the group. Default: what that says, which is `latest` unless somebody has
    * changed it.
    */
   startAt?: 'earliest' | 'latest'
   /** This machine's rack. */
   rackId?: string
 }
+
+const maxRecentFailures = 10_000
 
 interface Worker {
   resolve: (job: HeldJob | null) => void
@@ -50,15 +54,20 @@ export class JobSource {
   readonly #partitions = new Map<string, SharedPartition>()
   readonly #leaders = new Map<number, Leader>()
   readonly #pace: Pace
+  readonly #starts: StartOffsets
+  readonly #lane: Lane
   /** Jobs that wait for a worker. */
   readonly #inbox: HeldJob[] = []
   /** Workers that wait for a job. */
   readonly #idle: Worker[] = []
+  /** Failures that no successes have made up for yet. */
+  #recentFailures = 0
   #turn = 0
   #timer: Timer | null = null
   #isPumpDue = false
   #isRefreshing = false
   #isStopping = false
+  #isEnded = false
   #failure: Error | null = null
   /** Time at which a worker last asked for a job. */
   #lastAskedMs: number
@@ -67,6 +76,8 @@ export class JobSource {
   constructor(cluster: Cluster, options: JobQueueOptions) {
     this.#cluster = cluster
     this.#groupId = options.groupId
+    this.#lane = internalsOf(cluster).pool.openLane('jobs')
+    this.#starts = new StartOffsets(cluster, options.groupId)
     this.#pace = new Pace(cluster.clock)
     this.#lastAskedMs = cluster.clock.monotonicMs()
     this.#topics = new TopicWatch(cluster, options.topics, () => this.#member.topicsChanged())
@@ -77,12 +88,7 @@ export class JobSource {
 
   async #join(startAt: JobQueueOptions['startAt']): Promise<void> {
     await needShareGroups(this.#cluster)
-    if (startAt !== undefined) {
-      const group = { type: 'group', name: this.#groupId } as const
-      const [start] = await describeConfigs(this.#cluster, group, ['share.auto.offset.reset'])
-      if (start?.value !== startAt)
-        await alterConfigs(this.#cluster, group, { 'share.auto.offset.reset': startAt })
-    }
+    if (startAt !== undefined) await this.#starts.configure(startAt)
     await this.#member.run()
   }
 
@@ -100,7 +106,11 @@ export class JobSource {
   }
 
   /** Notes that a worker has finished a job, which shows how many jobs it needs. */
-  finished(): void {
+  finished(hasFailed: boolean): void {
+    this.#recentFailures = Math.min(
+      Math.max(0, this.#recentFailures + (hasFailed ? 1 : -1)),
+      maxRecentFailures,
+    )
     this.#pace.finished()
   }
 
@@ -111,9 +121,19 @@ export class JobSource {
     for (const job of this.#inbox.splice(0)) job.release()
   }
 
+  /** Releases the jobs whose handlers are still running, and aborts their signals. Returns their number. */
+  abandon(): number {
+    const running = [...this.#partitions.values()]
+      .flatMap(({ jobs }) => [...jobs.values()])
+      .filter(job => job.verdict === null)
+    for (const job of running) job.abandon()
+    return running.length
+  }
+
   /** Tells the brokers what became of the last jobs, and leaves the group. */
   async end(): Promise<void> {
     this.stop()
+    const restoring = this.#starts.close()
     for (const partition of this.#partitions.values()) partition.releaseAll()
     if (!this.#cluster.isClosed) {
       this.#interruptWaits()
@@ -121,7 +141,7 @@ export class JobSource {
       // The broker releases jobs without a session by itself.
       await Promise.all([...this.#leaders.values()].map(({ session }) => session.close().catch(() => {})))
     }
-    await this.#member.close()
+    await Promise.all([this.#member.close(), settlesWithin(this.#cluster.clock, restoring, leaveTimeoutMs)])
     this.#cleanUp()
   }
 
@@ -140,6 +160,10 @@ export class JobSource {
     this.#cluster.closing.removeEventListener('abort', this.#cleanUp)
     if (this.#cluster.isClosed) this.#fail(new KafkaError('the client is closed'))
     this.#isStopping = true
+    this.#isEnded = true
+    // No lock is renewed any more.
+    for (const { jobs } of this.#partitions.values()) for (const job of jobs.values()) job.lose()
+    internalsOf(this.#cluster).pool.closeLane(this.#lane)
     this.#topics.close()
     this.#timer?.cancel()
   }
@@ -150,14 +174,19 @@ export class JobSource {
     this.#onReported?.()
   }
 
-  #assign(assigned: readonly AssignedPartition[]): void {
+  async #assign(assigned: readonly AssignedPartition[]): Promise<void> {
+    const added = assigned.filter(
+      ({ topic, topicId, partition }) =>
+        partition >= this.#topics.firstCount(topic) && !this.#partitions.has(`${topicId} ${partition}`),
+    )
+    if (added.length > 0) await this.#starts.startAtFirstRecord(added)
     for (const partition of this.#partitions.values()) partition.isAssigned = false
-    for (const place of assigned) {
-      const key = `${place.topicId} ${place.partition}`
+    for (const one of assigned) {
+      const key = `${one.topicId} ${one.partition}`
       // A leader that waits does not know of the new partition, and another one may have to be asked.
       if (!this.#partitions.has(key)) this.#interruptWaits()
       const partition =
-        this.#partitions.get(key) ?? new SharedPartition(place, place.topicId, () => this.#pumpSoon())
+        this.#partitions.get(key) ?? new SharedPartition(one, one.topicId, () => this.#pumpSoon())
       partition.isAssigned = true
       this.#partitions.set(key, partition)
     }
@@ -185,7 +214,7 @@ export class JobSource {
 
   /** Sends a request to each leader that can take one, if there is a reason. */
   #pump(): void {
-    if (this.#cluster.isClosed) return
+    if (this.#isEnded) return
     const nowMs = this.#cluster.clock.monotonicMs()
     const byLeader = this.#byLeader(nowMs)
     const ready = [...byLeader.keys()].filter(({ isBusy, notBeforeMs }) => !isBusy && notBeforeMs <= nowMs)
@@ -211,7 +240,7 @@ export class JobSource {
     for (const [key, partition] of this.#partitions) {
       const id = this.#cluster.leaderOf(partition.topic, partition.partition)
       const leader = id === null ? null : this.#leader(id)
-      partition.tick(nowMs, leader?.session.canRenew ?? false)
+      this.#receive(partition.tick(nowMs, leader?.session.canRenew ?? false))
       const isGone = this.#cluster.known(partition.topic)?.topicId !== partition.topicId
       if (!partition.isAssigned && (partition.isDone || isGone)) this.#partitions.delete(key)
       else if (leader === null || isGone) this.#refresh()
@@ -224,10 +253,15 @@ export class JobSource {
   #leader(id: number): Leader {
     const known = this.#leaders.get(id)
     if (known !== undefined) return known
-    const session = new LeaderSession(this.#cluster, id, {
-      groupId: this.#groupId,
-      memberId: this.#member.id,
-    })
+    const session = new LeaderSession(
+      this.#cluster,
+      id,
+      {
+        groupId: this.#groupId,
+        memberId: this.#member.id,
+      },
+      this.#lane,
+    )
     const leader = {
       ...{ session, isBusy: false, isWaiting: false, asked: 0 },
       ...{ emptyAnswers: 0, notBeforeMs: 0, lastTurn: 0 },
@@ -246,7 +280,7 @@ export class JobSource {
     for (const partition of this.#partitions.values()) resting += partition.resting
     for (const leader of this.#leaders.values()) asked += leader.asked
     // After many failures, the cause may be the same for all jobs, and more attempts would only use them up.
-    if (resting > this.#idle.length) return 0
+    if (Math.min(resting, this.#recentFailures) > this.#idle.length) return 0
     return Math.max(0, this.#idle.length + this.#pace.ahead - this.#inbox.length - asked)
   }
 
@@ -356,6 +390,8 @@ export class JobSource {
   #nextDueMs(byLeader: ReadonlyMap<Leader, readonly SharedPartition[]>, nowMs: number): number {
     const starvingMs = this.#lastAskedMs + busyMs
     let dueMs = this.#idle.length > 0 || starvingMs <= nowMs ? Number.POSITIVE_INFINITY : starvingMs
+    // Locks also end while no leader is known or answers.
+    for (const { nextExpiryMs } of this.#partitions.values()) dueMs = Math.min(dueMs, nextExpiryMs)
     for (const [{ session, isBusy, notBeforeMs }, partitions] of byLeader) {
       const canReport = session.canRenew && !isBusy
       if (!isBusy && notBeforeMs > nowMs) dueMs = Math.min(dueMs, notBeforeMs)

@@ -2,10 +2,13 @@ import type { ReceivedRecord } from '../common/records.ts'
 import { type Verdict, verdict } from './acknowledgements.ts'
 
 /** A record of a queue, which only this program has until it says what became of it. */
-export interface Job extends ReceivedRecord {
+export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
   /** How often the queue has given out this job, including this time: 1 for a new one. */
   readonly deliveries: number
-  /** Aborted when another program may get this job, because no broker has renewed its lock in time. */
+  /**
+   * Aborted when another program may get this job, because no broker has renewed its lock in time, or `close` has timed out. A handler
+   * that uses it may then return early: the job is not accepted unless it has called `accept`.
+   */
   readonly signal: AbortSignal
   /** The work is done. A loop does this by itself for a job that was handled without an error. */
   readonly accept: () => void
@@ -34,11 +37,16 @@ export class HeldJob implements Job {
   renewAtMs = 0
   /** Time at which a failed job will be released. */
   releaseAtMs: number | null = null
+  /** Whether a failed job waits for another attempt in this program, instead of being released. */
+  retriesHere = false
+  wasRetriedHere = false
+  /** Whether the delay before its release may be cut short when the job holds up its partition. */
+  mayHurry = false
   verdict: Verdict | null = null
   /** Writes a dead letter when the program rejects the job. Resolves to whether that succeeded. */
-  bury: ((reason: unknown) => Promise<boolean>) | null = null
+  writeDeadLetter: ((reason: unknown) => Promise<boolean>) | null = null
   /** Resolves when the dead letter is written. */
-  buried: Promise<void> | null = null
+  deadLetterWritten: Promise<void> | null = null
   readonly #settle: (job: HeldJob, decision: Verdict) => void
   #end: AbortController | null = null
   #isLost = false
@@ -80,6 +88,40 @@ export class HeldJob implements Job {
     this.#end?.abort()
   }
 
+  /** The handler has returned. It may have given up because of its signal. */
+  finish(): void {
+    this.#decide(this.#end?.signal.aborted === true ? verdict.release : verdict.accept)
+  }
+
+  /** Gives up a job whose handler is still running. */
+  abandon(): void {
+    this.#end ??= new AbortController()
+    this.#end.abort()
+    this.#decide(verdict.release)
+  }
+
+  /** Prepares a failed job for another attempt under the same lock. */
+  retryHere(): void {
+    this.deliveries++
+    this.wasRetriedHere = true
+    this.retriesHere = false
+    this.verdict = null
+    this.releaseAtMs = null
+    this.#end = null
+  }
+
+  /** The same job with a decoded key and value. */
+  decodedAs(record: ReceivedRecord<unknown, unknown>): Job<unknown, unknown> {
+    const { deliveries, accept, release, reject } = this
+    const signalOf = () => this.signal
+    return {
+      ...{ ...record, deliveries, accept, release, reject },
+      get signal() {
+        return signalOf()
+      },
+    }
+  }
+
   /** The broker has locked the job for this program, at `fromMs` or a little later. */
   lock(fromMs: number, lockMs: number): void {
     this.#isLost = false
@@ -105,9 +147,9 @@ export class HeldJob implements Job {
 
   get reject(): (reason?: unknown) => void {
     return reason => {
-      if (this.bury === null || this.verdict !== null) return this.#decide(verdict.reject)
+      if (this.writeDeadLetter === null || this.verdict !== null) return this.#decide(verdict.reject)
       this.verdict = verdict.reject
-      this.buried = this.bury(reason).then(isWritten => {
+      this.deadLetterWritten = this.writeDeadLetter(reason).then(isWritten => {
         // With a dead letter, the job is done. The broker would write another one for a rejected job.
         this.#settle(this, isWritten ? verdict.accept : verdict.release)
       })

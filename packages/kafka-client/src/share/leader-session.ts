@@ -8,6 +8,7 @@ import {
   shareFetch,
 } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { Lane } from '../cluster/connection-pool.ts'
 import { logOf } from '../cluster/internals.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
 import { type Acknowledgement, batchesOf, verdict } from './acknowledgements.ts'
@@ -42,17 +43,17 @@ export class LeaderSession {
   readonly #brokerId: number
   readonly #member: { groupId: string; memberId: string }
   /** A separate connection, because the broker answers no other request of the same one while it waits for new records. */
-  readonly #lane: `jobs ${string}`
+  readonly #lane: Lane
   #epoch = opening
   #canRenew = false
   /** The partitions from which the broker takes records for this session. */
   #partitions: ReadonlySet<SharedPartition> = new Set()
 
-  constructor(cluster: Cluster, brokerId: number, member: { groupId: string; memberId: string }) {
+  constructor(cluster: Cluster, brokerId: number, member: { groupId: string; memberId: string }, lane: Lane) {
     this.#cluster = cluster
     this.#brokerId = brokerId
     this.#member = member
-    this.#lane = `jobs ${member.memberId}`
+    this.#lane = lane
   }
 
   /** Whether the broker takes reports. A `fetch` opens the session. */
@@ -138,8 +139,6 @@ export class LeaderSession {
     if (!this.isOpen) return
     this.#epoch = closing
     await this.#send(shareAcknowledge, new Map(), 0, { topics: [] })
-    const connection = await this.#cluster.connection(this.#brokerId, this.#lane)
-    connection.close()
   }
 
   /** Sends a request with the next epoch. After an error, the next one opens a new session. */
@@ -194,9 +193,10 @@ export class LeaderSession {
     else if (code === errorCode.INVALID_REQUEST && noRenewal.test(message ?? '')) {
       this.#canRenew = false
       partition.takeBack()
-    } else if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) this.#lament(partition, partition.refuseAll())
+    } else if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION)
+      this.#reportLost(partition, partition.refuseAll())
     else if (code === errorCode.INVALID_RECORD_STATE || code === errorCode.INVALID_REQUEST)
-      this.#lament(partition, partition.refuse())
+      this.#reportLost(partition, partition.refuse())
     else {
       partition.takeBack()
       return new ServerError(
@@ -207,7 +207,7 @@ export class LeaderSession {
     return null
   }
 
-  #lament(partition: SharedPartition, offsets: readonly number[]): void {
+  #reportLost(partition: SharedPartition, offsets: readonly number[]): void {
     for (const offset of offsets)
       logOf(this.#cluster).warn(
         new KafkaError(

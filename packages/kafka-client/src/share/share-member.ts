@@ -1,9 +1,11 @@
 import { errorCode, randomUuid, shareGroupHeartbeat } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
 import { switchedOff } from '../cluster/share-support.ts'
 import type { TopicWatch } from '../cluster/topic-watch.ts'
 import { ConnectionError, check, isRetriable, KafkaError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
+import { settlesWithin } from '../common/timeouts.ts'
 
 export interface AssignedPartition extends TopicPartition {
   topicId: string
@@ -34,7 +36,7 @@ export class ShareMember {
   readonly #groupId: string
   readonly #rackId: string | null
   readonly #topics: TopicWatch
-  readonly #onAssigned: (partitions: readonly AssignedPartition[]) => void
+  readonly #onAssigned: (partitions: readonly AssignedPartition[]) => void | Promise<void>
   #epoch = joining
   #intervalMs = hopefulMs
   #hopes = maxHopeful
@@ -54,7 +56,7 @@ export class ShareMember {
     cluster: Cluster,
     { groupId, rackId = null }: { groupId: string; rackId?: string | null | undefined },
     topics: TopicWatch,
-    onAssigned: (partitions: readonly AssignedPartition[]) => void,
+    onAssigned: (partitions: readonly AssignedPartition[]) => void | Promise<void>,
   ) {
     this.#cluster = cluster
     this.#groupId = groupId
@@ -87,10 +89,7 @@ export class ShareMember {
     this.#isClosed = true
     this.#wake?.()
     // If no broker answers, the group removes this member after the session timeout.
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = this.#cluster.clock.after(leaveTimeoutMs, resolve)
-    await Promise.race([this.#running?.catch(() => {}), promise])
-    timer.cancel()
+    if (this.#running !== null) await settlesWithin(this.#cluster.clock, this.#running, leaveTimeoutMs)
   }
 
   async #live(): Promise<void> {
@@ -109,6 +108,7 @@ export class ShareMember {
       } catch (error) {
         if (this.#isClosed) break
         if (!isRetriable(error)) throw error
+        logOf(this.#cluster).retrying(error as Error)
         await this.#wait(retryBackoffMs)
       }
     await this.#leave()
@@ -167,15 +167,15 @@ export class ShareMember {
       if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
       return list.map(partition => ({ topic, partition, topicId }))
     })
+    await this.#onAssigned(partitions)
     this.#target = null
-    this.#onAssigned(partitions)
   }
 
   /** The group has removed this member, which joins again. */
-  #lose(): void {
+  async #lose(): Promise<void> {
     this.#epoch = joining
     this.#target = null
-    this.#onAssigned([])
+    await this.#onAssigned([])
   }
 
   async #leave(): Promise<void> {

@@ -14,6 +14,12 @@ export interface Acquired {
 /** Most verdicts to remember that no broker has accepted. */
 const maxRemembered = 10_000
 /**
+ * Brokers deliver no job more than `group.share.partition.max.record.locks` (2,000) offsets after the first unfinished one. A failed job
+ * that is this far behind accepted ones is about to stall its partition, and the cause of its failure is evidently not a general one.
+ */
+const hurryAfterOffsets = 1_000
+
+/**
  * The jobs that this member has of one partition, and the verdicts that the partition's leader does not know yet.
  *
  * A lock can end although its job is finished: its leader was replaced, or the connection to it broke. The queue then gives out
@@ -33,6 +39,7 @@ export class SharedPartition implements TopicPartition {
   #maxPerReport = Number.POSITIVE_INFINITY
   readonly #remembered = new Map<number, Verdict>()
   #lockMs = 0
+  #lastAccepted = -1
   readonly #onNews: () => void
 
   constructor({ topic, partition }: TopicPartition, topicId: string, onNews: () => void) {
@@ -52,15 +59,29 @@ export class SharedPartition implements TopicPartition {
     return this.#news.length > 0
   }
 
-  /** Releases failed jobs whose pause is over, and gives up those whose lock has ended. */
-  tick(nowMs: number, canRenew: boolean): void {
+  /** Releases failed jobs whose backoff is over, and gives up those whose lock has ended. Returns those to retry in this program. */
+  tick(nowMs: number, canRenew: boolean): HeldJob[] {
+    const retries: HeldJob[] = []
     for (const job of this.jobs.values()) {
       if (job.lockedUntilMs <= nowMs) job.lose()
-      // Without renewal, a pause must end before the lock does.
-      const isOver =
-        job.releaseAtMs !== null && (job.releaseAtMs <= nowMs || (!canRenew && job.renewAtMs <= nowMs))
-      if (isOver) this.settle(job, verdict.release)
+      if (job.releaseAtMs === null) continue
+      const isHoldingUp = job.mayHurry && this.#lastAccepted - job.offset >= hurryAfterOffsets
+      // Without renewal, the backoff must end before the lock does.
+      if (job.releaseAtMs > nowMs && !isHoldingUp && (canRenew || job.renewAtMs > nowMs)) continue
+      if (job.retriesHere && !job.isLost) {
+        job.retryHere()
+        retries.push(job)
+      } else this.settle(job, verdict.release)
     }
+    return retries
+  }
+
+  /** Time at which the next lock ends unless it is renewed. */
+  get nextExpiryMs(): number {
+    let expiryMs = Number.POSITIVE_INFINITY
+    for (const { isLost, lockedUntilMs } of this.jobs.values())
+      if (!isLost) expiryMs = Math.min(expiryMs, lockedUntilMs)
+    return expiryMs
   }
 
   /** Number of failed jobs that wait for their release. */
@@ -89,6 +110,7 @@ export class SharedPartition implements TopicPartition {
   /** Takes the program's verdict about a job. */
   settle(job: HeldJob, decision: Verdict): void {
     this.jobs.delete(job.offset)
+    if (decision === verdict.accept) this.#lastAccepted = Math.max(this.#lastAccepted, job.offset)
     if (job.isLost) this.#remember(job.offset, decision)
     else this.#news.push({ first: job.offset, last: job.offset, verdict: decision })
     this.#onNews()

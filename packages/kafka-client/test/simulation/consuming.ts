@@ -16,6 +16,9 @@ const slackMs = 1_500
 /** Longer than a commit waits for a topic that may be deleted. */
 const maxPollIntervalMs = 8_000
 
+/** Longest time of a slow handler, in the seeds that have them. */
+const slowMs = 7_000
+
 interface Handling {
   by: string
   atMs: number
@@ -29,6 +32,8 @@ export class HandledRecords {
   /** The assignor and protocol of the group. */
   readonly terms: Pick<GroupConsumerOptions, 'assignor' | 'protocol'>
   readonly topics: readonly string[]
+  /** Whether handlers may take nearly `maxPollIntervalMs`, for which rebalances must wait. */
+  readonly hasSlowHandlers: boolean
   readonly #site: Site
   readonly #handled = new Map<string, Handling[]>()
 
@@ -42,6 +47,7 @@ export class HandledRecords {
     ])
     // A group that starts at the end skips the first records of a topic that is created while it has no running members.
     this.topics = topics.filter(name => this.startAt === 'earliest' || name !== fleetingTopic)
+    this.hasSlowHandlers = site.world.seed % 6 === 3
     this.#site = site
   }
 
@@ -76,6 +82,8 @@ export class HandledRecords {
   check(logs: readonly VisibleLog[], aborted: readonly string[]): void {
     const site = this.#site
     const { problems } = site
+    // No member can commit while a rebalance waits for slow handlers.
+    const commitMs = commitIntervalMs + slackMs + (this.hasSlowHandlers ? 3 * slowMs : 0)
     for (const { value, name } of this.#visible(logs))
       if (!this.#handled.has(value)) problems.push(`nobody handled ${value} in ${name}`)
     for (const value of aborted)
@@ -83,7 +91,7 @@ export class HandledRecords {
     for (const [value, handlings] of this.#handled)
       for (const [i, { by, atMs, receivedMs }] of handlings.slice(0, -1).entries()) {
         const again = handlings[i + 1]!
-        if (!site.hadTrouble(receivedMs, Math.min(atMs + commitIntervalMs + slackMs, again.atMs)))
+        if (!site.hadTrouble(receivedMs, Math.min(atMs + commitMs, again.atMs)))
           problems.push(
             `${value} was handled by ${by} at ${atMs.toFixed()} ms, and again by ${again.by} at ${again.atMs.toFixed()} ms`,
           )
@@ -122,7 +130,7 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
     maxPollIntervalMs,
     sessionTimeoutMs: 2_000,
     heartbeatMs: 300,
-    rebalanceTimeoutMs: 5_000,
+    ...(!handled.hasSlowHandlers && { rebalanceTimeoutMs: 5_000 }),
     onAssigned: partitions => void (partitions.length > 0 && site.note('partitions assigned')),
   })
   // Records that were handled since then are handled again if the program fails. `eachRecord` commits those that it has finished.
@@ -130,6 +138,15 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   const mishap = (name: string) => site.mishap(name, Math.min(polledAtMs, site.world.nowMs))
   const handle = async ({ value }: ReceivedRecord) => {
     if (chance.happens(0.05)) await process.pause(chance.between(1, 300))
+    if (
+      handled.hasSlowHandlers &&
+      polledAtMs === Number.POSITIVE_INFINITY &&
+      !site.isRecovered &&
+      chance.happens(0.03)
+    ) {
+      site.note('handler is slow')
+      await process.pause(chance.between(1_000, slowMs))
+    }
     if (chance.happens(0.002)) {
       mishap('handler failed')
       throw new HandlerError()
@@ -143,7 +160,7 @@ async function consume(process: Process, cluster: Cluster, handled: HandledRecor
   }
   if (chance.happens(0.5)) {
     void process.stopping.then(() => consumer.close())
-    return await consumer.eachRecord(handle, { retries: chance.pick([0, 20]), retryPauseMs: 50 })
+    return await consumer.eachRecord(handle, { retries: chance.pick([0, 20]), retryBackoffMs: 50 })
   }
   while (!process.isStopping) {
     const records = await poll(process, consumer)

@@ -32,7 +32,7 @@ export const copying: Program = async process => {
       if (chance.happens(0.5)) await sent
       else sent.catch(() => {})
     },
-    { exactlyOnce: producer, retries: 20, retryPauseMs: 50 },
+    { exactlyOnce: producer, retries: 20, retryBackoffMs: 50 },
   )
 }
 

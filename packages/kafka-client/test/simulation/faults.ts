@@ -17,6 +17,8 @@ export interface Scene {
   readonly rivals: readonly Host[]
   /** Programs that copy records, exactly once. */
   readonly copiers: readonly Host[]
+  /** Programs with several readers on one `Cluster`. */
+  readonly followers: readonly Host[]
   readonly admin: Cluster
 }
 
@@ -123,11 +125,15 @@ const faults: Readonly<Record<string, (scene: Scene) => void>> = {
     const brokers = cluster.brokers.map(({ host }) => host)
     world.partition([anyProgram(scene).address], brokers, world.chance.happens(0.3))
   },
+  'follower lags': ({ site: { world, cluster } }) => {
+    const [one, ...others] = cluster.brokers.map(({ host }) => host)
+    world.partition([one!], others, false)
+  },
   ...brokerFaults,
 }
 
-function anyProgram({ site, producers, rivals, members, copiers }: Scene): Host {
-  return site.world.chance.pick([...producers, ...rivals, ...members, ...copiers])
+function anyProgram({ site, producers, rivals, members, copiers, followers }: Scene): Host {
+  return site.world.chance.pick([...producers, ...rivals, ...members, ...copiers, ...followers])
 }
 
 /** Kills a program, and starts it again. */

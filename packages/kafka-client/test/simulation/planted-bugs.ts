@@ -19,7 +19,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     const timeMs`,
     also: [
       {
-        file: `${client}/producer/producer.ts`,
+        file: `${client}/producer/outgoing.ts`,
         right: '    checkRecord(key, value, timestampMs, headers)\n',
         wrong: '',
       },
@@ -111,6 +111,16 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     right: 'if (this.#transact !== null) return this.#transact()',
     wrong: '',
   },
+  'skips records after the log was truncated': {
+    file: `${client}/consumer/partition-reader.ts`,
+    right: 'if (commonEnd < reading.position) this.#rewind(reading, commonEnd)',
+    wrong: '',
+  },
+  'commits offsets without their leader epoch': {
+    file: `${client}/cluster/group-offsets.ts`,
+    right: 'committedLeaderEpoch: lastEpoch,',
+    wrong: '',
+  },
   'gives up when a broker is away': {
     file: `${client}/cluster/cluster.ts`,
     right: 'throw new ConnectionError(`broker',
@@ -129,8 +139,8 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     also: [
       {
         file: `${client}/cluster/group-offsets.ts`,
-        right: 'a => a.topics[0]?.partitions[0]?.errorCode ?? 0,\n  )',
-        wrong: 'a => a.topics[0]?.partitions[0]?.errorCode ?? 0,\n    { retryForMs: 0 },\n  )',
+        right: '      firstCommitError,\n',
+        wrong: '      firstCommitError,\n      { retryForMs: 0 },\n',
       },
     ],
   },

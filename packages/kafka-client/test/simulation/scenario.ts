@@ -3,15 +3,17 @@ import { subscribe } from 'node:diagnostics_channel'
 import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
-import { recoveryMs } from '../../../test-support/src/simulation/site.ts'
+import { Site as AnySite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
 import { createTopics } from '../../src/index.ts'
 import { consuming, HandledRecords } from './consuming.ts'
 import { copying, wrongCopies } from './copying.ts'
 import { disturb, killMembers, restart, type Scene } from './faults.ts'
+import { FollowedRecords } from './following.ts'
 import { logsOf } from './logs.ts'
 import { narrowTopic, producing, SentRecords } from './producing.ts'
 import { copiesTopic, Site, topics } from './site.ts'
 import { Transactions, transacting } from './transacting.ts'
+import { truncate, uncleanTopic } from './truncating.ts'
 
 // Faults cause warnings, which would otherwise go to stderr.
 subscribe('vivarium:kafka-client:warning', () => {})
@@ -28,25 +30,31 @@ interface Books {
   sent: SentRecords
   transactions: Transactions
   handled: HandledRecords
+  followed: FollowedRecords
 }
 
 /**
  * Simulates programs that use the client. They write, also in transactions, and read as members of a group, while members start
  * and stop, topics grow and, in most seeds, random faults occur. Then all faults end, and the logs and the handled records are
- * checked.
+ * checked. Every tenth seed has unclean elections instead, which lose acknowledged records.
  */
 export async function live(seed: number): Promise<Outcome> {
   const world = new World(seed)
   const { chance } = world
+  if (seed % 10 === 8) {
+    const site = new AnySite(world, [uncleanTopic])
+    return outcomeOf(site, () => truncate(site))
+  }
   const site = new Site(world)
   const books = {
     sent: new SentRecords(site),
     transactions: new Transactions(),
     handled: new HandledRecords(site),
+    followed: new FollowedRecords(),
   }
   // Without faults before the end, no record may be handled twice.
   const isCalm = seed % 3 === 0
-  try {
+  return outcomeOf(site, async () => {
     const scene = await begin(site, books)
     for (let round = chance.between(3, 8); round > 0; round--) {
       await world.pass(chance.between(1, 1_000))
@@ -56,17 +64,27 @@ export async function live(seed: number): Promise<Outcome> {
     await site.recover()
     await world.pass(1_500)
     await finish(scene, books)
+    return books.sent.acknowledged
+  })
+}
+
+/** `run` returns the number of acknowledged records. */
+async function outcomeOf(site: AnySite, run: () => Promise<number>): Promise<Outcome> {
+  try {
+    const acknowledged = await run()
     assert.deepEqual(site.problems, [])
+    return { steps: site.world.steps, events: site.events, acknowledged }
   } catch (error) {
     if (process.env.LOGS !== undefined) site.tell()
     const [problem = ''] = site.problems
-    throw new Error(`replay with SEED=${seed} (LOGS=1 shows what happened) ${problem}`, { cause: error })
+    throw new Error(`replay with SEED=${site.world.seed} (LOGS=1 shows what happened) ${problem}`, {
+      cause: error,
+    })
   }
-  return { steps: world.steps, events: site.events, acknowledged: books.sent.acknowledged }
 }
 
 /** Starts brokers and programs. */
-async function begin(site: Site, { sent, transactions, handled }: Books): Promise<Scene> {
+async function begin(site: Site, { sent, transactions, handled, followed }: Books): Promise<Scene> {
   const { world, cluster } = site
   await start(cluster)
   const admin = new Process('admin', '10.0.5.1', site).connect()
@@ -83,18 +101,19 @@ async function begin(site: Site, { sent, transactions, handled }: Books): Promis
   const rivals = hosts('t', 2, transacting(sent, transactions))
   const members = hosts('m', 3, consuming(handled))
   const copiers = hosts('c', world.seed % 4 === 1 ? 2 : 0, copying)
+  const followers = hosts('f', world.seed % 4 === 2 ? 1 : 0, followed.program)
   members[0]!.start()
   // A group that starts at the end need not read records that were written before it started.
   await world.until('the group reads', 10_000, () => site.events.has('partitions assigned'))
   await world.pass(300)
   // The next member must find the start of this one, although the group has read nothing yet.
   if (world.seed % 8 === 3) restart(members[0]!)
-  for (const host of [...producers, rivals[0]!, ...copiers]) host.start()
-  return { site, producers, rivals, members, copiers, admin }
+  for (const host of [...producers, rivals[0]!, ...copiers, ...followers]) host.start()
+  return { site, producers, rivals, members, copiers, followers, admin }
 }
 
 /** Lets the programs finish their work, and checks it. */
-async function finish(scene: Scene, { sent, transactions, handled }: Books): Promise<void> {
+async function finish(scene: Scene, { sent, transactions, handled, followed }: Books): Promise<void> {
   const { site, members } = scene
   const { world } = site
   const writers = [...scene.producers, ...scene.rivals]
@@ -114,6 +133,15 @@ async function finish(scene: Scene, { sent, transactions, handled }: Books): Pro
   await world.until('all records are handled', recoveryMs, handled.completionOf(logs)).catch(() => {})
   await ended(site, members)
   handled.check(logs, aborted)
+  if (scene.followers.length > 0) await checkFollowers(scene, followed)
+}
+
+async function checkFollowers({ site, followers }: Scene, followed: FollowedRecords): Promise<void> {
+  for (const deadlineMs = site.world.nowMs + recoveryMs; ; await site.world.pass(500)) {
+    const differences = followed.differences((await logsOf(site)).logs)
+    if (differences.length === 0) return ended(site, followers)
+    if (site.world.nowMs > deadlineMs) return void site.problems.push(...differences)
+  }
 }
 
 /** Waits until every record is copied. */

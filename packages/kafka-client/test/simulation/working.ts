@@ -40,7 +40,7 @@ function working({ begun, finished }: Ledger): Program {
         }
         finished.add(name)
       },
-      { concurrency: chance.between(1, 5), retryPauseMs: 20 },
+      { concurrency: chance.between(1, 5), retryBackoffMs: 20 },
     )
   }
 }

@@ -215,7 +215,7 @@ async function readAsMember(
   const startAt = settings.start === earliest ? 'earliest' : 'latest'
   const consumer = new GroupConsumer(cluster, { groupId, topics, startAt, isReadCommitted, commits })
   const timer = setInterval(() => {
-    consumer.commit().catch(error => io.stderr.write(`WARN ${error.message}\n`))
+    if (commits) consumer.commit().catch(error => io.stderr.write(`WARN ${error.message}\n`))
   }, commitIntervalMs)
   try {
     while (!printing.isOver) {

@@ -1,5 +1,5 @@
+import type { Holding } from '../../cluster/consumer-protocol.ts'
 import type { TopicPartition } from '../../common/records.ts'
-import type { Holding } from './subscription.ts'
 
 export interface Candidate extends Holding {
   topics: readonly string[]
@@ -31,6 +31,25 @@ export const range: Assignor = {
       for (const [i, id] of ids.entries()) {
         const share = Math.floor(count / ids.length) + (i < count % ids.length ? 1 : 0)
         for (let j = 0; j < share; j++) shares.get(id)!.push({ topic, partition: next++ })
+      }
+    }
+    return shares
+  },
+}
+
+/** Apache's RoundRobinAssignor: deals out the partitions of all topics in turn, skipping members that do not read a topic. */
+export const roundRobin: Assignor = {
+  name: 'roundrobin',
+  isCooperative: false,
+  assign(members, partitionCounts) {
+    const ids = [...members.keys()].sort()
+    const shares = new Map<string, TopicPartition[]>(ids.map(id => [id, []]))
+    let turn = 0
+    for (const [topic, list] of [...subscribersOf(members)].sort(([a], [b]) => (a < b ? -1 : 1))) {
+      const subscribers = new Set(list)
+      for (let partition = 0; partition < (partitionCounts.get(topic) ?? 0); partition++) {
+        while (!subscribers.has(ids[turn % ids.length]!)) turn++
+        shares.get(ids[turn++ % ids.length]!)!.push({ topic, partition })
       }
     }
     return shares
@@ -74,7 +93,9 @@ export const cooperativeSticky: Assignor = {
   },
 }
 
-export const assignors = { range, 'cooperative-sticky': cooperativeSticky } as const
+export const assignors = { range, 'cooperative-sticky': cooperativeSticky, roundrobin: roundRobin } as const
+
+export type AssignorName = keyof typeof assignors
 
 /** The members that read each topic, in the order of their ids. */
 function subscribersOf(members: ReadonlyMap<string, Candidate>): Map<string, string[]> {
@@ -96,15 +117,17 @@ function ownersOf(
   partitionCounts: ReadonlyMap<string, number>,
 ): Map<string, TopicPartition & { id: string }> {
   const claims = new Map<string, TopicPartition & { id: string; generationId: number; isDisputed: boolean }>()
-  for (const [id, { owned, generationId, topics }] of members)
+  for (const [id, { owned, generationId, topics }] of members) {
+    const subscribed = new Set(topics)
     for (const { topic, partition } of owned) {
-      if (partition >= (partitionCounts.get(topic) ?? 0) || !topics.includes(topic)) continue
+      if (partition >= (partitionCounts.get(topic) ?? 0) || !subscribed.has(topic)) continue
       const key = `${topic} ${partition}`
       const other = claims.get(key)
       if (other === undefined || other.generationId < generationId)
         claims.set(key, { id, topic, partition, generationId, isDisputed: false })
       else if (other.generationId === generationId) other.isDisputed = true
     }
+  }
   return new Map(
     [...claims]
       .filter(([, { isDisputed }]) => !isDisputed)

@@ -1,7 +1,4 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { GroupReader, Member } from '../group-reader.ts'
-import { assignors } from './assignors.ts'
-import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
 import {
   decodeAssignment,
   decodeHolding,
@@ -10,9 +7,10 @@ import {
   encodeCooperativeSubscription,
   encodeSubscription,
   missing,
-} from './subscription.ts'
-
-export type AssignorName = keyof typeof assignors
+} from '../../cluster/consumer-protocol.ts'
+import type { GroupReader, Member } from '../group-reader.ts'
+import { type AssignorName, assignors } from './assignors.ts'
+import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
 
 /** Makes a reader a member of a classic group, whose leading member assigns the partitions. */
 export function joinClassicGroup(
@@ -20,11 +18,8 @@ export function joinClassicGroup(
   reader: GroupReader,
   options: GroupMemberOptions & { assignor?: AssignorName },
 ): Member {
-  // A group can change its assignor while it runs, because every member also offers the other one.
-  const offered =
-    options.assignor === 'cooperative-sticky'
-      ? [assignors['cooperative-sticky'], assignors.range]
-      : [assignors.range]
+  // A group can change its assignor while it runs, because every member also offers the default one.
+  const offered = [...new Set([assignors[options.assignor ?? 'range'], assignors.range])]
   let isCooperative = false
   let generationId = -1
   const member = new ClassicMember(

@@ -2,7 +2,7 @@ import { heartbeat, joinGroup, leaveGroup, syncGroup } from '@vivarium/kafka-pro
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Lane } from '../../cluster/connection-pool.ts'
-import { internalsOf } from '../../cluster/internals.ts'
+import { internalsOf, logOf } from '../../cluster/internals.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
 import { ClassicMembership, type ClassicStep } from './classic-membership.ts'
@@ -12,7 +12,7 @@ export interface GroupMemberOptions {
   groupId: string
   /** Time without heartbeats after which the group removes a member. */
   sessionTimeoutMs?: number
-  /** Longest time that a rebalance waits for members to finish their work. */
+  /** Longest time that a rebalance waits for members. A consumer derives it from `maxPollIntervalMs`. */
   rebalanceTimeoutMs?: number
   heartbeatMs?: number
   /** A fixed name for this member. If it restarts within the session timeout, it keeps its assignment (KIP-345). */
@@ -38,6 +38,8 @@ export interface ClassicWork {
 
 const protocolType = 'consumer'
 const retryBackoffMs = 200
+/** A rebalance may take minutes. A join is sent again after this time, in case the coordinator's machine has vanished. */
+const maxJoinWaitMs = 60_000
 
 /** Maintains the membership in a classic group: joins, sends heartbeats, and joins again for each rebalance. */
 export class ClassicMember {
@@ -131,6 +133,7 @@ export class ClassicMember {
       } catch (error) {
         if (this.#isClosed) break
         if (!isRetriable(error)) throw error
+        logOf(this.#cluster).retrying(error as Error)
         await this.#cluster.pause(retryBackoffMs)
       }
     }
@@ -168,7 +171,10 @@ export class ClassicMember {
   async #join(): Promise<{ assignment: Buffer; assignor: string } | null> {
     const { groupId, sessionTimeoutMs, rebalanceTimeoutMs, groupInstanceId } = this.#options
     const protocols = await this.#work.protocols()
-    const waiting = { lane: this.#lane, timeoutMs: rebalanceTimeoutMs + this.#cluster.requestTimeoutMs }
+    const waiting = {
+      lane: this.#lane,
+      timeoutMs: Math.min(rebalanceTimeoutMs, maxJoinWaitMs) + this.#cluster.requestTimeoutMs,
+    }
     const joined = await this.#cluster.coordinator(
       'group',
       groupId,
@@ -310,6 +316,7 @@ class Heartbeats {
       }
       // The coordinator does not answer. Only it can assign the partitions to others, so this member keeps them until it is
       // told otherwise.
+      logOf(this.#cluster).retrying(error as Error)
     }
     this.#beatLater()
   }

@@ -1,10 +1,11 @@
 import { consumerGroupHeartbeat, errorCode, randomUuid } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { missing } from '../../cluster/consumer-protocol.ts'
+import { logOf } from '../../cluster/internals.ts'
 import { ConnectionError, check, isRetriable, KafkaError } from '../../common/errors.ts'
 import type { Membership, TopicPartition } from '../../common/records.ts'
 import type { GroupReader, Member } from '../group-reader.ts'
 import { untilLeft } from './leave-group.ts'
-import { missing } from './subscription.ts'
 
 type Assigned = readonly { topicId: string; partitions: readonly number[] }[]
 
@@ -17,7 +18,7 @@ const firstIntervalMs = 1_000
 const retryBackoffMs = 200
 
 /**
- * A member of a group of the new kind (KIP-848). The coordinator assigns the partitions, and moves each one separately: another
+ * A member of a group with the consumer protocol (KIP-848). The coordinator assigns the partitions, and moves each one separately: another
  * member gets it only after this one has given it up.
  */
 export class ConsumerMember implements Member {
@@ -85,7 +86,7 @@ export class ConsumerMember implements Member {
     await this.#reader.release()
     this.#isClosed = true
     this.#wake?.()
-    // The last commit has had its time, so only the goodbye is left.
+    // The last commit has had its time, so it only has to leave.
     await untilLeft(this.#cluster, this.#running, false)
   }
 
@@ -107,6 +108,7 @@ export class ConsumerMember implements Member {
       } catch (error) {
         if (this.#isClosed) break
         if (!isRetriable(error)) throw error
+        logOf(this.#cluster).retrying(error as Error)
         // The coordinator may have answered with new partitions.
         this.#mustTell = { topics: true, owned: true }
         await this.#cluster.pause(retryBackoffMs)
@@ -127,12 +129,7 @@ export class ConsumerMember implements Member {
   }
 
   async #beat(): Promise<void> {
-    const {
-      groupId,
-      groupInstanceId = null,
-      rackId = null,
-      rebalanceTimeoutMs = 60_000,
-    } = this.#reader.options
+    const { groupId, groupInstanceId = null, rackId = null, rebalanceTimeoutMs } = this.#reader.options
     const topics = await this.#reader.topics.names()
     const isJoining = this.#epoch === joining
     const tell = this.#mustTell
@@ -244,6 +241,6 @@ export class ConsumerMember implements Member {
 
 function unsupported(): KafkaError {
   return new KafkaError(
-    "these brokers lack groups of the new kind; leave out `protocol: 'consumer'` to join a classic group",
+    "these brokers lack the consumer protocol (KIP-848); leave out `protocol: 'consumer'` to join a classic group",
   )
 }

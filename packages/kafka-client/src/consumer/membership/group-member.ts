@@ -1,6 +1,4 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import type { Membership } from '../../common/records.ts'
-import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
 import {
   type Assignment,
   decodeAssignment,
@@ -8,7 +6,9 @@ import {
   encodeAssignment,
   encodeSubscription,
   type Subscription,
-} from './subscription.ts'
+} from '../../cluster/consumer-protocol.ts'
+import type { Membership } from '../../common/records.ts'
+import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
 
 /** The callbacks of a group member. */
 export interface GroupRole {

@@ -1,8 +1,14 @@
+import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../cluster/cluster.ts'
+import { logOf } from '../../cluster/internals.ts'
+import { diagnostics } from '../../common/diagnostics.ts'
 import { KafkaError, ServerError } from '../../common/errors.ts'
-import type { ReceivedRecord } from '../../common/records.ts'
-import { Producer } from '../../producer/producer.ts'
+import type { OutgoingRecord, ReceivedRecord } from '../../common/records.ts'
+import { Producer, senderOf } from '../../producer/producer.ts'
 import type { TransactionalProducer } from '../../producer/transactional-producer.ts'
+
+/** Longer error messages are cut. */
+const maxMessageLength = 2_000
 
 /** Writes records that a program cannot process to a separate topic. The headers are named as in KIP-1191. */
 export class DeadLetters {
@@ -11,6 +17,8 @@ export class DeadLetters {
   readonly #groupId: string
   readonly #producer: Producer
   readonly #isShared: boolean
+  /** Records that the topic has refused as too large. */
+  readonly #oversized = new Set<string>()
 
   /** With a `producer`, dead letters are part of its transactions. */
   constructor(cluster: Cluster, topic: string, groupId: string, producer: TransactionalProducer | null) {
@@ -19,6 +27,8 @@ export class DeadLetters {
     this.#groupId = groupId
     this.#producer = producer ?? new Producer(cluster)
     this.#isShared = producer !== null
+    // A record may have fitted into its own topic only because it was compressed.
+    senderOf(this.#producer).compressedTopics.add(topic)
   }
 
   /** Checks that the topic exists, so that a missing one is noticed before the first dead letter. */
@@ -27,29 +37,65 @@ export class DeadLetters {
       await this.#cluster.topic(this.#topic)
     } catch (error) {
       if (!(error instanceof ServerError)) throw error
+      if (error.code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw error
       throw new KafkaError(`no topic '${this.#topic}' for dead letters: create it first`, { cause: error })
     }
   }
 
+  /** A record that is too large for the topic even when compressed is replaced by its headers, which say where it is. */
   async add(record: ReceivedRecord, error: Error, attempts: number): Promise<void> {
-    const { topic, partition, offset, key, value, timestampMs, headers } = record
-    const facts = {
+    const { topic, partition, offset } = record
+    const name = `${topic}-${partition} at offset ${offset}`
+    const isOversized = this.#oversized.has(name)
+    try {
+      await this.#producer.send([this.#letterOf(record, error, attempts, isOversized)])
+    } catch (problem) {
+      if (isOversized || !isTooLarge(problem)) throw problem
+      this.#oversized.add(name)
+      if (!this.#isShared) return this.add(record, error, attempts)
+      // The refusal has spoilt the transaction, so the next one writes the shorter letter.
+      throw new KafkaError(`the dead letter of ${name} is too large`, { isRetriable: true, cause: problem })
+    }
+    this.#oversized.delete(name)
+    const { clientId } = this.#cluster
+    diagnostics.deadLetter.publish({
+      clientId,
+      groupId: this.#groupId,
       topic,
       partition,
       offset,
-      group: this.#groupId,
-      'delivery.count': attempts,
-      message: error.message,
-    }
-    const reasons = Object.entries(facts).map(
-      ([name, fact]) => [`__dlq.errors.${name}`, Buffer.from(`${fact}`)] as const,
+      deadLetterTopic: this.#topic,
+      error,
+    })
+    const omission = isOversized ? ', without its content, which is too large for that topic' : ''
+    logOf(this.#cluster).warn(
+      new KafkaError(
+        `group ${this.#groupId}: the record of ${name} went to the dead-letter topic ${this.#topic}${omission}: ${error.message}`,
+        { cause: error },
+      ),
     )
-    await this.#producer.send([
-      { topic: this.#topic, key, value, timestampMs, headers: [...headers, ...reasons] },
-    ])
+  }
+
+  #letterOf(record: ReceivedRecord, error: Error, attempts: number, isOversized: boolean): OutgoingRecord {
+    const { topic, partition, offset, key, value, timestampMs, headers } = record
+    const facts = {
+      ...{ topic, partition, offset, group: this.#groupId },
+      'delivery.count': attempts,
+      message: `${error.message}`.slice(0, maxMessageLength),
+      ...(isOversized && { 'content.omitted': true }),
+    }
+    const reasons = Object.entries(facts).map(([name, fact]) => [`__dlq.errors.${name}`, `${fact}`] as const)
+    return isOversized
+      ? { topic: this.#topic, value: null, timestampMs, headers: reasons }
+      : { topic: this.#topic, key, value, timestampMs, headers: [...headers, ...reasons] }
   }
 
   async close(): Promise<void> {
     if (!this.#isShared) await this.#producer.close()
   }
+}
+
+function isTooLarge(error: unknown): boolean {
+  const codes: readonly number[] = [errorCode.MESSAGE_TOO_LARGE, errorCode.RECORD_LIST_TOO_LARGE]
+  return error instanceof ServerError && codes.includes(error.code)
 }

@@ -2,10 +2,17 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { logOf } from '../../cluster/internals.ts'
-import { isRetriable, ServerError } from '../../common/errors.ts'
-import { CommittedError, type TransactionalProducer } from '../../producer/transactional-producer.ts'
+import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
+import type { ReceivedRecord } from '../../common/records.ts'
+import type { TransactionState } from '../../producer/transaction-state.ts'
+import {
+  CommittedError,
+  isFencing,
+  type TransactionalProducer,
+  transactionStateOf,
+} from '../../producer/transactional-producer.ts'
 import type { GroupReader } from '../group-reader.ts'
-import type { Position } from '../progress/positions.ts'
+import { offsetAt, type Position } from '../progress/positions.ts'
 
 /** Stands for no error, because programs can throw any value. */
 const none = Symbol('no error')
@@ -28,6 +35,19 @@ const overtaken: ReadonlySet<number> = new Set([
   errorCode.TRANSACTION_ABORTABLE,
 ])
 
+/** A transaction also needs time for its commit. */
+const shareOfTimeout = 0.9
+
+/** The loop's part in the outcome of transactions. */
+export interface TransactionListener {
+  /** The records of a partition before `next` are committed. */
+  committed(position: Position, next: number): void
+  /** Processing these records took so long that their transaction has failed. */
+  timedOut(records: readonly ReceivedRecord[], error: Error): void
+  /** No further transaction is possible. */
+  fail(error: Error): void
+}
+
 /**
  * Divides the work of a loop into transactions. Each contains the records that the program has sent, and the offsets of those
  * that it has processed. After an error the transaction is aborted, and the reader returns to the committed offsets.
@@ -36,7 +56,11 @@ export class ExactlyOnce {
   readonly #cluster: Cluster
   readonly #reader: GroupReader
   readonly #producer: TransactionalProducer
-  readonly #fail: (error: Error) => void
+  readonly #state: TransactionState
+  readonly #listener: TransactionListener
+  /** Work in the open transaction that has used up its timeout. */
+  readonly #slow: { records: readonly ReceivedRecord[]; durationMs: number }[] = []
+  #isAbandoned = false
   /** The offsets after the records that were processed in the open transaction. */
   readonly #processed = new Map<Position, number>()
   #running = 0
@@ -48,20 +72,21 @@ export class ExactlyOnce {
   /** Settles when the open transaction has ended. No new work may begin until then. */
   ending: Promise<void> | null = null
 
-  /** `fail` is called with an error after which no further transaction is possible. */
   constructor(
     cluster: Cluster,
     reader: GroupReader,
     producer: TransactionalProducer,
-    fail: (error: Error) => void,
+    listener: TransactionListener,
   ) {
-    this.#fail = fail
+    this.#listener = listener
+    this.#state = transactionStateOf(producer)
     this.#cluster = cluster
     this.#reader = reader
     this.#producer = producer
   }
 
   async start(): Promise<void> {
+    this.#state.isDrivenByConsumer = true
     await this.#reader.transact(() => this.#commitRest())
     await this.#producer.start()
   }
@@ -75,7 +100,13 @@ export class ExactlyOnce {
   }
 
   /** Runs a piece of work as part of the open transaction. Must not be called while the transaction ends. */
-  async include(work: () => unknown, position: Position, next: number): Promise<void> {
+  async include(
+    work: () => unknown,
+    records: readonly ReceivedRecord[],
+    position: Position,
+    next: number,
+  ): Promise<void> {
+    const startMs = this.#cluster.clock.monotonicMs()
     this.#running++
     this.#timer ??= this.#cluster.clock.after(intervalMs, () => void this.end())
     try {
@@ -85,6 +116,8 @@ export class ExactlyOnce {
       if (this.#error === none) this.#error = error
       throw error
     } finally {
+      const durationMs = this.#cluster.clock.monotonicMs() - startMs
+      if (durationMs > this.#state.timeoutMs * shareOfTimeout) this.#slow.push({ records, durationMs })
       if (--this.#running === 0) this.#idle?.()
     }
   }
@@ -100,10 +133,21 @@ export class ExactlyOnce {
     this.#isStopping = true
   }
 
+  /** Stops waiting for running work. Its transaction is aborted, and no later one is committed. */
+  abandon(): void {
+    this.#isAbandoned = true
+    this.#idle?.()
+  }
+
+  /** The loop has ended, so the program may use the producer for transactions of its own. */
+  detach(): void {
+    this.#state.isDrivenByConsumer = false
+  }
+
   /** Ends the open transaction. */
   end(): Promise<void> {
     this.ending ??= this.#end()
-      .catch(this.#fail)
+      .catch(error => this.#listener.fail(error))
       .finally(() => {
         this.ending = null
       })
@@ -111,15 +155,18 @@ export class ExactlyOnce {
   }
 
   async #end(): Promise<void> {
-    if (this.#running > 0)
+    if (this.#running > 0 && !this.#isAbandoned)
       await new Promise<void>(resolve => {
         this.#idle = resolve
       })
     this.#idle = null
     this.#timer?.cancel()
     this.#timer = null
+    const slow = this.#slow.splice(0)
+    // The loop counts a handler's own errors.
+    const isCounted = this.#error !== none && !canGoOn(this.#error)
     let problem: unknown = null
-    if (this.#error === none)
+    if (this.#error === none && !this.#isAbandoned)
       try {
         return await this.#commit()
       } catch (error) {
@@ -129,9 +176,19 @@ export class ExactlyOnce {
     await this.#insist(() => this.#abort())
     this.#error = none
     this.#processed.clear()
+    if (!isCounted && !this.#isAbandoned)
+      for (const { records, durationMs } of slow)
+        this.#listener.timedOut(records, this.#timeoutOf(durationMs))
     // The commit may have reached the brokers although it failed here.
     await this.#insist(() => this.#reader.startOver())
-    if (problem !== null && !canGoOn(problem)) throw problem
+    // Brokers report a timeout like a rival producer. The abort has shown that there is none.
+    if (problem !== null && !canGoOn(problem) && !(slow.length > 0 && isFencing(problem))) throw problem
+  }
+
+  #timeoutOf(durationMs: number): KafkaError {
+    return new KafkaError(
+      `the handler took ${Math.round(durationMs)} ms, but transactionTimeoutMs is ${this.#state.timeoutMs}; raise it`,
+    )
   }
 
   async #abort(): Promise<void> {
@@ -143,7 +200,7 @@ export class ExactlyOnce {
     }
   }
 
-  /** Repeats work until the brokers are available again. */
+  /** Retries work until the brokers are available again. */
   async #insist(work: () => Promise<void>): Promise<void> {
     for (;;)
       try {
@@ -164,22 +221,25 @@ export class ExactlyOnce {
         errorCode.ILLEGAL_GENERATION,
         `committing a transaction of group ${this.#reader.options.groupId}`,
       )
-    const offsets = [...progress].map(([{ topic, partition, metadata }, offset]) => ({
-      topic,
-      partition,
-      offset,
-      metadata,
-    }))
+    const offsets = [...progress].map(([position, offset]) => offsetAt(position, offset))
     const names = new Set(offsets.map(({ topic, partition }) => `${topic} ${partition}`))
     const rest = this.#reader.uncommitted.filter(
       position => !names.has(`${position.topic} ${position.partition}`),
     )
-    await this.#producer.sendOffsets([...offsets, ...rest], membership)
-    await this.#producer.commit()
+    const all = [...offsets, ...rest]
+    try {
+      await this.#producer.sendOffsets(all, membership)
+      await this.#producer.commit()
+    } catch (error) {
+      this.#reader.events.committed(all, error as Error)
+      throw error
+    }
+    this.#reader.events.committed(all, null)
     this.#reader.positions.committed(rest)
     for (const [position, next] of progress) {
       latest(position).committed = next
       this.#reader.finish(position, next)
+      this.#listener.committed(position, next)
     }
     this.#processed.clear()
   }

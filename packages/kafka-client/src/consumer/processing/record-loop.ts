@@ -1,45 +1,22 @@
 import type { Cluster } from '../../cluster/cluster.ts'
-import { KafkaError } from '../../common/errors.ts'
+import { logOf } from '../../cluster/internals.ts'
+import { diagnostics, traceProcess } from '../../common/diagnostics.ts'
+import { asError, isRetriable, KafkaError } from '../../common/errors.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
-import type { TransactionalProducer } from '../../producer/transactional-producer.ts'
+import { defaultMaxPollIntervalMs } from '../consumer-options.ts'
 import type { GroupReader } from '../group-reader.ts'
 import type { Batch } from '../inbox.ts'
+import { hangs, type Work } from '../poll-watchdog.ts'
 import type { Position } from '../progress/positions.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { ExactlyOnce } from './exactly-once.ts'
 import { Failures, type Prospect } from './failures.ts'
+import type { Attempt, ProcessingOptions } from './options.ts'
 
-export interface ProcessingOptions {
-  /** Most partitions that are processed at the same time. Records of one partition are always processed in order. Default: 10. */
-  concurrency?: number
-  /** Number of repetitions after the processing of records has failed. Default: 5. */
-  retries?: number
-  /** The pause before the first repetition. Each further pause is twice as long, up to a minute. Default: 1 second. */
-  retryPauseMs?: number
-  /**
-   * A topic for records that cannot be processed, with the reason in headers. Without it, the error ends the loop, and the
-   * group continues with that record later.
-   */
-  deadLetters?: string
-  /**
-   * Processes each record exactly once: the records that the program sends with this producer, and the offsets of the processed
-   * ones, are committed together or not at all.
-   */
-  exactlyOnce?: TransactionalProducer
-}
-
-/** Additional facts about an attempt to process records. */
-export interface Attempt {
-  /** Aborted when the partition may have another owner, because the work took too long. */
-  readonly signal: AbortSignal
-  /** Number of earlier failures with these records. */
-  readonly failures: number
-}
-
-export type Processor = (records: ReceivedRecord[], attempt: Attempt) => unknown
+export type Processor = (records: ReceivedRecord<unknown, unknown>[], attempt: Attempt) => unknown
 
 const pollMs = 1_000
-const maxPollIntervalMs = 300_000
+const schemaRetryMs = 1_000
 const stepMs = 50
 
 /** Calls the program with a group's records, and handles order, progress, failures, and partitions that are given up. */
@@ -56,6 +33,8 @@ export class RecordLoop {
   readonly #workers = new Set<Promise<void>>()
   #onEnd: (() => void) | null = null
   #isStopping = false
+  #isAbandoned = false
+  readonly #abandoned = Promise.withResolvers<void>()
   #failure: Error | null = null
 
   constructor(
@@ -63,14 +42,21 @@ export class RecordLoop {
     reader: GroupReader,
     process: Processor,
     isSingle: boolean,
-    { concurrency = 10, retries = 5, retryPauseMs = 1_000, deadLetters, exactlyOnce }: ProcessingOptions,
+    {
+      concurrency = 10,
+      retries = 5,
+      retryPauseMs = 1_000,
+      retryBackoffMs = retryPauseMs,
+      deadLetters,
+      exactlyOnce,
+    }: ProcessingOptions,
   ) {
     this.#cluster = cluster
     this.#reader = reader
     this.#process = process
     this.#isSingle = isSingle
     this.#concurrency = concurrency
-    this.#failures = new Failures(retries, retryPauseMs)
+    this.#failures = new Failures(retries, retryBackoffMs)
     this.#deadLetters =
       deadLetters === undefined
         ? null
@@ -78,15 +64,19 @@ export class RecordLoop {
     this.#transactions =
       exactlyOnce === undefined
         ? null
-        : new ExactlyOnce(cluster, reader, exactlyOnce, error => this.#fail(error))
+        : new ExactlyOnce(cluster, reader, exactlyOnce, {
+            committed: (position, next) => this.#failures.clear(position, next),
+            timedOut: (records, error) => this.#count(records, error),
+            fail: error => this.#fail(error),
+          })
   }
 
   /** Resolves after `stop`. Rejects if an error ends the loop. All records processed until then are committed. */
   async run(): Promise<void> {
-    this.#reader.watch.limit(this.#reader.options.maxPollIntervalMs ?? maxPollIntervalMs)
-    await this.#transactions?.start()
-    await this.#deadLetters?.start()
+    this.#reader.watch.limit(this.#reader.options.maxPollIntervalMs ?? defaultMaxPollIntervalMs)
     try {
+      await this.#transactions?.start()
+      await this.#deadLetters?.start()
       while (!this.#isOver) {
         const free = this.#concurrency - this.#workers.size
         if (free <= 0) await this.#nextEnd()
@@ -95,8 +85,9 @@ export class RecordLoop {
     } catch (error) {
       this.#fail(error as Error)
     }
-    await Promise.all(this.#workers)
+    await Promise.race([Promise.all(this.#workers), this.#abandoned.promise])
     await this.#transactions?.end()
+    this.#transactions?.detach()
     await this.#deadLetters?.close()
     if (this.#failure !== null) throw this.#failure
   }
@@ -106,6 +97,19 @@ export class RecordLoop {
     this.#isStopping = true
     this.#transactions?.stop()
     this.#reader.interrupt()
+    this.#onEnd?.()
+  }
+
+  /** After `stop`: aborts the signals of running handlers, and no longer waits for them. Their records do not count as processed. */
+  abandon(): void {
+    if (this.#workers.size === 0) return
+    this.#isAbandoned = true
+    this.#reader.events.warn(
+      `close() has timed out with ${this.#workers.size} handlers running; their records will be processed again`,
+    )
+    this.#transactions?.abandon()
+    this.#reader.abortWork()
+    this.#abandoned.resolve()
   }
 
   get #isOver(): boolean {
@@ -146,28 +150,40 @@ export class RecordLoop {
         if (turn !== null) await turn
         const first = records[i]!
         const prospect = this.#failures.prospectOf(first)
+        const part = this.#isSingle || prospect.isSingle ? [first] : i === 0 ? records : records.slice(i)
+        const loading = prospect.error === null ? this.#reader.options.decoder?.prepare(part) : null
+        const isLoaded = !loading || (await this.#load(loading, part, position))
         if (prospect.failures > 0) {
-          if (prospect.error === null) await this.#pause(prospect.pauseMs, position)
+          if (prospect.error === null) await this.#backOff(prospect.backoffMs, position)
           // Commits the earlier records, so that they are not processed again if this one fails again.
           await this.#transactions?.end()
         }
         while (this.#transactions?.ending) await this.#transactions.ending
         if (!this.#mayGoOn(position)) return this.#reader.giveBack(position, next)
-        const part = this.#isSingle || prospect.isSingle ? [first] : i === 0 ? records : records.slice(i)
+        if (!isLoaded) continue
+        if (prospect.error !== null) this.#refuseHopeless(first)
         work.idleParts = 0
         const after = records[i + part.length]?.offset ?? end
+        const attempt = new RunningAttempt(this.#reader, position, prospect.failures, work)
         try {
-          const running = this.#run(part, position, after, prospect)
+          const running = this.#run(part, position, after, prospect, attempt)
           // Awaiting only promises saves a turn of the event loop for each record of a synchronous function.
           if (isThenable(running)) await running
         } catch (error) {
-          await this.#failed(part, prospect, error)
+          if (this.#isAbandoned) return
+          if (this.#transactions !== null || !attempt.isAborted) await this.#failed(part, prospect, error)
           continue
         }
-        if (this.#transactions === null) this.#reader.finish(position, after)
+        if (this.#isAbandoned) return
+        if (this.#transactions === null) {
+          if (attempt.isAborted) continue
+          this.#reader.finish(position, after)
+          this.#failures.clear(position, after)
+        }
+        // The dead letter has been reported, so the failure of a later record must not undo it.
+        if (prospect.error !== null) await this.#transactions?.end()
         i += part.length
         next = after
-        this.#failures.clear(position, next)
       }
     } finally {
       this.#reader.watch.end(work)
@@ -175,23 +191,69 @@ export class RecordLoop {
     if (this.#workers.size === 1) await this.#transactions?.end()
   }
 
+  /** Waits for the schemas of records. Returns false if that has failed. */
+  async #load(
+    loading: Promise<unknown>,
+    part: readonly ReceivedRecord[],
+    position: Position,
+  ): Promise<boolean> {
+    try {
+      await loading
+      return true
+    } catch (error) {
+      if (!isRetriable(error)) this.#count(part, error as Error)
+      else {
+        // The registry is down, which says nothing about the records.
+        logOf(this.#cluster).retrying(error as Error)
+        await this.#backOff(schemaRetryMs, position)
+      }
+      return false
+    }
+  }
+
   /** Calls the program with records, or turns them into dead letters. */
-  #run(part: ReceivedRecord[], position: Position, next: number, { error, failures }: Prospect): unknown {
+  #run(
+    part: ReceivedRecord[],
+    position: Position,
+    next: number,
+    { error, failures }: Prospect,
+    attempt: RunningAttempt,
+  ): unknown {
     const work = () =>
-      error !== null
-        ? this.#deadLetters!.add(part[0]!, error, failures)
-        : this.#process(part, new RunningAttempt(this.#reader, position, failures))
-    return this.#transactions === null ? work() : this.#transactions.include(work, position, next)
+      error === null ? this.#call(part, attempt) : this.#deadLetters!.add(part[0]!, error, failures)
+    if (this.#transactions === null) return work()
+    return this.#transactions.include(() => attempt.unlessAborted(work), part, position, next)
+  }
+
+  #call(records: ReceivedRecord[], attempt: Attempt): unknown {
+    const { options, events } = this.#reader
+    const { decoder } = options
+    if (decoder === null && !diagnostics.process.hasSubscribers) return this.#process(records, attempt)
+    const run = () =>
+      this.#process(decoder === null ? records : records.map(record => decoder.decode(record)), attempt)
+    return diagnostics.process.hasSubscribers
+      ? traceProcess({ ...events.source, records, failures: attempt.failures, run })
+      : run()
   }
 
   /** Handles an error. Throws it if there is no further attempt. */
   async #failed(part: readonly ReceivedRecord[], before: Prospect, thrown: unknown): Promise<void> {
-    const error = thrown instanceof Error ? thrown : new Error(`${thrown}`)
+    const error = asError(thrown)
     const isInnocent = this.#transactions !== null && !this.#transactions.isSpoiltBy(thrown)
     if (!isInnocent && before.error !== null) throw error
-    if (!isInnocent) this.#failures.add(part, error)
+    if (!isInnocent) this.#count(part, error)
     await this.#transactions?.end()
     this.#refuseHopeless(part[0]!)
+  }
+
+  #count(records: readonly ReceivedRecord[], error: Error): void {
+    const attempt = this.#failures.add(records, error)
+    const { topic, partition, offset } = records[0]!
+    const subject = records.length === 1 ? 'the record' : `${records.length} records`
+    this.#reader.events.warn(
+      `attempt ${attempt} with ${subject} of ${topic}-${partition} at offset ${offset} has failed: ${error.message}`,
+      error,
+    )
   }
 
   #refuseHopeless(record: ReceivedRecord): void {
@@ -206,12 +268,12 @@ export class RecordLoop {
   }
 
   #mayGoOn(position: Position): boolean {
-    return position.state === 'owned' && !this.#isOver
+    return position.state === 'owned' && !position.isPaused && !this.#isOver
   }
 
-  /** Pauses before the next attempt, unless the partition is given up. */
-  async #pause(ms: number, position: Position): Promise<void> {
-    for (let left = ms; left > 0 && this.#mayGoOn(position); left -= stepMs)
+  /** Waits before a retry, unless the partition is given up or paused. */
+  async #backOff(ms: number, position: Position): Promise<void> {
+    for (let left = ms; left > 0 && this.#mayGoOn(position) && !this.#cluster.isClosed; left -= stepMs)
       await this.#cluster.pause(Math.min(left, stepMs))
   }
 }
@@ -221,15 +283,37 @@ class RunningAttempt implements Attempt {
   readonly failures: number
   readonly #reader: GroupReader
   readonly #position: Position
+  readonly #work: Work
+  #signal: AbortSignal | null = null
 
-  constructor(reader: GroupReader, position: Position, failures: number) {
+  constructor(reader: GroupReader, position: Position, failures: number, work: Work) {
+    this.#work = work
     this.#reader = reader
     this.#position = position
     this.failures = failures
   }
 
   get signal(): AbortSignal {
-    return this.#reader.signalOf(this.#position)
+    this.#signal ??= this.#reader.signalOf(this.#position)
+    return this.#signal
+  }
+
+  /**
+   * Whether the handler may have given up because of its signal. A `seek` skips the records anyway. The outcome of a handler that was
+   * too slow counts, or its record would be retried for ever.
+   */
+  get isAborted(): boolean {
+    return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)
+  }
+
+  /** Runs work. If it is aborted, rejects with an error that ends the transaction without counting as a failure. */
+  async unlessAborted(work: () => unknown): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!this.isAborted) throw error
+    }
+    if (this.isAborted) throw new KafkaError('the handler was aborted', { isRetriable: true })
   }
 }
 

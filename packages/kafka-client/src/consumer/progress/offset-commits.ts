@@ -1,17 +1,19 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Timer } from '@vivarium/platform'
+import { backoff, type Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { commitOnce } from '../../cluster/group-offsets.ts'
+import { logOf } from '../../cluster/internals.ts'
 import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
 import type { Membership, PartitionOffset } from '../../common/records.ts'
+import { settlesWithin } from '../../common/timeouts.ts'
+import type { GroupEvents } from '../group-events.ts'
 import type { Positions } from './positions.ts'
 
 /** Old brokers delete the offset of a partition without new records after some days, even if its consumer is connected. */
 const repeatAllMs = 3_600_000
 /** A rebalance or `close` waits no longer than this for the last commit. */
 const lastCommitMs = 10_000
-const firstPauseMs = 20
-const longestPauseMs = 1_000
+const retryBackoff = { initialMs: 20, maxMs: 1_000 }
 
 /** The group has rebalanced without this member, or this member did not know its latest epoch yet. */
 const outdated: ReadonlySet<number> = new Set([
@@ -26,24 +28,28 @@ const outdated: ReadonlySet<number> = new Set([
 export class OffsetCommits {
   readonly #cluster: Cluster
   readonly #positions: Positions
+  readonly #events: GroupEvents
   readonly #membership: () => Membership | null
   readonly #onFailure: (error: Error) => void
   readonly #timer: Timer | null
   /** Settles when the last commit has ended. Commits run one after another, so that a slow one never overwrites a later one. */
   #last: Promise<unknown> = Promise.resolve()
   #repeatedAllAtMs: number
+  #isStopped = false
   /** Commits the offsets in transactions; null outside of the exactly-once loop. */
   #transact: (() => Promise<void>) | null = null
 
   constructor(
     cluster: Cluster,
     positions: Positions,
+    events: GroupEvents,
     membership: () => Membership | null,
     intervalMs: number | null,
     onFailure: (error: Error) => void,
   ) {
     this.#cluster = cluster
     this.#positions = positions
+    this.#events = events
     this.#membership = membership
     this.#onFailure = onFailure
     this.#repeatedAllAtMs = cluster.clock.monotonicMs()
@@ -69,51 +75,64 @@ export class OffsetCommits {
     const isTimeForAll = this.#cluster.clock.monotonicMs() - this.#repeatedAllAtMs > repeatAllMs
     if (isTimeForAll) this.#repeatedAllAtMs = this.#cluster.clock.monotonicMs()
     this.#once(isTimeForAll).catch((error: Error) => {
-      if (!isRetriable(error) && !isOutdated(error) && !this.#cluster.isClosed) this.#onFailure(error)
+      if (isOutdated(error) || this.#cluster.isClosed) return
+      if (isRetriable(error)) logOf(this.#cluster).retrying(error)
+      else this.#onFailure(error)
     })
   }
 
   /**
-   * Commits all processed records. Waits for the end of a rebalance. Rejects if the partitions have other owners by then. Does nothing
-   * while transactions contain the offsets.
+   * Commits these offsets, or those of all processed records. Waits for the end of a rebalance. Rejects if the partitions have other
+   * owners by then. Transactions commit the processed records by themselves.
    */
-  async now(): Promise<void> {
-    if (this.#transact !== null) return
-    const pending = this.#positions.uncommitted()
+  async now(offsets?: readonly PartitionOffset[]): Promise<void> {
+    if (this.#transact !== null && offsets === undefined) return
+    if (this.#transact !== null) throw new KafkaError('with exactlyOnce, only transactions commit offsets')
+    const pending = offsets ?? this.#positions.uncommitted()
     const deadlineMs = this.#cluster.clock.monotonicMs() + this.#cluster.retryForMs
     let problem = new KafkaError('the offsets are not committed: the group still rebalances')
-    let pauseMs = firstPauseMs
-    while (pending.length > 0 && !this.#cluster.isClosed) {
+    let retries = 0
+    while (pending.length > 0) {
+      if (this.#cluster.isClosed || this.#isStopped)
+        throw new KafkaError('the offsets are not committed: the consumer is closed')
       if (this.#membership() !== null)
         try {
-          for (const { topic, partition } of pending) this.#refuseIfLost(topic, partition)
-          return await this.#once()
+          for (const { topic, partition } of pending)
+            this.#refuseIfLost(topic, partition, offsets !== undefined)
+          return await this.#once(false, offsets)
         } catch (error) {
           if (error instanceof LostError || !(isOutdated(error) || isRetriable(error))) throw error
           problem = error as KafkaError
-          pauseMs = Math.min(pauseMs * 2, longestPauseMs)
+          retries++
         }
       if (this.#cluster.clock.monotonicMs() > deadlineMs) throw problem
-      await this.#cluster.pause(pauseMs)
+      await this.#cluster.pause(backoff(retryBackoff, retries))
     }
   }
 
-  #refuseIfLost(topic: string, partition: number): void {
+  #refuseIfLost(topic: string, partition: number, isExplicit: boolean): void {
     const position = this.#positions.get(topic, partition)
-    if (position?.state === 'gone' && position.done !== position.committed)
+    if (position === undefined) throw new KafkaError(`${topic}-${partition} is not assigned to this consumer`)
+    if (position.state === 'gone' && (isExplicit || position.done !== position.committed))
       throw new LostError(topic, partition)
   }
 
   /** Commits before partitions are given up. If that fails, their next owner reads again from the last commit. */
   async last(): Promise<void> {
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = this.#cluster.clock.after(lastCommitMs, resolve)
     const commit = this.#cluster.retry(() => this.#once(), lastCommitMs)
-    await Promise.race([commit.catch(() => {}), promise])
-    timer.cancel()
+    const isOver = await settlesWithin(this.#cluster.clock, commit, lastCommitMs)
+    const problem = isOver
+      ? await commit.then(
+          () => null,
+          (error: Error) => error.message,
+        )
+      : `no response within ${lastCommitMs} ms`
+    if (problem !== null && this.uncommitted().length > 0)
+      this.#events.warn(`the last commit has failed, so some records may be processed again: ${problem}`)
   }
 
   stop(): void {
+    this.#isStopped = true
     this.#timer?.cancel()
   }
 
@@ -122,14 +141,22 @@ export class OffsetCommits {
     return this.#positions.uncommitted(all).filter(({ topic }) => this.#cluster.known(topic) !== undefined)
   }
 
-  #once(all = false): Promise<void> {
+  #once(all = false, explicit?: readonly PartitionOffset[]): Promise<void> {
     if (this.#transact !== null) return this.#transact()
     const commit = this.#last.then(async () => {
       const membership = this.#membership()
-      const positions = this.uncommitted(all)
-      if (membership === null || positions.length === 0) return
-      const { left, error } = await commitOnce(this.#cluster, positions, membership)
-      this.#positions.committed(positions.filter(position => !left.includes(position)))
+      const offsets = explicit ?? this.uncommitted(all)
+      if (membership === null && explicit !== undefined)
+        throw new ServerError(errorCode.REBALANCE_IN_PROGRESS, 'committing offsets')
+      if (membership === null || offsets.length === 0) return
+      const { left, error } = await commitOnce(this.#cluster, offsets, membership).catch(
+        (failure: Error) => ({ left: offsets, error: failure }),
+      )
+      const refused = new Set(left)
+      const written = offsets.filter(offset => !refused.has(offset))
+      this.#positions.committed(written)
+      this.#events.committed(written, null)
+      this.#events.committed(left, error)
       if (error !== null) throw error
     })
     this.#last = commit.catch(() => {})

@@ -1,4 +1,7 @@
+import type { EpochOffset } from '../../cluster/group-offsets.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
+import { byPartition } from '../../common/records.ts'
+import { LeaderEpochs } from '../leader-epochs.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
 
 /** Progress of a consumer in a partition. All offsets are those of the next record. */
@@ -9,6 +12,10 @@ export interface Position extends TopicPartition {
   done: number
   /** The group's committed offset as far as this consumer knows; null if there is none. */
   committed: number | null
+  /** The leader epochs of the records that were received. */
+  epochs: LeaderEpochs
+  /** The last known high watermark, for the time in which the reader has none; null if there is none. */
+  endOffset: number | null
   /** Metadata that is committed with each offset. */
   metadata: string
   /** `leaving`: the program finishes its work but gets no further records. `gone`: it may have another owner. */
@@ -29,6 +36,10 @@ export class Positions {
     return this.#positions.get(`${topic} ${partition}`)
   }
 
+  get all(): Position[] {
+    return [...this.#positions.values()]
+  }
+
   get owned(): Position[] {
     return [...this.#positions.values()].filter(({ state }) => state === 'owned')
   }
@@ -42,24 +53,32 @@ export class Positions {
    * Takes partitions that the group has assigned. `committed` has their committed offsets. Returns those that still need a
    * start offset, because neither the group nor this consumer has one.
    */
-  adopt(partitions: readonly TopicPartition[], committed: readonly PartitionOffset[]): TopicPartition[] {
-    const offsets = new Map(committed.map(position => [`${position.topic} ${position.partition}`, position]))
+  adopt(partitions: readonly TopicPartition[], committed: readonly EpochOffset[]): TopicPartition[] {
+    const offsets = byPartition(committed)
     return partitions.filter(({ topic, partition }) => {
       const position = this.get(topic, partition)
-      const { offset = null, metadata } = offsets.get(`${topic} ${partition}`) ?? {}
+      const { offset = null, metadata, lastEpoch = -1 } = offsets.get(`${topic} ${partition}`) ?? {}
       if (position !== undefined && position.committed === offset) {
         position.state = 'owned'
         return false
       }
       if (offset === null) return true
       // Metadata of other clients belongs only to their offset.
-      this.start({ topic, partition, offset, metadata: encodeBeginning(decodeBeginning(metadata)) }, offset)
+      this.start(
+        { topic, partition, offset, metadata: encodeBeginning(decodeBeginning(metadata)) },
+        offset,
+        LeaderEpochs.endingAt(offset, lastEpoch),
+      )
       return false
     })
   }
 
   /** Starts a partition at an offset. Replaces its old position. */
-  start({ topic, partition, offset, metadata }: PartitionOffset, committed: number | null): Position {
+  start(
+    { topic, partition, offset, metadata }: PartitionOffset,
+    committed: number | null,
+    epochs = new LeaderEpochs(),
+  ): Position {
     const before = this.get(topic, partition)
     if (before !== undefined) before.state = 'gone'
     const isPaused = before?.isPaused ?? false
@@ -69,6 +88,8 @@ export class Positions {
       next: offset,
       done: offset,
       committed,
+      epochs,
+      endOffset: before?.endOffset ?? null,
       metadata: metadata ?? before?.metadata ?? '',
       isPaused,
       movedTo: null,
@@ -97,14 +118,14 @@ export class Positions {
   forgetWork(): void {
     for (const position of this.#positions.values())
       if (position.state === 'gone')
-        this.start({ ...position, offset: position.done }, position.committed).state = 'gone'
+        this.start({ ...position, offset: position.done }, position.committed, position.epochs).state = 'gone'
   }
 
   /** Positions that are not committed yet. With `all`, includes the others, because old brokers delete offsets after some days. */
-  uncommitted(all = false): PartitionOffset[] {
+  uncommitted(all = false): EpochOffset[] {
     return this.held
       .filter(({ done, committed }) => all || done !== committed)
-      .map(({ topic, partition, done, metadata }) => ({ topic, partition, offset: done, metadata }))
+      .map(position => offsetAt(position, position.done))
   }
 
   committed(positions: readonly PartitionOffset[]): void {
@@ -113,4 +134,9 @@ export class Positions {
       if (position !== undefined) position.committed = offset
     }
   }
+}
+
+/** The offset to commit when the records before `offset` are processed. */
+export function offsetAt({ topic, partition, metadata, epochs }: Position, offset: number): EpochOffset {
+  return { topic, partition, offset, metadata, lastEpoch: epochs.epochBefore(offset) }
 }

@@ -13,10 +13,20 @@ export async function startsOf(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[],
-  startAt: 'earliest' | 'latest',
+  startAt: (topic: string) => 'earliest' | 'latest',
   topics: TopicWatch,
 ): Promise<PartitionOffset[]> {
-  if (startAt === 'earliest' || partitions.length === 0) return offsetsOf(cluster, partitions, 'earliest')
+  const { earliest = [], latest = [] } = Object.groupBy(partitions, ({ topic }) => startAt(topic))
+  const firsts = await offsetsOf(cluster, earliest, 'earliest')
+  return latest.length === 0 ? firsts : [...firsts, ...(await latestStarts(cluster, groupId, latest, topics))]
+}
+
+async function latestStarts(
+  cluster: Cluster,
+  groupId: string,
+  partitions: readonly TopicPartition[],
+  topics: TopicWatch,
+): Promise<PartitionOffset[]> {
   const found = await beginnings(cluster, groupId, partitions)
   const began = (topic: string) => Math.min(found.get(topic)!, topics.firstCount(topic))
   const [added = [], others = []] = [true, false].map(isAdded =>
@@ -43,12 +53,13 @@ async function beginnings(
     (cluster.known(topic)?.partitions ?? []).map((_, partition) => ({ topic, partition })),
   )
   const committed = await committedOffsets(cluster, groupId, all, { awaitsTransactions: false })
-  return new Map(names.map(name => [name, beginningOf(committed.filter(({ topic }) => topic === name))]))
+  const byTopic = Map.groupBy(committed, ({ topic }) => topic)
+  return new Map(names.map(name => [name, beginningOf(byTopic.get(name) ?? [])]))
 }
 
 function beginningOf(committed: readonly PartitionOffset[]): number {
   const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
-  if (told.length > 0) return Math.min(...told)
+  if (told.length > 0) return told.reduce((a, b) => Math.min(a, b))
   // Java's client commits all partitions, so that one without an offset was added later. Others, such as kafkajs, leave out
   // partitions without records, which causes gaps.
   const count = committed.length

@@ -4,7 +4,7 @@ import {
   decodeStored,
   encodeStored,
 } from '@vivarium/kafka-protocol'
-import type { TopicPartition } from '../../common/records.ts'
+import type { TopicPartition } from '../common/records.ts'
 
 export interface Subscription {
   topics: readonly string[]

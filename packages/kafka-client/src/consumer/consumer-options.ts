@@ -1,0 +1,101 @@
+import type { Cluster } from '../cluster/cluster.ts'
+import { checkOptionNames } from '../cluster/internals.ts'
+import { checkChoice, checkNumbers, checkReader } from '../common/checks.ts'
+import type { OptionNames } from '../common/options.ts'
+import type { TopicPartition } from '../common/records.ts'
+import { Decoder, isTypedTopic, type WithTopics } from '../formats/decoding.ts'
+import { type FetchOptions, fetchOptionNames } from './fetch-options.ts'
+import { type AssignorName, assignors } from './membership/assignors.ts'
+import type { GroupMemberOptions } from './membership/classic-member.ts'
+
+export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
+  /** Names of topics, or patterns for names. Includes topics that are created later. */
+  topics: readonly (string | RegExp)[]
+  /** Where to start without a committed offset. Partitions added later start at their first record. Default: `latest`. */
+  startAt?: 'earliest' | 'latest'
+  isReadCommitted?: boolean
+  /** Whether to commit offsets automatically. If false, only `commit` does. Default: true. */
+  commits?: boolean
+  commitIntervalMs?: number
+  /** Most records to return at once. Default: all that have been fetched. */
+  maxRecords?: number
+  /**
+   * Longest time that the program may work on records without asking for more. After that, other members get its partitions,
+   * until it asks again. A rebalance waits this long for the work. Default: 5 minutes; with `poll`, only a rebalance enforces that.
+   */
+  maxPollIntervalMs?: number
+  /** This machine's rack. Records come from a replica there, if the brokers have a `replica.selector.class` (KIP-392). */
+  rackId?: string
+  /**
+   * Assigns the partitions to the members. With `range`, the default, and `roundrobin`, all members stop while the group rebalances.
+   * With `cooperative-sticky`, they stop only for partitions that move.
+   */
+  assignor?: AssignorName
+  /**
+   * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848). Needs Kafka 4 or
+   * brokers of Vivarium. While a group changes its protocol, it may have members of both kinds. Default: `classic`.
+   */
+  protocol?: 'classic' | 'consumer'
+  /** Called after each rebalance with all partitions of this consumer. Records wait for its promise, so it can `seek`. */
+  onAssigned?: (partitions: readonly TopicPartition[]) => void
+  /** Called before partitions are given up: after their records are processed, and before their offsets are committed. */
+  onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
+  /** Called instead of `onRevoked` for partitions that may already have other owners. Their offsets cannot be committed. */
+  onLost?: (partitions: readonly TopicPartition[]) => void
+}
+
+/** The options with their defaults, and with topics reduced to their names. */
+export interface ConsumerSettings extends GroupConsumerOptions {
+  rebalanceTimeoutMs: number
+  /** Null if the topics are not typed. */
+  decoder: Decoder | null
+}
+
+const optionNames: OptionNames<GroupConsumerOptions> = {
+  ...{ groupId: true, groupInstanceId: true, protocol: true, assignor: true, rackId: true },
+  ...{
+    topics: true,
+    startAt: true,
+    isReadCommitted: true,
+    maxRecords: true,
+    commits: true,
+    commitIntervalMs: true,
+  },
+  ...{ sessionTimeoutMs: true, heartbeatMs: true, rebalanceTimeoutMs: true, maxPollIntervalMs: true },
+  ...{ onAssigned: true, onRevoked: true, onLost: true },
+  ...fetchOptionNames,
+}
+
+export const defaultMaxPollIntervalMs = 300_000
+/** Part of the rebalance timeout in which the program may finish its work. The rest is for the commit and for joining. */
+export const shareForWork = 0.8
+/** Leaves time for the commit even if handlers are quick. */
+const minRebalanceTimeoutMs = 60_000
+
+export function consumerSettingsOf(
+  cluster: Cluster,
+  options: GroupConsumerOptions | WithTopics<GroupConsumerOptions, unknown, unknown>,
+): ConsumerSettings {
+  checkOptionNames(cluster, 'GroupConsumer', options, optionNames)
+  checkReader(options, isTypedTopic)
+  checkNumbers(options, {
+    maxRecords: 1,
+    maxPollIntervalMs: 1,
+    sessionTimeoutMs: 1,
+    rebalanceTimeoutMs: 0,
+    heartbeatMs: 0,
+    commitIntervalMs: 0,
+  })
+  checkChoice('protocol', options.protocol, ['classic', 'consumer'])
+  checkChoice('assignor', options.assignor, Object.keys(assignors))
+  const forWorkMs = Math.ceil((options.maxPollIntervalMs ?? defaultMaxPollIntervalMs) / shareForWork)
+  return {
+    ...options,
+    topics: options.topics.map(topic => (isTypedTopic(topic) ? topic.name : topic)),
+    rebalanceTimeoutMs: Math.min(
+      options.rebalanceTimeoutMs ?? Math.max(forWorkMs, minRebalanceTimeoutMs),
+      2 ** 31 - 1,
+    ),
+    decoder: Decoder.of(options.topics),
+  }
+}

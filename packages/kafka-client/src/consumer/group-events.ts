@@ -1,0 +1,55 @@
+import type { Timer } from '@vivarium/platform'
+import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
+import { diagnostics, type PartitionLag, type Rebalance } from '../common/diagnostics.ts'
+import { KafkaError } from '../common/errors.ts'
+import type { PartitionOffset, TopicPartition } from '../common/records.ts'
+
+const lagIntervalMs = 1_000
+const maxListed = 10
+
+/** Reports what a member of a group does, to the diagnostics channels and the logger. */
+export class GroupEvents {
+  readonly source: { readonly clientId: string; readonly groupId: string }
+  readonly #cluster: Cluster
+
+  constructor(cluster: Cluster, groupId: string) {
+    this.#cluster = cluster
+    this.source = { clientId: cluster.clientId, groupId }
+  }
+
+  warn(problem: string, cause?: unknown): void {
+    logOf(this.#cluster).warn(new KafkaError(`group ${this.source.groupId}: ${problem}`, { cause }))
+  }
+
+  consumed({ topic, partition }: TopicPartition, records: number): void {
+    if (diagnostics.consume.hasSubscribers)
+      diagnostics.consume.publish({ ...this.source, topic, partition, records })
+  }
+
+  committed(list: readonly PartitionOffset[], error: Error | null): void {
+    if (!diagnostics.commit.hasSubscribers || list.length === 0) return
+    const offsets = list.map(({ topic, partition, offset }) => ({ topic, partition, offset }))
+    diagnostics.commit.publish({ ...this.source, offsets, error })
+  }
+
+  rebalanced(type: Rebalance['type'], partitions: readonly TopicPartition[]): void {
+    diagnostics.rebalance.publish({ ...this.source, type, partitions })
+    if (type === 'lost')
+      this.warn(`lost ${listOf(partitions)}; the next owner starts at the last committed offsets`)
+    else logOf(this.#cluster).info(`group ${this.source.groupId}: ${type} ${listOf(partitions)}`)
+  }
+
+  /** Publishes the lag until the timer is cancelled. */
+  watchLag(lagOf: () => PartitionLag[]): Timer {
+    return this.#cluster.clock.every(lagIntervalMs, () => {
+      if (diagnostics.lag.hasSubscribers) diagnostics.lag.publish({ ...this.source, partitions: lagOf() })
+    })
+  }
+}
+
+function listOf(partitions: readonly TopicPartition[]): string {
+  const names = partitions.slice(0, maxListed).map(({ topic, partition }) => `${topic}-${partition}`)
+  const more = partitions.length - names.length
+  return `${names.join(', ') || 'no partitions'}${more > 0 ? ` and ${more} more` : ''}`
+}

@@ -1,0 +1,61 @@
+import { compressionTypes } from '@vivarium/kafka-protocol'
+import type { Identity } from './identity.ts'
+import type { Outbox } from './outbox.ts'
+import type { SenderOptions } from './producer-options.ts'
+
+const anonymous: Identity = { producerId: -1, producerEpoch: -1 }
+/** Upper limit of what a partition adds to a request beside its batch and the name of its topic. */
+const partitionOverheadBytes = 32
+const requestOverheadBytes = 64
+
+/** Collects the first batches of some partitions for one leader. */
+export class ProduceRequest {
+  readonly #options: SenderOptions
+  readonly #transactionalId: string | null
+  readonly #topics = new Map<string, { index: number; records: Buffer }[]>()
+  /** Upper limit of its size. */
+  sizeBytes: number
+
+  constructor(options: SenderOptions, transactionalId: string | null, clientId: string) {
+    this.#options = options
+    this.#transactionalId = transactionalId
+    this.sizeBytes = requestOverheadBytes + Buffer.byteLength(`${clientId}${transactionalId}`)
+  }
+
+  get isEmpty(): boolean {
+    return this.#topics.size === 0
+  }
+
+  /** Encodes the first batch of a partition, with its sequence number. */
+  encode(outbox: Outbox, identity: Identity | null, compression: SenderOptions['compression']): Buffer {
+    const { isIdempotent } = this.#options
+    if (isIdempotent && outbox.identity === null) outbox.startOver(identity)
+    const stamp = {
+      ...(outbox.identity ?? anonymous),
+      baseSequence: isIdempotent ? outbox.nextSequence : -1,
+      isTransactional: this.#transactionalId !== null,
+    }
+    return outbox.queue[0]!.writer.finish(stamp, compressionTypes.indexOf(compression))
+  }
+
+  /** Adds a batch, unless the request would exceed `maxBytes`. */
+  add({ topic, partition }: Outbox, records: Buffer, maxBytes: number): boolean {
+    const sizeBytes = this.sizeBytes + records.length + topic.length + partitionOverheadBytes
+    if (sizeBytes > maxBytes) return false
+    this.sizeBytes = sizeBytes
+    const partitions = this.#topics.get(topic)
+    if (partitions === undefined) this.#topics.set(topic, [{ index: partition, records }])
+    else partitions.push({ index: partition, records })
+    return true
+  }
+
+  get body() {
+    const { acks } = this.#options
+    return {
+      transactionalId: this.#transactionalId,
+      acks: acks === 'all' ? -1 : acks,
+      timeoutMs: 30_000,
+      topicData: [...this.#topics].map(([name, partitionData]) => ({ name, partitionData })),
+    }
+  }
+}

@@ -1,0 +1,109 @@
+import { backoff } from '@vivarium/platform'
+import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
+import { diagnostics, traceProcess } from '../common/diagnostics.ts'
+import { asError, isRetriable, NonRetriableError } from '../common/errors.ts'
+import { GroupEvents } from '../consumer/group-events.ts'
+import type { Decoder } from '../formats/decoding.ts'
+import type { DeadLetterQueue } from './dead-letter-queue.ts'
+import type { HeldJob, Job } from './job.ts'
+
+export type JobHandler = (job: Job<unknown, unknown>) => unknown
+
+/** What happens to a job that fails. */
+export interface FailurePolicy {
+  /** Undefined for the default, which gives way to a busy partition. */
+  readonly retryBackoffMs: number | undefined
+  readonly deadLetters: DeadLetterQueue | null
+}
+
+const defaultBackoffMs = 1_000
+const maxBackoffMs = 60_000
+const schemaRetryMs = 1_000
+
+/** Makes single attempts with the jobs of a queue, and reports them. */
+export class JobRunner {
+  readonly events: GroupEvents
+  readonly #cluster: Cluster
+  readonly #decoder: Decoder | null
+
+  constructor(cluster: Cluster, groupId: string, decoder: Decoder | null) {
+    this.#cluster = cluster
+    this.#decoder = decoder
+    this.events = new GroupEvents(cluster, groupId)
+  }
+
+  /** Calls the handler, and decides what becomes of the job. Returns whether the attempt has failed. */
+  async attempt(job: HeldJob, handler: JobHandler, policy: FailurePolicy): Promise<boolean> {
+    const startMs = this.#cluster.clock.monotonicMs()
+    let error: Error | null = null
+    try {
+      const writing = policy.deadLetters?.watch(job)
+      if (writing) await writing
+      const decoded = this.#decoder === null ? job : await this.decode(job)
+      if (decoded !== null) await this.#call(job, () => handler(decoded))
+      job.finish()
+    } catch (thrown) {
+      error = asError(thrown)
+      this.fail(job, error, policy)
+    }
+    if (job.deadLetterWritten !== null) await job.deadLetterWritten
+    this.report(job, startMs, error)
+    return error !== null
+  }
+
+  #call(job: HeldJob, run: () => unknown): unknown {
+    if (!diagnostics.process.hasSubscribers) return run()
+    return traceProcess({ ...this.events.source, records: [job], failures: job.deliveries - 1, run })
+  }
+
+  /** Waits while the schema registry is down, because that says nothing about the job. Returns null if the job is given up meanwhile. */
+  async decode(job: HeldJob): Promise<Job<unknown, unknown> | null> {
+    if (this.#decoder === null) return job
+    while (!job.isLost && job.verdict === null && !this.#cluster.isClosed)
+      try {
+        await this.#decoder.prepare([job])
+        return job.decodedAs(this.#decoder.decode(job))
+      } catch (error) {
+        if (!isRetriable(error)) throw error
+        logOf(this.#cluster).retrying(error as Error)
+        await this.#cluster.pause(schemaRetryMs)
+      }
+    job.release()
+    return null
+  }
+
+  fail(job: HeldJob, error: Error, { retryBackoffMs, deadLetters }: FailurePolicy): void {
+    const { topic, partition, offset, deliveries } = job
+    const isFinal = error instanceof NonRetriableError || deadLetters?.isLastAttempt(job) === true
+    const outcome = isFinal ? 'has failed for good' : 'has failed'
+    this.events.warn(
+      `attempt ${deliveries} with the job of ${topic}-${partition} at offset ${offset} ${outcome}: ${error.message}`,
+      error,
+    )
+    if (isFinal) return job.reject(error)
+    const delayMs = backoff(
+      { initialMs: retryBackoffMs ?? defaultBackoffMs, maxMs: maxBackoffMs },
+      deliveries - 1,
+    )
+    job.mayHurry = retryBackoffMs === undefined
+    job.releaseAt(this.#cluster.clock.monotonicMs() + delayMs)
+  }
+
+  report(job: HeldJob, startMs: number, error: Error | null): void {
+    this.events.consumed(job, 1)
+    if (!diagnostics.job.hasSubscribers) return
+    const { topic, partition, offset, deliveries, outcome } = job
+    const durationMs = this.#cluster.clock.monotonicMs() - startMs
+    diagnostics.job.publish({
+      ...this.events.source,
+      topic,
+      partition,
+      offset,
+      deliveries,
+      durationMs,
+      outcome,
+      error,
+    })
+  }
+}

@@ -1,0 +1,107 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { alterConfigs, describeConfigs } from '../admin/configs.ts'
+import { shareGroupProgress } from '../admin/share-groups.ts'
+import type { Cluster } from '../cluster/cluster.ts'
+import { logOf } from '../cluster/internals.ts'
+import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
+import { byPartition, type TopicPartition } from '../common/records.ts'
+
+const resetKey = 'share.auto.offset.reset'
+const recheckMs = 500
+/** A partition gets its start offset with the first fetch, which may wait for a busy worker. */
+const maxLoweredMs = 60_000
+
+/**
+ * Decides where a queue starts in each partition. Brokers apply the group's `share.auto.offset.reset` when a partition is first
+ * fetched. With `latest`, they would skip the jobs that a new topic or partition gets before the queue has noticed it.
+ */
+export class StartOffsets {
+  readonly #cluster: Cluster
+  readonly #group: { readonly type: 'group'; readonly name: string }
+  /** New partitions for which the setting has been changed from `latest` to `earliest`; null while it has not. */
+  #pending: TopicPartition[] | null = null
+  #restoring: Promise<void> = Promise.resolve()
+  #isClosed = false
+
+  constructor(cluster: Cluster, groupId: string) {
+    this.#cluster = cluster
+    this.#group = { type: 'group', name: groupId }
+  }
+
+  /** Applies the option `startAt`. */
+  async configure(startAt: 'earliest' | 'latest'): Promise<void> {
+    try {
+      if ((await this.#setting()) !== startAt) await this.#set(startAt)
+    } catch (error) {
+      if (!(error instanceof ServerError) || error.code !== errorCode.GROUP_AUTHORIZATION_FAILED) throw error
+      const detail = `it sets ${resetKey}, which needs the ACLs DescribeConfigs and AlterConfigs on the group`
+      throw new ServerError(error.code, `the option startAt of queue ${this.#group.name}`, detail)
+    }
+  }
+
+  /** Makes partitions that are newer than this program start at their first record. Call it before they are fetched. */
+  async startAtFirstRecord(partitions: readonly TopicPartition[]): Promise<void> {
+    try {
+      const fresh = await this.#withoutStart(partitions)
+      if (fresh.length === 0) return
+      if (this.#pending !== null) return void this.#pending.push(...fresh)
+      await this.#restoring
+      if ((await this.#setting()) !== 'latest') return
+      await this.#set('earliest')
+      this.#pending = fresh
+      this.#restoring = this.#restore()
+    } catch (error) {
+      if (isRetriable(error)) throw error
+      const topics = [...new Set(partitions.map(({ topic }) => topic))].join(', ')
+      this.#warn(
+        `may skip the first jobs in new partitions of ${topics}; set its ${resetKey} to earliest`,
+        error,
+      )
+    }
+  }
+
+  /** Sets `latest` again as soon as the new partitions have their start offsets. */
+  async #restore(): Promise<void> {
+    const deadlineMs = this.#cluster.clock.monotonicMs() + maxLoweredMs
+    try {
+      while (!this.#isClosed && this.#cluster.clock.monotonicMs() < deadlineMs) {
+        await this.#cluster.pause(recheckMs)
+        if ((await this.#withoutStart(this.#pending!)).length === 0) break
+      }
+      this.#pending = null
+      await this.#set('latest')
+    } catch (error) {
+      this.#pending = null
+      this.#warn(`has set its ${resetKey} to earliest for a new partition, and could not set it back`, error)
+    }
+  }
+
+  close(): Promise<void> {
+    this.#isClosed = true
+    return this.#restoring
+  }
+
+  async #withoutStart(partitions: readonly TopicPartition[]): Promise<TopicPartition[]> {
+    const progress = byPartition(
+      await this.#cluster.retry(() => shareGroupProgress(this.#cluster, this.#group.name)),
+    )
+    return partitions.filter(
+      ({ topic, partition }) => (progress.get(`${topic} ${partition}`)?.offset ?? -1) < 0,
+    )
+  }
+
+  async #setting(): Promise<string | null | undefined> {
+    const [entry] = await describeConfigs(this.#cluster, this.#group, [resetKey])
+    return entry?.value
+  }
+
+  #set(value: string): Promise<void> {
+    return alterConfigs(this.#cluster, this.#group, { [resetKey]: value })
+  }
+
+  #warn(problem: string, cause: unknown): void {
+    logOf(this.#cluster).warn(
+      new KafkaError(`queue ${this.#group.name} ${problem}: ${(cause as Error).message}`, { cause }),
+    )
+  }
+}

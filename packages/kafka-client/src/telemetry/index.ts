@@ -1,0 +1,2 @@
+export { instrumentWithOpenTelemetry } from './open-telemetry.ts'
+export { instrumentWithPrometheus } from './prometheus.ts'
