@@ -287,8 +287,16 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** Waits until a consumer group has committed all records of its topics, or a share group has done all jobs. Rejects if that takes longer than `withinMs`. */
-  untilCaughtUp(group: string, options: { withinMs?: number } = {}): Promise<void> {
-    return this.#kafka.untilCaughtUp(group, options.withinMs ?? 10_000)
+  untilCaughtUp(
+    group: string,
+    options: {
+      /** Default: 10 seconds. */
+      timeoutMs?: number
+      /** @deprecated Use `timeoutMs`. */
+      withinMs?: number
+    } = {},
+  ): Promise<void> {
+    return this.#kafka.untilCaughtUp(group, options.timeoutMs ?? options.withinMs ?? 10_000)
   }
 
   /** Makes another in-sync replica the leader of a partition. Returns the id of its broker. */

@@ -27,7 +27,9 @@ export interface NewTopic {
   partitions?: number
   /** Default: as many as there are brokers, up to 3. */
   replicationFactor?: number
-  /** Settings of the topic, for example `{ 'retention.ms': '60000' }`. */
+  /** Topic configuration, for example `{ 'retention.ms': '60000' }`. */
+  configs?: Readonly<Record<string, string>>
+  /** @deprecated Use `configs`. */
   settings?: Readonly<Record<string, string>>
 }
 
@@ -71,8 +73,9 @@ export class KafkaState {
   }
 
   async createTopic(name: string, topic: NewTopic): Promise<void> {
-    const { partitions = 1, replicationFactor = -1, settings = {} } = topic
-    await createTopics(this.#cluster, [{ name, partitions, replicationFactor, configs: settings }])
+    const { partitions = 1, replicationFactor = -1, settings = {}, configs = settings, ...unknown } = topic
+    // The client warns of options that it does not know.
+    await createTopics(this.#cluster, [{ ...unknown, name, partitions, replicationFactor, configs }])
     await this.#untilAllBrokersAgree(topics => topics.has(name))
   }
 

@@ -1,3 +1,4 @@
+import { abortable } from './abortable.ts'
 import { isOver, persist } from './persist.ts'
 import type { ZooKeeper } from './zookeeper.ts'
 
@@ -20,13 +21,17 @@ export async function* follow<T>(
       const changed = new Promise<void>(resolve => {
         wake = resolve
       })
-      const value = await persist(zk, () => read(wake))
+      const value = await abortable(
+        zk,
+        persist(zk, () => read(wake)),
+        signal,
+      )
       if (signal?.aborted) return
       yield value
       if (!hasEnded()) await changed
     }
   } catch (error) {
-    if (zk.state !== 'closed') throw error
+    if (zk.state !== 'closed' && !(signal?.aborted && error === signal.reason)) throw error
   } finally {
     stopListening()
     signal?.removeEventListener('abort', abort)

@@ -5,6 +5,7 @@ import { parseConnectString, shuffled } from './host-list.ts'
 import type { State } from './lifecycle.ts'
 import { machine } from './machine.ts'
 import { asBuffer } from './multi.ts'
+import { checkOptionNames } from './option-names.ts'
 import { Session, type SessionOptions, type SessionSecret } from './session.ts'
 import { type ClientTls, overTls } from './tls.ts'
 import { eventName, WatchRegistry } from './watch-registry.ts'
@@ -29,8 +30,8 @@ export interface ZooKeeperOptions {
   auth?: readonly { scheme: string; auth: string | Buffer }[]
   /** User and password for SASL (DIGEST-MD5), such as `{ username: 'anna', password: 'secret' }`. */
   sasl?: Credentials | null | undefined
-  /** How to use TLS, such as `{ ca, cert, key }` with texts in PEM format. Default: without TLS. */
-  tls?: ClientTls | undefined
+  /** How to use TLS, such as `{ ca, cert, key }` with texts in PEM format; `true` for the defaults. Default: without TLS. */
+  tls?: ClientTls | boolean | undefined
   /** An existing session to continue. If it has ended, the state becomes `expired`. */
   session?: SessionSecret
   /**
@@ -40,6 +41,18 @@ export interface ZooKeeperOptions {
   renewsSession?: boolean
   /** Whether the servers have `extensions.enabled`, which makes `childrenPages` cheap for millions of children. */
   hasExtensions?: boolean
+}
+
+const optionNames: Record<keyof ZooKeeperOptions, true> = {
+  ...{
+    connect: true,
+    sessionTimeoutMs: true,
+    session: true,
+    renewsSession: true,
+    readOnly: true,
+    hasExtensions: true,
+  },
+  ...{ auth: true, sasl: true, tls: true, log: true, network: true, clock: true, random: true },
 }
 
 /** The part of a client that keeps a session, and sends requests in it. */
@@ -57,6 +70,7 @@ export abstract class SessionClient implements AsyncDisposable {
   readonly #stateListeners = new Set<(state: State) => void>()
 
   constructor(options: ZooKeeperOptions) {
+    checkOptionNames(options, optionNames)
     const { connect, sessionTimeoutMs = 10_000, log = silentLog, readOnly = false } = options
     const { network, clock, random } = { ...machine, ...options }
     const { hosts, chroot } = parseConnectString(connect)

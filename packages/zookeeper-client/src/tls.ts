@@ -14,9 +14,11 @@ export interface TlsOptions {
 export type ClientTls = TlsOptions | (() => Promise<TlsClient>) | null
 
 /** The same network, but with TLS if there are options for it. */
-export function overTls(network: Network, tls: ClientTls | undefined): Network {
-  if (tls === null || tls === undefined) return network
-  return withTls(network, { client: typeof tls === 'function' ? tls : () => clientOf(tls) })
+export function overTls(network: Network, tls: ClientTls | boolean | undefined): Network {
+  if (!tls) return network
+  return withTls(network, {
+    client: typeof tls === 'function' ? tls : () => clientOf(tls === true ? {} : tls),
+  })
 }
 
 function clientOf({ ca, cert, key }: TlsOptions): TlsClient {

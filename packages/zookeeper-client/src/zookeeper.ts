@@ -85,12 +85,17 @@ export class ZooKeeper extends SessionClient {
    */
   static async connect(
     connect: string,
-    options: Omit<ZooKeeperOptions, 'connect'> & { withinMs?: number } = {},
+    options: Omit<ZooKeeperOptions, 'connect'> & {
+      /** Default: 10 seconds. */
+      timeoutMs?: number
+      /** @deprecated Use `timeoutMs`. */
+      withinMs?: number
+    } = {},
   ): Promise<ZooKeeper> {
-    const { withinMs = 10_000, ...rest } = options
+    const { withinMs = 10_000, timeoutMs = withinMs, ...rest } = options
     const zk = new ZooKeeper({ connect, renewsSession: true, ...rest })
     try {
-      await zk.connected(withinMs)
+      await zk.connected(timeoutMs)
       return zk
     } catch (error) {
       await zk.close()

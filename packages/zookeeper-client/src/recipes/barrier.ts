@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
+import { abortable } from '../abortable.ts'
 import { persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers, ensure, ignore, remove } from './places.ts'
@@ -37,16 +38,26 @@ export async function awaitBarrier(
 /**
  * Returns when `count` clients have called it, so that they start together.
  *
- *     await meetOthers(zk, '/barriers/benchmark', 'client-7', 10)
+ *     await enterDoubleBarrier(zk, '/barriers/benchmark', 'client-7', 10)
  *
  * Java programs take part through `enter` of Curator's `DistributedDoubleBarrier`.
  */
-export async function meetOthers(
+export function enterDoubleBarrier(
   zk: ZooKeeper,
   path: string,
   name: string,
   count: number,
   options: { signal?: AbortSignal } = {},
+): Promise<void> {
+  return abortable(zk, enter(zk, path, name, count, options), options.signal)
+}
+
+async function enter(
+  zk: ZooKeeper,
+  path: string,
+  name: string,
+  count: number,
+  options: { signal?: AbortSignal },
 ): Promise<void> {
   const isThere = ignore(errorCode.NODEEXISTS)
   await persist(zk, () => createBelowContainers(zk, `${path}/${name}`, null, 'ephemeral')).catch(isThere)

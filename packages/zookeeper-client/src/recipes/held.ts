@@ -1,4 +1,7 @@
+import { errorCode } from '@vivarium/zookeeper-protocol'
+import { abortable, whileConnected } from '../abortable.ts'
 import type { State } from '../lifecycle.ts'
+import { isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { awaitTurn, type Place, remove, takePlace } from './places.ts'
 
@@ -9,13 +12,14 @@ export class Held implements AsyncDisposable {
    * greatest one and refuses smaller ones. Then a holder that was cut off without noticing can do no harm.
    */
   readonly token: bigint
-  /** Aborts when this is lost, or may be, because no server has been reached for too long. */
+  /** Aborts when this is lost: its znode was deleted, the session has ended, or no server has been reached for too long. */
   readonly signal: AbortSignal
   readonly #zk: ZooKeeper
   readonly #place: Place
   readonly #lost = new AbortController()
   readonly #stopListening: () => void
   #alarm: NodeJS.Timeout | undefined
+  #isReleased = false
 
   constructor(zk: ZooKeeper, place: Place) {
     this.#zk = zk
@@ -24,27 +28,43 @@ export class Held implements AsyncDisposable {
     this.signal = this.#lost.signal
     this.#stopListening = zk.onState(state => this.#judge(state))
     this.#judge(zk.state)
+    void this.#watch()
+  }
+
+  /** If an operator deletes the znode, the next client in line takes over at once. */
+  readonly #watch = async (): Promise<void> => {
+    if (this.#isReleased || this.signal.aborted) return
+    try {
+      await persist(this.#zk, () => this.#zk.getData(this.#place.path, { watch: () => void this.#watch() }))
+    } catch (error) {
+      const cause = isCode(error, errorCode.NONODE) ? 'its znode was deleted' : (error as Error).message
+      if (!this.#isReleased) this.#lose(cause)
+    }
   }
 
   #judge(state: State): void {
     clearTimeout(this.#alarm)
     if (state === 'connected') return
-    if (state !== 'connecting') return this.#lose()
+    if (state !== 'connecting') return this.#lose('the ZooKeeper session has ended')
     // The client notices a silent server after two thirds of the timeout.
-    this.#alarm = setTimeout(() => this.#lose(), this.#zk.sessionTimeoutMs / 3)
+    this.#alarm = setTimeout(
+      () => this.#lose('no ZooKeeper server is reachable, so the session may have ended'),
+      this.#zk.sessionTimeoutMs / 3,
+    )
   }
 
-  #lose(): void {
+  #lose(cause: string): void {
     clearTimeout(this.#alarm)
     this.#stopListening()
-    this.#lost.abort(new Error(`${this.#place.parent} is held no longer: the ZooKeeper session has ended`))
+    this.#lost.abort(new Error(`${this.#place.parent} is held no longer: ${cause}`))
   }
 
-  /** Releases it for the next client. */
+  /** Releases it for the next client. Does not wait for a server: the znode is then deleted after reconnecting, or with the session. */
   async release(): Promise<void> {
+    this.#isReleased = true
     clearTimeout(this.#alarm)
     this.#stopListening()
-    await remove(this.#zk, this.#place.path)
+    await whileConnected(this.#zk, remove(this.#zk, this.#place.path))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -54,7 +74,9 @@ export class Held implements AsyncDisposable {
 
 /** Options for waiting until others have released it. */
 export interface WaitOptions {
-  /** Gives up after this time with a TimeoutError. Default: waits for ever. */
+  /** Gives up after this time with a TimeoutError, also if no server is reachable. Default: waits for ever. */
+  timeoutMs?: number
+  /** @deprecated Use `timeoutMs`. */
   withinMs?: number
   /** Gives up when it aborts. */
   signal?: AbortSignal
@@ -62,9 +84,9 @@ export interface WaitOptions {
   owner?: string
 }
 
-export function deadlineOf({ withinMs, signal }: WaitOptions): AbortSignal | undefined {
-  if (withinMs === undefined) return signal
-  const timeout = AbortSignal.timeout(withinMs)
+export function deadlineOf({ withinMs, timeoutMs = withinMs, signal }: WaitOptions): AbortSignal | undefined {
+  if (timeoutMs === undefined) return signal
+  const timeout = AbortSignal.timeout(timeoutMs)
   return signal === undefined ? timeout : AbortSignal.any([signal, timeout])
 }
 
@@ -80,14 +102,18 @@ export async function acquire(
   blocker: (names: readonly string[], own: string) => string | null,
 ): Promise<Held> {
   const signal = deadlineOf(options)
-  for (;;) {
-    const place = await takePlace(zk, path, placeKind, options.owner ?? '')
-    try {
-      // If the session has expired during the wait, the place is gone.
-      if (await awaitTurn(zk, place, names => blocker(names, place.name), signal)) return new Held(zk, place)
-    } catch (error) {
-      await remove(zk, place.path)
-      throw error
+  const queueUp = async () => {
+    for (;;) {
+      const place = await takePlace(zk, path, placeKind, options.owner ?? '')
+      try {
+        // If the session has expired during the wait, the place is gone.
+        if (await awaitTurn(zk, place, names => blocker(names, place.name), signal))
+          return new Held(zk, place)
+      } catch (error) {
+        await remove(zk, place.path)
+        throw error
+      }
     }
   }
+  return abortable(zk, queueUp(), signal, held => held.release())
 }

@@ -1,4 +1,11 @@
-export { awaitBarrier, lowerBarrier, meetOthers, raiseBarrier } from './barrier.ts'
+export {
+  awaitBarrier,
+  enterDoubleBarrier,
+  /** @deprecated Use `enterDoubleBarrier`. */
+  enterDoubleBarrier as meetOthers,
+  lowerBarrier,
+  raiseBarrier,
+} from './barrier.ts'
 export { addToCounter, readCounter } from './counter.ts'
 export { joinGroup, membersOf } from './group-membership.ts'
 export type { Held, WaitOptions } from './held.ts'

@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
+import { whileConnected } from '../abortable.ts'
 import { isCode, isOver } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers, remove } from './places.ts'
@@ -66,11 +67,14 @@ export class Presence implements AsyncDisposable {
     }
   }
 
+  /** Deletes the znode. Does not wait for a server: it is then deleted after reconnecting, or with the session. */
   async close(): Promise<void> {
     this.#isClosed = true
     this.#stopListening()
-    await this.#last.catch(() => {})
-    await remove(this.#zk, this.path)
+    await whileConnected(
+      this.#zk,
+      this.#last.catch(() => {}).then(() => remove(this.#zk, this.path)),
+    )
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,3 +1,4 @@
+import { abortable } from '../abortable.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { deadlineOf, Held, type WaitOptions } from './held.ts'
 import { acquireLock } from './lock.ts'
@@ -17,16 +18,20 @@ export async function acquireLease(
   options: WaitOptions = {},
 ): Promise<Held> {
   const signal = deadlineOf(options)
-  const waiting = { ...options, ...(signal && { signal }) }
+  const waiting = { ...(options.owner !== undefined && { owner: options.owner }), ...(signal && { signal }) }
+  return abortable(zk, takeLease(zk, path, count, waiting), signal, lease => lease.release())
+}
+
+async function takeLease(zk: ZooKeeper, path: string, count: number, waiting: WaitOptions): Promise<Held> {
   // One client at a time waits for a lease. Therefore clients get leases in the order of their requests.
   await using _ = await acquireLock(zk, `${path}/locks`, waiting)
   for (;;) {
-    const place = await takePlace(zk, `${path}/leases`, 'lease-', options.owner ?? '')
+    const place = await takePlace(zk, `${path}/leases`, 'lease-', waiting.owner ?? '')
     for await (const names of zk.followChildren(place.parent, waiting)) {
       if (!names?.includes(place.name)) break
       if (names.length <= count) return new Held(zk, place)
     }
     await remove(zk, place.path)
-    signal?.throwIfAborted()
+    waiting.signal?.throwIfAborted()
   }
 }

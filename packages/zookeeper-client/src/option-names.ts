@@ -1,0 +1,24 @@
+import { nearest } from '@vivarium/platform'
+
+/** Warns of unknown options. Throws if one asks for TLS or authentication that the connection would lack. */
+export function checkOptionNames(
+  options: { tls?: unknown; sasl?: unknown; auth?: unknown },
+  known: object,
+): void {
+  for (const [name, value] of Object.entries(options)) {
+    if (value === undefined || Object.hasOwn(known, name)) continue
+    if (value && !options.tls && /^(use|enable)?(ssl|tls|tsl)|secure$|^(ca|cert)$/i.test(name))
+      throw new TypeError(
+        `the unknown option ${name} asks for TLS, but the connection would have none: use the option tls`,
+      )
+    if (value && !options.sasl && !options.auth && /^(sasl|user|password|credentials)/i.test(name))
+      throw new TypeError(
+        `the unknown option ${name} asks for authentication, but there would be none: use the option sasl or auth`,
+      )
+    const meant = nearest(name, Object.keys(known))
+    process.emitWarning(
+      `ZooKeeper has no option ${name} and ignores it${meant === null ? '' : `; did you mean ${meant}?`}`,
+      'ZooKeeperWarning',
+    )
+  }
+}
