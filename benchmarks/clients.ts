@@ -1,7 +1,8 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { Cluster, createTopics, offsetsOf, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { compileRdkafkaPerformance } from './load-program.ts'
 import { type Figure, isNamed, less } from './results.ts'
 import { Servers } from './servers.ts'
@@ -58,6 +59,17 @@ const workloads: readonly Workload[] = [
       },
     })),
   ),
+  ...[
+    { name: 'read 1000 bytes alone, elapsed time', idle: 0 },
+    { name: 'read 1000 bytes beside three idle consumers, elapsed time', idle: 3 },
+  ].map(({ name, idle }) => ({
+    name,
+    reads: 1_000,
+    clients: {
+      ours: (broker: string, topic: string) =>
+        runClient('client-neighbours.ts', broker, topic, countOf(1_000), idle),
+    },
+  })),
 ]
 
 /** Number of records of a size in a topic to read. */
@@ -127,7 +139,7 @@ export const method = `CPU time that a program takes for each record that it wri
 Settings have their defaults. Readers are members of a group and look at each value. Writers send strings and await their calls of \`send\`:
 ${shapes.map(({ called, calls }) => `${calls} at a time with ${called}`).join(', ')}. \`ratio\` is Vivarium's value divided by that of
 the better of kafkajs and @platformatic/kafka. librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
-which writes values without keys.`
+which writes values without keys. The rows of elapsed time show that idle consumers on the same \`Cluster\` do not slow a busy one.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function measure(only: string): Promise<Record<string, Figure[]>> {
@@ -142,7 +154,7 @@ export async function measure(only: string): Promise<Record<string, Figure[]>> {
   const figures: Record<string, Figure[]> = {}
   for (const [index, { name, reads: size, clients }] of wanted.entries()) {
     const topic = size === undefined ? `workload-${index}` : `records-of-${size}`
-    await createTopics(cluster, [{ name: topic, partitions }])
+    await new Admin(cluster).createTopics([{ name: topic, partitions }])
     if (size !== undefined) await fill(cluster, topic, size)
     for (const [client, run] of Object.entries(clients)) {
       const figure = less(name, 'µs', await run(broker, topic))

@@ -1,5 +1,5 @@
 import { setTimeout as delay } from 'node:timers/promises'
-import { Cluster, createTopics, GroupConsumer, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, GroupConsumer, JobQueue, Producer } from '@vivarium/kafka-client'
 import { LoneBroker } from '../tools/interop/lone-broker.ts'
 import { type Figure, less, more, type Options } from './results.ts'
 import { type Kind, kinds } from './servers.ts'
@@ -37,7 +37,7 @@ async function filledBroker(kind: 'ours' | 'apache-4.4'): Promise<LoneBroker> {
     'share.coordinator.state.topic.num.partitions=3',
   ])
   await using cluster = new Cluster({ bootstrapServers: [broker.address] })
-  await createTopics(cluster, [{ name: 'jobs', partitions }])
+  await new Admin(cluster).createTopics([{ name: 'jobs', partitions }])
   const producer = new Producer(cluster)
   const value = Buffer.alloc(100, 'x')
   for (let i = 0; i < jobCount; i++) {

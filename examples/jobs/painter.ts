@@ -1,14 +1,11 @@
 // Draws thumbnails of pictures. Start as many copies as you like: they share one queue, and need no partition each.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Cluster, createTopics, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 
 const millisecondsPerPicture = Number(process.argv[2] ?? 100)
 await using cluster = new Cluster({ bootstrapServers: process.env.KAFKA ?? '127.0.0.1:9092' })
 const topics = ['pictures', 'thumbnails', 'spoilt-pictures']
-await createTopics(
-  cluster,
-  topics.map(name => ({ name, partitions: 1 })),
-)
+await new Admin(cluster).createTopics(topics.map(name => ({ name, partitions: 1 })))
 const producer = new Producer(cluster)
 const queue = new JobQueue(cluster, { groupId: 'painters', topics: ['pictures'], startAt: 'earliest' })
 process.once('SIGTERM', () => queue.close())
@@ -20,5 +17,5 @@ await queue.eachJob(
     if (!name.endsWith('.jpg')) throw new Error(`${name} is no picture`)
     await producer.send([{ topic: 'thumbnails', key: name, value: `by painter ${process.pid}` }])
   },
-  { concurrency: 2, retryPauseMs: 100, deadLetters: 'spoilt-pictures' },
+  { concurrency: 2, retryBackoffMs: 100, deadLetters: 'spoilt-pictures' },
 )

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 
 const painters = [100, 500, 5_000].map(speed =>
   spawn(process.execPath, [...process.execArgv, join(import.meta.dirname, 'painter.ts'), `${speed}`], {
@@ -15,10 +15,7 @@ process.once('SIGINT', () => {
 })
 await using cluster = new Cluster({ bootstrapServers: process.env.KAFKA ?? '127.0.0.1:9092' })
 const results = ['thumbnails', 'spoilt-pictures']
-await createTopics(
-  cluster,
-  ['pictures', ...results].map(name => ({ name, partitions: 1 })),
-)
+await new Admin(cluster).createTopics(['pictures', ...results].map(name => ({ name, partitions: 1 })))
 void tell()
 const producer = new Producer(cluster)
 for (let i = 1; ; i++) {

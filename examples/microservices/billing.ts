@@ -1,19 +1,20 @@
-// Writes an invoice for each order. Any number of copies may run: the elected one works, and the others wait.
-import { commitOffsets, committedOffsets, Producer, readTopics } from '@vivarium/kafka-client'
+// Writes an invoice for each order. Any number of instances may run: the elected one works, and the others wait.
+import { Admin, Producer, readTopics } from '@vivarium/kafka-client'
 import { leadershipOf } from '@vivarium/zookeeper-client/recipes'
 import { kafka, zk } from './connect.ts'
 
+const admin = new Admin(kafka)
 const producer = new Producer(kafka)
 
 for await (const { signal } of leadershipOf(zk, '/elections/billing', `billing ${process.pid}`)) {
   console.log(`billing ${process.pid} is elected`)
-  const done = await committedOffsets(kafka, 'billing', null)
+  const done = await admin.listConsumerGroupOffsets('billing', null, { requireStable: true })
   const offsets = new Map(done.map(({ partition, offset }) => [partition, offset]))
   for await (const orders of readTopics(kafka, [{ topic: 'orders', last: Infinity, offsets }], { signal })) {
     await producer.send(orders.map(({ key, value }) => ({ topic: 'invoices', key, value })))
     for (const { partition, offset } of orders) offsets.set(partition, offset + 1)
-    const places = [...offsets].map(([partition, offset]) => ({ topic: 'orders', partition, offset }))
-    await commitOffsets(kafka, places, { groupId: 'billing' })
+    const progress = [...offsets].map(([partition, offset]) => ({ topic: 'orders', partition, offset }))
+    await admin.alterConsumerGroupOffsets('billing', progress)
     console.log(`billing ${process.pid} has written ${orders.length} invoices`)
   }
 }

@@ -1,6 +1,6 @@
 import { createServer, type IncomingMessage } from 'node:http'
 import type { AddressInfo } from 'node:net'
-import { Cluster, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { ServiceDirectory } from '@vivarium/zookeeper-client/recipes'
 
@@ -9,7 +9,7 @@ const { ZOOKEEPER = '127.0.0.1:2181', KAFKA = '127.0.0.1:9092' } = process.env
 
 export const zk = await ZooKeeper.connect(ZOOKEEPER, { sessionTimeoutMs: 4_000 })
 export const kafka = new Cluster({ bootstrapServers: KAFKA })
-await createTopics(kafka, [
+await new Admin(kafka).createTopics([
   { name: 'orders', partitions: 3 },
   { name: 'invoices', partitions: 3 },
 ])

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { testDriver } from '@vivarium/streams'
 import { startCluster } from '@vivarium/testing'
 import { analysis, clicks, funnel, topPages } from './analysis.ts'
@@ -31,7 +31,7 @@ test('the page shows the counts of the application', async () => {
   await using servers = await startCluster()
   const { bootstrapServers } = servers
   await using cluster = new Cluster({ bootstrapServers })
-  await createTopics(cluster, [{ name: clicks.name, partitions: 2 }])
+  await new Admin(cluster).createTopics([{ name: clicks.name, partitions: 2 }])
   await using running = await analysis.start({ bootstrapServers, state: 'memory', queries: {} })
   const producer = new Producer(cluster)
   await producer.send(

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { testDriver } from '@vivarium/streams'
 import { startCluster } from '@vivarium/testing'
 import { boughtTogether, histories, purchases, recommend, shop } from './recommendation.ts'
@@ -26,7 +26,7 @@ test('queries return recommendations while purchases arrive', async () => {
   await using servers = await startCluster()
   const { bootstrapServers } = servers
   await using cluster = new Cluster({ bootstrapServers })
-  await createTopics(cluster, [{ name: purchases.name, partitions: 2 }])
+  await new Admin(cluster).createTopics([{ name: purchases.name, partitions: 2 }])
   await using running = await shop.start({ bootstrapServers, state: 'memory', queries: {} })
   const producer = new Producer(cluster)
   await producer.send(
