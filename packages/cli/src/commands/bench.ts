@@ -1,4 +1,5 @@
-import { Cluster, createTopics, deleteTopics, PartitionReader, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { PartitionReader } from '@vivarium/kafka-client/internal'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
 import type { Latencies } from '../load/latencies.ts'
@@ -48,7 +49,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   })
   const topic = `vivarium-bench-${process.pid}`
   await forUser(
-    createTopics(cluster, [
+    new Admin(cluster).createTopics([
       {
         name: topic,
         partitions,
@@ -63,9 +64,13 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     )
     await forUser(measure(cluster, { topic, size, seconds }, out))
   } finally {
-    await deleteTopics(cluster, [topic]).catch((error: Error) =>
-      io.stderr.write(`The topic ${topic} could not be deleted: ${error.message}. Fix: delete it yourself\n`),
-    )
+    await new Admin(cluster)
+      .deleteTopics([topic])
+      .catch((error: Error) =>
+        io.stderr.write(
+          `The topic ${topic} could not be deleted: ${error.message}. Fix: delete it yourself\n`,
+        ),
+      )
   }
   return 0
 })

@@ -1,10 +1,4 @@
-import {
-  createDelegationToken,
-  type DelegationToken,
-  expireDelegationToken,
-  listDelegationTokens,
-  renewDelegationToken,
-} from '@vivarium/kafka-client'
+import type { DelegationToken } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import type { Cluster } from '../kafka-tools/cluster.ts'
 import { type Options, UsageError } from '../tool/options.ts'
@@ -62,7 +56,7 @@ async function create(cluster: Cluster, options: Given, out: Output): Promise<vo
   const renewers = principals(options, 'renewer-principal')
   const maxLifetimeMs = period(options, 'max-life-time-period')
   const settings = { owner, renewers, maxLifetimeMs }
-  const token = await cluster.use(client => createDelegationToken(client, settings))
+  const token = await cluster.admin(admin => admin.createDelegationToken(settings))
   out.text(
     `Calling create token operation with renewers :${listText(renewers)} , max-life-time-period :${maxLifetimeMs}\n`,
   )
@@ -73,7 +67,7 @@ async function create(cluster: Cluster, options: Given, out: Output): Promise<vo
 async function list(cluster: Cluster, options: Given, out: Output): Promise<void> {
   const owners = principals(options, 'owner-principal')
   const asked = owners.length === 0 ? null : owners
-  const tokens = await cluster.use(client => listDelegationTokens(client, asked))
+  const tokens = await cluster.admin(admin => admin.describeDelegationToken(asked))
   const whose = owners.length === 0 ? 'current user.' : `owners :${listText(owners)}`
   out.text(`Calling describe token operation for ${whose}\n`)
   out.text(`Total number of tokens : ${tokens.length}\n`)
@@ -83,8 +77,9 @@ async function list(cluster: Cluster, options: Given, out: Output): Promise<void
 async function prolong(cluster: Cluster, options: Given, out: Output, isRenewal: boolean): Promise<void> {
   const hmac = Buffer.from(options.required('hmac'), 'base64')
   const periodMs = period(options, isRenewal ? 'renew-time-period' : 'expiry-time-period')
-  const change = isRenewal ? renewDelegationToken : expireDelegationToken
-  const expiresMs = await cluster.use(client => change(client, hmac, periodMs))
+  const expiresMs = await cluster.admin(admin =>
+    isRenewal ? admin.renewDelegationToken(hmac, periodMs) : admin.expireDelegationToken(hmac, periodMs),
+  )
   const verb = isRenewal ? 'renew' : 'expire'
   const name = isRenewal ? 'renew-time-period' : 'expiry-time-period'
   const hmacText = hmac.toString('base64')

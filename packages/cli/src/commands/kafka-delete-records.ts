@@ -1,4 +1,5 @@
-import { deleteRecordsBefore, offsetsOf, type PlacedPartition } from '@vivarium/kafka-client'
+import type { PartitionOffset } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import type { Cluster } from '../kafka-tools/cluster.ts'
@@ -63,9 +64,9 @@ type Result = TopicPartition & { lowWatermark: number | null; code: number }
 
 async function deleteBefore(cluster: Cluster, targets: readonly Target[]): Promise<Result[]> {
   const codes = new Map<string, number>()
-  let starts: readonly PlacedPartition[]
+  let starts: readonly PartitionOffset[]
   try {
-    starts = await cluster.use(client => deleteRecordsBefore(client, targets))
+    starts = await cluster.admin(admin => admin.deleteRecords(targets))
   } catch (error) {
     if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
     for (const refusal of error.refusals) codes.set(partitionName(refusal), refusal.error.code)

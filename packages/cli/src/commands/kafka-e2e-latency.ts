@@ -1,4 +1,5 @@
-import { Cluster, createTopics, offsetsOf, PartitionReader, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
 import { securityIn } from '../kafka-tools/client-properties.ts'
 import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
 import { Latencies } from '../load/latencies.ts'
@@ -33,7 +34,7 @@ export const run = tool(spec, async (options, io, out) => {
   await checkReachable(bootstrapServers!, security)
   const clientId = 'vivarium-e2e-latency'
   await using cluster = new Cluster({ bootstrapServers: bootstrapServers!, clientId, ...security })
-  await forUser(createTopics(cluster, [{ name: topic!, partitions: 1 }]))
+  await forUser(new Admin(cluster).createTopics([{ name: topic!, partitions: 1 }]))
   const producer = new Producer(cluster, { acks: acks === '1' ? 1 : 'all' })
   const reader = new PartitionReader(cluster, { maxWaitMs: 500 })
   for (const place of await forUser(offsetsOf(cluster, [{ topic: topic!, partition: 0 }], 'latest')))

@@ -1,4 +1,4 @@
-import { electLeaders, errorCodes } from '@vivarium/kafka-client'
+import { errorCodes } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { partitionsIn, repeated } from '../kafka-tools/json-file.ts'
 import { partitionName, type TopicPartition } from '../kafka-tools/offsets.ts'
@@ -43,8 +43,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     )
   const partitions = await wanted(options)
   return withCluster(options, io, async cluster => {
-    const results = await cluster.use(client =>
-      electLeaders(client, partitions, { isUnclean: type === 'UNCLEAN' }),
+    const results = await cluster.admin(admin =>
+      admin.electLeaders(partitions, { isUnclean: type === 'UNCLEAN' }),
     )
     const succeeded = results.filter(({ error }) => error === null)
     const unneeded = results.filter(({ error }) => error?.code === errorCodes.ELECTION_NOT_NEEDED)

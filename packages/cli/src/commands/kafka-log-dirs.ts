@@ -1,4 +1,3 @@
-import { logDirectories } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import type { Cluster } from '../kafka-tools/cluster.ts'
 import { partitionName } from '../kafka-tools/offsets.ts'
@@ -55,7 +54,7 @@ function wordsOf(list: string | null): string[] {
 }
 
 async function directoriesOf(cluster: Cluster, broker: number, topics: ReadonlySet<string>) {
-  const directories = await cluster.use(client => logDirectories(client, broker))
+  const directories = await cluster.admin(admin => admin.describeLogDirs(broker))
   return directories.map(({ path, error, replicas }) => ({
     partitions: replicas
       .filter(({ topic }) => topics.size === 0 || topics.has(topic))

@@ -1,4 +1,3 @@
-import { removeMembers } from '@vivarium/kafka-client'
 import { clusterOptions, connect } from '../kafka-tools/client-properties.ts'
 import type { Cluster } from '../kafka-tools/cluster.ts'
 import { committedOffsets, describeGroup, setOffsets } from '../kafka-tools/groups.ts'
@@ -71,7 +70,7 @@ async function checkInactive(cluster: Cluster, application: string, isForced: bo
     throw new ToolError(
       `Consumer group '${application}' is still active and has following members: ${members.map(({ memberId }) => memberId).join(', ')}. Make sure to stop all running application instances before running the reset tool. You can use option '--force' to remove active members from the group.`,
     )
-  await cluster.use(client => removeMembers(client, application, members))
+  await cluster.admin(admin => admin.removeMembersFromConsumerGroup(application, members))
 }
 
 /** Resets the offsets of the input topics. Returns whether all of them exist. */

@@ -1,4 +1,4 @@
-import { Cluster, KafkaError, listGroups } from '@vivarium/kafka-client'
+import { Admin, Cluster, KafkaError } from '@vivarium/kafka-client'
 import { type ApplicationDetails, type ApplicationTask, inspectApplication } from '@vivarium/streams'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
@@ -26,7 +26,10 @@ export const run = tool(spec, async (options, io, out) => {
   const security = await securityIn(options.value('command-config'), io)
   try {
     await using cluster = new Cluster({ bootstrapServers, retryForMs: 5_000, ...security })
-    const ids = options.words.length > 0 ? options.words : await listGroups(cluster)
+    const ids =
+      options.words.length > 0
+        ? options.words
+        : await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))
     const found = (await Promise.all(ids.map(id => inspectApplication(cluster, id)))).filter(
       one => one !== null,
     )

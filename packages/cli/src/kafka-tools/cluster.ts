@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
+  Admin,
   Cluster as Client,
   ServerError as ClientServerError,
   KafkaError,
@@ -133,6 +134,11 @@ export class Cluster {
   /** Calls a function of the client library. Refusals of brokers get the texts of Apache's tools. */
   use<T>(ask: (client: Client) => Promise<T>): Promise<T> {
     return this.retry(() => this.once(ask))
+  }
+
+  /** Like `use`, with the library's `Admin`. */
+  admin<T>(ask: (admin: Admin) => Promise<T>): Promise<T> {
+    return this.use(client => ask(new Admin(client)))
   }
 
   /** Like `use`, for callers that retry by themselves. */

@@ -1,12 +1,4 @@
-import {
-  commitOffsets,
-  deleteGroup as deleteGroupOf,
-  deleteOffsets as deleteOffsetsOf,
-  describeGroup as describe,
-  findGroups,
-  type GroupType,
-  committedOffsets as offsetsOfGroup,
-} from '@vivarium/kafka-client'
+import type { GroupType } from '@vivarium/kafka-client'
 import { ToolError } from '../tool/tool.ts'
 import type { Cluster } from './cluster.ts'
 import { byTopicAndPartition, partitionName, type TopicPartition } from './offsets.ts'
@@ -44,7 +36,7 @@ export async function groupsOf(
   types: readonly string[] = [],
 ): Promise<ListedGroup[]> {
   const filter = { states, types: types as readonly GroupType[] }
-  const groups = await cluster.use(client => findGroups(client, filter))
+  const groups = await cluster.admin(admin => admin.listGroups(filter))
   return groups
     .filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '')
     .map(({ groupId, protocolType, state, type }) => ({
@@ -57,7 +49,7 @@ export async function groupsOf(
 
 /** Describes a group that reads topics; null if it does not exist. */
 export async function describeGroup(cluster: Cluster, id: string): Promise<GroupDescription | null> {
-  const group = await cluster.use(client => describe(client, id))
+  const [group] = await cluster.admin(admin => admin.describeConsumerGroups([id]))
   if (group.state === 'Dead' || group.type === 'share') return null
   // Kafka Connect and schema registries use groups, too.
   if (group.protocolType !== 'consumer' && group.protocolType !== '')
@@ -82,7 +74,7 @@ export interface CommittedOffset extends TopicPartition {
 
 /** Returns the committed offsets of a group, by topic and partition. */
 export async function committedOffsets(cluster: Cluster, id: string): Promise<CommittedOffset[]> {
-  const places = await cluster.use(client => offsetsOfGroup(client, id, null, { awaitsTransactions: false }))
+  const places = await cluster.admin(admin => admin.listConsumerGroupOffsets(id))
   return places
     .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
     .sort(byTopicAndPartition)
@@ -90,7 +82,7 @@ export async function committedOffsets(cluster: Cluster, id: string): Promise<Co
 
 /** Sets the committed offsets of a group without members. */
 export function setOffsets(cluster: Cluster, groupId: string, offsets: readonly CommittedOffset[]) {
-  return cluster.use(client => commitOffsets(client, offsets, { groupId }))
+  return cluster.admin(admin => admin.alterConsumerGroupOffsets(groupId, offsets))
 }
 
 /** Deletes committed offsets, and returns an error code for each partition. */
@@ -101,7 +93,7 @@ export async function deleteOffsets(
 ): Promise<(TopicPartition & { code: number })[]> {
   const codes = new Map<string, number>()
   try {
-    await cluster.use(client => deleteOffsetsOf(client, id, partitions))
+    await cluster.admin(admin => admin.deleteConsumerGroupOffsets(id, partitions))
   } catch (error) {
     if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
     for (const refusal of error.refusals) codes.set(partitionName(refusal), refusal.error.code)
@@ -112,7 +104,7 @@ export async function deleteOffsets(
 /** Deletes a group. Returns the error, or null. */
 export async function deleteGroup(cluster: Cluster, id: string): Promise<ServerError | null> {
   try {
-    await cluster.use(client => deleteGroupOf(client, id))
+    await cluster.admin(admin => admin.deleteConsumerGroups([id]))
     return null
   } catch (error) {
     if (error instanceof ServerError) return error

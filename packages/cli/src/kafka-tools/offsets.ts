@@ -1,4 +1,3 @@
-import { listOffsets } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from './cluster.ts'
 import { ServerError } from './server-error.ts'
@@ -59,7 +58,7 @@ export async function offsetsAt(
 ): Promise<Map<string, number>> {
   const offsets = new Map(partitions.map(place => [partitionName(place), -1]))
   if (partitions.length === 0) return offsets
-  for (const { offset, ...place } of await cluster.use(client => listOffsets(client, partitions, timestamp)))
+  for (const { offset, ...place } of await cluster.admin(admin => admin.listOffsets(partitions, timestamp)))
     offsets.set(partitionName(place), offset)
   return offsets
 }

@@ -1,13 +1,4 @@
-import {
-  addPartitions as addPartitionsTo,
-  createTopics,
-  deleteTopics,
-  describeTopicConfigs,
-  type NewTopic,
-  type Replicas,
-  type RunningMove,
-  runningMoves,
-} from '@vivarium/kafka-client'
+import type { NewTopic, OngoingReassignment, Replicas } from '@vivarium/kafka-client'
 import { errorCode, type MetadataResponse, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { ToolError } from '../tool/tool.ts'
 import type { Cluster } from './cluster.ts'
@@ -18,7 +9,7 @@ import type { PartitionDescription, TopicDescription } from './topic-description
 export async function createTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
   // Like Apache's tool, do not wait for leaders: the user may not be allowed to see the topic.
   const options = { mustBeNew: true, awaitsLeaders: false }
-  await cluster.use(client => createTopics(client, [topic], options))
+  await cluster.admin(admin => admin.createTopics([topic], options))
 }
 
 /** Lists the wanted topics by name. */
@@ -49,7 +40,7 @@ export async function describeTopics(
     .filter(({ name, topicId }) => name !== null && isWanted({ name, topicId }))
     .sort((a, b) => (a.name! < b.name! ? -1 : 1))
   const names = wanted.map(({ name }) => name!)
-  const configs = await cluster.use(client => describeTopicConfigs(client, names))
+  const configs = await cluster.admin(admin => admin.describeTopicConfigs(names))
   const moves = await reassignments(cluster, names).catch((error: unknown) => {
     if (needsController || !(error instanceof ToolError)) throw error
     return noMoves
@@ -85,14 +76,14 @@ export async function describeTopics(
 }
 
 /** Running reassignments by `topic partition`. */
-type Moves = ReadonlyMap<string, RunningMove>
+type Moves = ReadonlyMap<string, OngoingReassignment>
 const noMoves: Moves = new Map()
 
 /** Returns no moves if the brokers do not support the request, or do not allow this user to see them. */
 async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Moves> {
   if (names.length === 0) return noMoves
   try {
-    const moves = await cluster.use(runningMoves)
+    const moves = await cluster.admin(admin => admin.listPartitionReassignments())
     return new Map(moves.map(move => [`${move.topic} ${move.partition}`, move]))
   } catch (error) {
     const mayNotAsk: readonly number[] = [
@@ -114,7 +105,7 @@ export async function addPartitions(
   const outcomes = await Promise.allSettled(
     topics.map(({ name, partitions }) => {
       const replicas = assignment?.slice(partitions.length) ?? null
-      return cluster.use(client => addPartitionsTo(client, name!, count, { replicas }))
+      return cluster.admin(admin => admin.createPartitions(name!, count, { replicas }))
     }),
   )
   const failure = outcomes.find(({ status }) => status === 'rejected')
@@ -122,5 +113,5 @@ export async function addPartitions(
 }
 
 export function removeTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
-  return cluster.use(client => deleteTopics(client, names))
+  return cluster.admin(admin => admin.deleteTopics(names))
 }

@@ -1,18 +1,4 @@
-import {
-  type Acl,
-  type Cluster,
-  changeQuotas,
-  createAcls,
-  deleteAcls,
-  deletePassword,
-  describeConfigs,
-  listAcls,
-  listQuotas,
-  listUsers,
-  type QuotaEntity,
-  ServerError,
-  setPassword,
-} from '@vivarium/kafka-client'
+import { type Acl, Admin, type Cluster, type QuotaEntity, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { AccessView, QuotaChange } from '../api/access.ts'
 import { RequestError } from './http.ts'
@@ -22,19 +8,21 @@ const settings = ['super.users', 'allow.everyone.if.no.acl.found']
 /** Shows and changes who may do what: users, ACLs and quotas. */
 export class Access {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #superUsers: readonly string[] | null
 
   /** `superUsers`: those of the brokers. Apache's and ours keep them secret, as every setting of a plugin. */
   constructor(cluster: Cluster, superUsers: readonly string[] | null = null) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#superUsers = superUsers
   }
 
   async describe(): Promise<AccessView> {
     const [acls, users, quotas, configs] = await Promise.all([
       this.#acls(),
-      listUsers(this.#cluster),
-      listQuotas(this.#cluster),
+      this.#admin.describeUserScramCredentials(),
+      this.#admin.describeClientQuotas(),
       this.#settings(),
     ])
     const superUsers = this.#superUsers ?? configs.get('super.users')?.split(';') ?? null
@@ -51,33 +39,34 @@ export class Access {
   }
 
   allow(acls: readonly Acl[]): Promise<void> {
-    return createAcls(this.#cluster, acls)
+    return this.#admin.createAcls(acls)
   }
 
   async remove(acls: readonly Acl[]): Promise<void> {
-    for (const acl of acls) await deleteAcls(this.#cluster, acl)
+    for (const acl of acls) await this.#admin.deleteAcls(acl)
   }
 
   setPassword(name: string, password: string): Promise<void> {
-    return setPassword(this.#cluster, name, password)
+    return this.#admin.alterUserScramCredentials(name, password)
   }
 
   async deleteUser(name: string): Promise<void> {
-    const user = (await listUsers(this.#cluster)).find(one => one.name === name)
+    const user = (await this.#admin.describeUserScramCredentials()).find(one => one.name === name)
     if (user === undefined) throw new RequestError(404, `there is no user ${name}`)
-    for (const mechanism of user.mechanisms) await deletePassword(this.#cluster, name, mechanism)
+    for (const mechanism of user.mechanisms)
+      await this.#admin.alterUserScramCredentials(name, null, { mechanism })
   }
 
   async limit({ entity, limits }: QuotaChange): Promise<void> {
     const given = Object.entries(limits).filter((one): one is [string, number | null] => one[1] !== undefined)
     const named = Object.fromEntries(Object.entries(entity).filter(([, name]) => name !== undefined))
-    await changeQuotas(this.#cluster, named as QuotaEntity, Object.fromEntries(given))
+    await this.#admin.alterClientQuotas(named as QuotaEntity, Object.fromEntries(given))
   }
 
   /** null: the brokers have no ACLs. */
   async #acls(): Promise<Acl[] | null> {
     try {
-      return await listAcls(this.#cluster)
+      return await this.#admin.describeAcls()
     } catch (error) {
       if (error instanceof ServerError && error.code === errorCode.SECURITY_DISABLED) return null
       throw error
@@ -88,7 +77,7 @@ export class Access {
     const [broker] = this.#cluster.brokers.keys()
     if (broker === undefined) await this.#cluster.refresh([])
     const name = String(broker ?? [...this.#cluster.brokers.keys()][0])
-    const configs = await describeConfigs(this.#cluster, { type: 'broker', name }, settings)
+    const configs = await this.#admin.describeConfigs({ type: 'broker', name }, settings)
     return new Map(configs.map(({ name: key, value }) => [key, value]))
   }
 }

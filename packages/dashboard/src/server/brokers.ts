@@ -1,10 +1,4 @@
-import {
-  type Cluster,
-  describeConfigs,
-  KafkaError,
-  type LogDirectory,
-  logDirectories,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, KafkaError, type LogDirectory } from '@vivarium/kafka-client'
 import type { BrokerDetails } from '../api/brokers.ts'
 import { pingBrokers } from './broker-pings.ts'
 import { RequestError } from './http.ts'
@@ -15,10 +9,12 @@ const mostPartitions = 200
 /** Describes single brokers: their disks, partitions and settings. */
 export class Brokers {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #topics: Pick<Topics, 'all'>
 
   constructor(cluster: Cluster, topics: Pick<Topics, 'all'>) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#topics = topics
   }
 
@@ -37,7 +33,7 @@ export class Brokers {
     const [directories, settings] = isUp
       ? await Promise.all([
           this.#directories(id),
-          describeConfigs(this.#cluster, { type: 'broker', name: String(id) }),
+          this.#admin.describeConfigs({ type: 'broker', name: String(id) }),
         ])
       : [[], []]
     const sizes = new Map(
@@ -70,7 +66,7 @@ export class Brokers {
   /** A user may lack the right to see them. */
   async #directories(id: number): Promise<LogDirectory[]> {
     try {
-      return await logDirectories(this.#cluster, id)
+      return await this.#admin.describeLogDirs(id)
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
       return []

@@ -1,22 +1,17 @@
-import {
-  type Cluster,
-  groupProgress,
-  KafkaError,
-  listGroups,
-  type PlacedPartition,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
+import { groupProgress } from '@vivarium/kafka-client/internal'
 
 /** Groups that are asked about at a time. */
 const parallel = 16
 
 export interface GroupOffsets {
   id: string
-  committed: readonly PlacedPartition[]
+  committed: readonly PartitionOffset[]
 }
 
 /** The committed offsets of every group. */
 export async function offsetsOfGroups(cluster: Cluster): Promise<GroupOffsets[]> {
-  const waiting = await listGroups(cluster)
+  const waiting = await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))
   const groups: GroupOffsets[] = []
   const work = async () => {
     for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {

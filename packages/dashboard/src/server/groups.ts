@@ -1,19 +1,12 @@
 import {
+  Admin,
   type Cluster,
-  commitOffsets,
-  committedOffsets,
-  deleteGroup,
-  describeConfigs,
-  describeGroup,
-  groupProgress,
   KafkaError,
-  listGroups,
-  offsetsOf,
-  type PlacedPartition,
-  resetShareGroup,
+  type PartitionOffset,
   ServerError,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
 import { consumerProtocolAssignment, decodeStored, errorCode } from '@vivarium/kafka-protocol'
 import type { GroupRecord } from '@vivarium/monitor'
 import type {
@@ -44,6 +37,7 @@ const order = ['stuck', 'falling-behind', 'empty', 'new', 'unknown', 'keeping-up
 /** Shows consumer groups with their members and offsets, and resets the offsets. */
 export class Groups {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #recordOf: (id: string) => GroupRecord | null
 
   #offsets: Promise<GroupOffsets[]> | null = null
@@ -52,12 +46,13 @@ export class Groups {
   /** `recordOf` returns the monitor's newest look at a group. */
   constructor(cluster: Cluster, recordOf: (id: string) => GroupRecord | null = () => null) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#recordOf = recordOf
   }
 
   /** The ids of all groups. */
   list(): Promise<string[]> {
-    return listGroups(this.#cluster)
+    return this.#admin.listGroups().then(groups => groups.map(({ groupId }) => groupId))
   }
 
   /** A page of groups, those that need attention first. `isOpen` tells which may be shown. */
@@ -112,7 +107,7 @@ export class Groups {
   }
 
   async describe(id: string): Promise<GroupDetails> {
-    const group = await describeGroup(this.#cluster, id)
+    const [group] = await this.#admin.describeConsumerGroups([id])
     // Kafka describes a group that does not exist as dead.
     if (group.state === 'Dead') throw new ServerError(errorCode.GROUP_ID_NOT_FOUND, `group ${id}`)
     const members = group.members.map(member => ({
@@ -166,7 +161,7 @@ export class Groups {
   async #givenUp(id: string): Promise<GivenUpJobs | null> {
     const keys = ['share.delivery.count.limit', 'errors.deadletterqueue.topic.name'] as const
     try {
-      const found = await describeConfigs(this.#cluster, { type: 'group', name: id }, keys)
+      const found = await this.#admin.describeConfigs({ type: 'group', name: id }, keys)
       const [limit, topic] = keys.map(key => found.find(({ name }) => name === key)?.value || null)
       return {
         mostAttempts: limit == null ? null : Number(limit),
@@ -190,7 +185,7 @@ export class Groups {
     const [starts, ends] = await Promise.all(
       (['earliest', 'latest'] as const).map(end => offsetsOf(this.#cluster, places, end)),
     )
-    const sum = (list: readonly PlacedPartition[]) => list.reduce((total, { offset }) => total + offset, 0)
+    const sum = (list: readonly PartitionOffset[]) => list.reduce((total, { offset }) => total + offset, 0)
     return sum(ends!) - sum(starts!)
   }
 
@@ -200,16 +195,16 @@ export class Groups {
     const partitions = (await this.#cluster.topic(topic)).partitions
       .map((_, partition) => ({ topic, partition }))
       .filter(({ partition }) => only === undefined || partition === only)
-    const { type, members } = await describeGroup(this.#cluster, id)
+    const [{ type, members }] = await this.#admin.describeConsumerGroups([id])
     const current =
       type === 'share'
         ? (await groupProgress(this.#cluster, id)).filter(place => place.topic === topic)
-        : await committedOffsets(this.#cluster, id, partitions)
+        : await this.#admin.listConsumerGroupOffsets(id, partitions, { requireStable: true })
     const [starts, ends] = await Promise.all([
       offsetsOf(this.#cluster, partitions, 'earliest'),
       offsetsOf(this.#cluster, partitions, 'latest'),
     ])
-    const at = (places: readonly PlacedPartition[], { partition }: TopicPartition) =>
+    const at = (places: readonly PartitionOffset[], { partition }: TopicPartition) =>
       places.find(place => place.partition === partition)?.offset ?? null
     const byTime = reset.to === 'time' ? await offsetsOf(this.#cluster, partitions, reset.at) : []
     const moves = partitions.map(place => {
@@ -229,14 +224,14 @@ export class Groups {
     if (members.length > 0)
       throw new RequestError(409, `${id} has ${members.length} members; stop them before you move the group`)
     const places = moves.map(({ to, topic: name, partition }) => ({ topic: name, partition, offset: to }))
-    if (type === 'share') await resetShareGroup(this.#cluster, id, places)
-    else await commitOffsets(this.#cluster, places, { groupId: id })
+    if (type === 'share') await this.#admin.alterShareGroupOffsets(id, places)
+    else await this.#admin.alterConsumerGroupOffsets(id, places)
     return moves
   }
 
   async delete(id: string): Promise<void> {
     try {
-      await deleteGroup(this.#cluster, id)
+      await this.#admin.deleteConsumerGroups([id])
     } catch (error) {
       if (!(error instanceof ServerError) || error.code !== errorCode.NON_EMPTY_GROUP) throw error
       throw new RequestError(409, `${id} has members; stop them before you delete the group`)
@@ -244,7 +239,7 @@ export class Groups {
   }
 
   /** Times of the first unread records, for the partitions that are the furthest behind. */
-  async #oldest(places: readonly (PlacedPartition & { end: number })[]): Promise<Map<string, number>> {
+  async #oldest(places: readonly (PartitionOffset & { end: number })[]): Promise<Map<string, number>> {
     const waiting = places.filter(({ offset, end }) => offset < end)
     const worst = waiting.sort((a, b) => b.end - b.offset - (a.end - a.offset)).slice(0, mostDated)
     const times = new Map<string, number>()
@@ -259,7 +254,7 @@ export class Groups {
   }
 
   /** Committed offsets may outlive their topic. */
-  async #existing(places: readonly PlacedPartition[]): Promise<PlacedPartition[]> {
+  async #existing(places: readonly PartitionOffset[]): Promise<PartitionOffset[]> {
     const topics = await this.#cluster.refresh([...new Set(places.map(({ topic }) => topic))])
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
     return places.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))

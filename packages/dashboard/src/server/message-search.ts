@@ -1,4 +1,5 @@
-import { DamagedRecordsError, type Fetched, type RecordCursor } from '@vivarium/kafka-client'
+import { DamagedRecordsError } from '@vivarium/kafka-client'
+import type { Fetched, RecordCursor } from '@vivarium/kafka-client/internal'
 import type { MessageEvent, MessageQuery, MessageView } from '../api/messages.ts'
 import { contentOf } from './content.ts'
 import type { Mask } from './people/masks.ts'

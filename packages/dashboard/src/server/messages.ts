@@ -1,10 +1,5 @@
-import {
-  type Cluster,
-  type OutgoingRecord,
-  offsetsOf,
-  type PlacedPartition,
-  Producer,
-} from '@vivarium/kafka-client'
+import { type Cluster, type OutgoingRecord, type PartitionOffset, Producer } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { errorHeaders } from '../api/dead-letters.ts'
 import type {
   MessageCopies,
@@ -94,7 +89,7 @@ export class Messages {
 
   /** One record, not shortened. */
   async whole(
-    { topic, partition, offset }: PlacedPartition,
+    { topic, partition, offset }: PartitionOffset,
     maskOf: MaskedQuery['maskOf'],
   ): Promise<MessageView> {
     const [end] = await offsetsOf(this.#cluster, [{ topic, partition }], 'latest')
@@ -205,7 +200,7 @@ export class Messages {
   }
 
   /** The ends of all partitions of topics that are separated by commas. */
-  async #endsOf(list: string): Promise<PlacedPartition[]> {
+  async #endsOf(list: string): Promise<PartitionOffset[]> {
     const names = new Set(list.split(',').map(name => name.trim()))
     names.delete('')
     const topics = await Promise.all([...names].map(name => this.#cluster.topic(name)))
@@ -218,7 +213,7 @@ export class Messages {
 
   async *#follow(
     topic: string,
-    ends: readonly PlacedPartition[],
+    ends: readonly PartitionOffset[],
     query: MaskedQuery,
     signal: AbortSignal,
   ): AsyncGenerator<MessageEvent> {

@@ -1,10 +1,11 @@
-import { type Cluster, type PlacedPartition, RecordCursor, ServerError } from '@vivarium/kafka-client'
+import { type Cluster, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
+import { RecordCursor } from '@vivarium/kafka-client/internal'
 import { errorCode, fetch } from '@vivarium/kafka-protocol'
 
 /** Reads some records from an offset on: about `maxBytes`, but at least one batch. There are none at the end. */
 export function readAt(
   cluster: Cluster,
-  { topic, partition, offset }: PlacedPartition,
+  { topic, partition, offset }: PartitionOffset,
   maxBytes: number,
 ): Promise<RecordCursor> {
   const partitions = [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }]

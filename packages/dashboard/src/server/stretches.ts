@@ -1,9 +1,10 @@
-import { type Cluster, type Fetched, PartitionReader, type PlacedPartition } from '@vivarium/kafka-client'
+import type { Cluster, PartitionOffset } from '@vivarium/kafka-client'
+import { type Fetched, PartitionReader } from '@vivarium/kafka-client/internal'
 
 const pollMs = 1_000
 
 /** A part of a partition, from `offset` up to `end`, exclusive. */
-export interface Stretch extends PlacedPartition {
+export interface Stretch extends PartitionOffset {
   end: number
 }
 

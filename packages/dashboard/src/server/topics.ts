@@ -1,18 +1,5 @@
-import {
-  addPartitions,
-  type Cluster,
-  changeConfigs,
-  createTopics,
-  deleteRecordsBefore,
-  deleteTopics,
-  describeConfigs,
-  logDirectories,
-  offsetsOf,
-  remotePlacesOf,
-  ServerError,
-  type TopicInfo,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, ServerError, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf, remoteOffsets } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { NewTopic, TopicChange, TopicDetails, TopicPage, TopicQuery, TopicRow } from '../api/topics.ts'
 import { readable } from './broker-pings.ts'
@@ -43,6 +30,7 @@ const unmeasured: Measured = { ms: 0, starts: new Map(), ends: new Map(), sizes:
 /** The topics of the cluster. Queries the brokers only while a page shows them. */
 export class Topics {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #manyTopics: number
   readonly #now: () => number
   #topics: readonly TopicInfo[] = []
@@ -60,6 +48,7 @@ export class Topics {
 
   constructor(cluster: Cluster, options: { manyTopics?: number; nowMs?: () => number } = {}) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#manyTopics = options.manyTopics ?? manyTopics
     this.#now = options.nowMs ?? (() => performance.now())
   }
@@ -112,7 +101,7 @@ export class Topics {
     const hasRemote = settings.some(
       ({ name: key, value }) => key === 'remote.storage.enable' && value === 'true',
     )
-    const remote = hasRemote ? await remotePlacesOf(this.#cluster, led) : []
+    const remote = hasRemote ? await remoteOffsets(this.#cluster, led) : []
     const partitions = topic.partitions.map((info, partition) => {
       const place = remote.find(one => one.partition === partition)
       const key = `${name} ${partition}`
@@ -132,19 +121,19 @@ export class Topics {
     // The client library treats an existing topic as a success, but the user should know.
     if ((await this.#cluster.refresh([name])).length > 0)
       throw new ServerError(errorCode.TOPIC_ALREADY_EXISTS, `topic ${name}`)
-    await createTopics(this.#cluster, [{ name, partitions, replicationFactor: replicas, configs: settings }])
+    await this.#admin.createTopics([{ name, partitions, replicationFactor: replicas, configs: settings }])
     this.#changed()
   }
 
   async change(name: string, { partitions, settings = {} }: TopicChange): Promise<void> {
-    await changeConfigs(this.#cluster, { type: 'topic', name }, settings)
-    if (partitions !== undefined) await addPartitions(this.#cluster, name, partitions)
+    await this.#admin.alterConfigs({ type: 'topic', name }, settings)
+    if (partitions !== undefined) await this.#admin.createPartitions(name, partitions)
     this.#changed()
   }
 
   async delete(name: string): Promise<void> {
     await this.#cluster.topic(name)
-    await deleteTopics(this.#cluster, [name])
+    await this.#admin.deleteTopics([name])
     this.#changed()
   }
 
@@ -153,7 +142,7 @@ export class Topics {
     const [topic] = await this.#cluster.refresh([name])
     if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
     const ends = await offsetsOf(this.#cluster, partitionsOf([topic]), 'latest')
-    await deleteRecordsBefore(this.#cluster, ends)
+    await this.#admin.deleteRecords(ends)
     this.#changed()
   }
 
@@ -237,7 +226,7 @@ export class Topics {
   /** Bytes of the largest replica of each partition. */
   async #sizes(partitions: readonly TopicPartition[] | null): Promise<Map<string, number>> {
     const answers = await Promise.allSettled(
-      [...this.#cluster.brokers.keys()].map(id => logDirectories(this.#cluster, id, partitions)),
+      [...this.#cluster.brokers.keys()].map(id => this.#admin.describeLogDirs(id, partitions)),
     )
     const sizes = new Map<string, number>()
     // Sizes are optional: they are left out if a broker is down or refuses the request.
@@ -250,7 +239,7 @@ export class Topics {
   }
 
   async #settings(name: string): Promise<TopicDetails['settings']> {
-    const configs = await describeConfigs(this.#cluster, { type: 'topic', name })
+    const configs = await this.#admin.describeConfigs({ type: 'topic', name })
     return configs.map(({ name: key, value, isOwn, about }) => ({ name: key, value, isOwn, about }))
   }
 }

@@ -1,4 +1,4 @@
-import type { RecordCursor } from '@vivarium/kafka-client'
+import type { RecordCursor } from '@vivarium/kafka-client/internal'
 
 /** Parts of a word whose bytes differ in upper and lower case by one bit at most: ASCII letters, digits and signs. */
 const plainParts = /[ -~]+/g

@@ -1,6 +1,6 @@
 import { resolve } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { Cluster, listGroups } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { defaultDataDirectory } from '../../installation.ts'
 import { clientProperties } from '../../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../../kafka-tools/client-security.ts'
@@ -28,7 +28,8 @@ export async function namesOf(kind: ValueKind, words: readonly string[]): Promis
     retryForMs: 0,
     ...(await clientSecurity(await clientProperties(commandConfig))),
   })
-  if (kind === 'group') return await listGroups(cluster)
+  if (kind === 'group')
+    return await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))
   const topics = await cluster.refresh(kind === 'topic' ? null : [])
   return kind === 'topic' ? topics.map(({ name }) => name).sort() : [...cluster.brokers.keys()].map(String)
 }

@@ -1,5 +1,4 @@
 import { readBroker } from '@vivarium/broker/metadata'
-import { describeConfigs } from '@vivarium/kafka-client'
 import { describeCluster, describeLogDirs } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import {
@@ -60,7 +59,7 @@ export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
 /** Returns `zookeeper.connect` of a broker, or null if it has none. */
 export async function zookeeperOf(cluster: Cluster, id: number): Promise<string | null> {
   const owner = { type: 'broker', name: String(id) } as const
-  const [setting] = await cluster.use(client => describeConfigs(client, owner, ['zookeeper.connect']))
+  const [setting] = await cluster.admin(admin => admin.describeConfigs(owner, ['zookeeper.connect']))
   return setting?.value || null
 }
 

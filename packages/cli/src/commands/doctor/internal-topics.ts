@@ -1,4 +1,3 @@
-import { describeConfigs } from '@vivarium/kafka-client'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import type { BrokerFacts } from './brokers.ts'
 import { counted, type Finding, problem } from './finding.ts'
@@ -16,7 +15,7 @@ export async function askReplicationFactors(
 ): Promise<ReadonlyMap<string, number>> {
   const names = internalTopics.map(([, setting]) => setting)
   const owner = { type: 'broker', name: String(id) } as const
-  const configs = await cluster.use(client => describeConfigs(client, owner, names))
+  const configs = await cluster.admin(admin => admin.describeConfigs(owner, names))
   return new Map(configs.map(({ name, value }) => [name, Number(value)]))
 }
 

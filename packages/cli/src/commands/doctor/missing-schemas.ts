@@ -1,4 +1,5 @@
-import { Cluster, KafkaError, offsetsOf, PartitionReader, type TopicPartition } from '@vivarium/kafka-client'
+import { Cluster, KafkaError, type TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
 import { readStoredIds, type StoredIds } from '@vivarium/registry'
 import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { type Finding, problem, some, warning } from './finding.ts'

@@ -1,4 +1,4 @@
-import { describeConfigs } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import {
@@ -62,7 +62,7 @@ export async function askRemoteRequests(cluster: Cluster): Promise<number | null
     brokers.map(async ({ nodeId, host }) => {
       const owner = { type: 'broker', name: String(nodeId) } as const
       try {
-        const configs = await cluster.once(client => describeConfigs(client, owner, [portKey]))
+        const configs = await cluster.once(client => new Admin(client).describeConfigs(owner, [portKey]))
         const port = configs.find(({ name }) => name === portKey)?.value
         const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/metrics?name[]=${requestsMetric}`
         const response = await fetch(url, { signal: AbortSignal.timeout(patienceMs) })

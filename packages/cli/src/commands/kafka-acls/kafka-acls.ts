@@ -1,4 +1,4 @@
-import { type Acl, createAcls, deleteAcls, listAcls } from '@vivarium/kafka-client'
+import type { Acl } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
@@ -75,18 +75,18 @@ async function add(cluster: Cluster, options: AclOptions, out: Output): Promise<
     )
   for (const [resource, list] of Map.groupBy(acls, resourceText))
     out.text(`Adding ACLs for resource \`${resource}\`: \n ${list.map(aclLine).join('\n')} \n\n`)
-  await cluster.use(client => createAcls(client, acls))
+  await cluster.admin(admin => admin.createAcls(acls))
 }
 
 async function remove(cluster: Cluster, options: AclOptions): Promise<void> {
   for (const filter of filtersOf(options, aclsIn(options)))
-    await cluster.use(client => deleteAcls(client, filter))
+    await cluster.admin(admin => admin.deleteAcls(filter))
 }
 
 async function list(cluster: Cluster, options: AclOptions, out: Output): Promise<void> {
   const principals = options.values('principal')
   for (const filter of filtersOf(options, [])) {
-    const acls = await cluster.use(client => listAcls(client, filter))
+    const acls = await cluster.admin(admin => admin.describeAcls(filter))
     const wanted = acls.filter(({ principal }) => principals.length === 0 || principals.includes(principal))
     for (const [resource, found] of Map.groupBy(wanted, resourceText))
       out.result(found, `Current ACLs for resource \`${resource}\`: \n ${found.map(aclLine).join('\n')} \n\n`)

@@ -1,11 +1,4 @@
-import {
-  changeQuotas,
-  deletePassword,
-  listQuotas,
-  listUsers,
-  type QuotaEntity,
-  setPassword,
-} from '@vivarium/kafka-client'
+import type { QuotaEntity } from '@vivarium/kafka-client'
 import type { ScramMechanism } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
@@ -31,13 +24,15 @@ export async function describeClients(
 ): Promise<void> {
   const named = entities.filter(({ name }) => name !== undefined)
   const filter = Object.fromEntries(named.map(({ type, name }) => [type, name!]))
-  const quotas = await cluster.use(client => listQuotas(client, filter))
+  const quotas = await cluster.admin(admin => admin.describeClientQuotas(filter))
   for (const { entity, limits } of quotas.filter(quota => entities.every(({ type }) => type in quota.entity)))
     printQuota(entity, limits, out)
   const [first] = entities
   if (entities.length > 1 || first?.type !== 'user' || first.name === null) return
   const asked = first.name === undefined ? null : [first.name]
-  for (const { name: user, iterations } of await cluster.use(client => listUsers(client, asked))) {
+  for (const { name: user, iterations } of await cluster.admin(admin =>
+    admin.describeUserScramCredentials(asked),
+  )) {
     const found = Object.entries(iterations)
     out.result(
       {
@@ -99,7 +94,7 @@ async function alterQuotas(
     limits[key] = Number(text)
   }
   const entity = Object.fromEntries(entities.map(({ type, name }) => [type, name ?? null]))
-  await cluster.use(client => changeQuotas(client, entity, limits))
+  await cluster.admin(admin => admin.alterClientQuotas(entity, limits))
 }
 
 async function alterPasswords(
@@ -119,7 +114,9 @@ async function alterPasswords(
     return { mechanism: key as ScramMechanism, password, iterations: Number(iterations) }
   })
   for (const { password, ...options } of changes)
-    await cluster.use(client => setPassword(client, name, password, options))
+    await cluster.admin(admin => admin.alterUserScramCredentials(name, password, options))
   for (const mechanism of deleted)
-    await cluster.use(client => deletePassword(client, name, mechanism as ScramMechanism))
+    await cluster.admin(admin =>
+      admin.alterUserScramCredentials(name, null, { mechanism: mechanism as ScramMechanism }),
+    )
 }

@@ -1,11 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import {
-  type ConfigEntry,
-  type ConfigOwner,
-  changeConfigs,
-  describeConfigs,
-  listConfiguredGroups,
-} from '@vivarium/kafka-client'
+import type { ConfigEntry, ConfigResource } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { parseProperties } from '@vivarium/platform'
 import { connect } from '../../kafka-tools/client-properties.ts'
@@ -235,7 +229,7 @@ async function describe(cluster: Cluster, entity: Entity, options: Given, out: O
 
 async function namesOf(cluster: Cluster, { type, name }: Entity): Promise<string[]> {
   if (name !== null) return [name]
-  if (type === 'groups') return cluster.use(listConfiguredGroups)
+  if (type === 'groups') return cluster.admin(admin => admin.listConfigResources('group'))
   const { topics, brokers } = await cluster.metadata(type === 'topics' ? null : [])
   if (type === 'topics') return topics.map(topic => topic.name!).sort()
   return [
@@ -264,9 +258,9 @@ function lineOf({ name, value, isSecret, synonyms }: ConfigEntry): string {
   return `  ${name}=${value} sensitive=${isSecret} synonyms={${chain.join(', ')}}\n`
 }
 
-async function configsOf(cluster: Cluster, owner: ConfigOwner): Promise<ConfigEntry[]> {
+async function configsOf(cluster: Cluster, owner: ConfigResource): Promise<ConfigEntry[]> {
   try {
-    return await cluster.use(client => describeConfigs(client, owner))
+    return await cluster.admin(admin => admin.describeConfigs(owner))
   } catch (error) {
     if (!(error instanceof ServerError) || error.code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw error
     throw new ServerError(error.code, `Topic '${owner.name}' does not exist.`)
@@ -285,8 +279,8 @@ async function alter(cluster: Cluster, entity: Entity, changes: Changes, out: Ou
   if (entity.type !== 'broker-loggers' && unset.length > 0)
     throw new UsageError(`Invalid config(s): ${unset.join(',')}`)
   const deletions = changes.deleted.map(key => [key, null] as const)
-  await cluster.use(client =>
-    changeConfigs(client, owner, Object.fromEntries([...changes.added, ...deletions])),
+  await cluster.admin(admin =>
+    admin.alterConfigs(owner, Object.fromEntries([...changes.added, ...deletions])),
   )
   const what =
     name === ''

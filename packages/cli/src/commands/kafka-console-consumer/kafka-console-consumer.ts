@@ -3,13 +3,12 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type ClientWarning,
   DamagedRecordsError,
-  type Fetched,
   GroupConsumer,
   Cluster as KafkaCluster,
   KafkaError,
-  PartitionReader,
   type ReceivedRecord,
 } from '@vivarium/kafka-client'
+import { type Fetched, PartitionReader } from '@vivarium/kafka-client/internal'
 import { CorruptBatchError } from '@vivarium/kafka-protocol'
 import { nearest } from '@vivarium/platform'
 import type { CommandIo } from '../../io.ts'

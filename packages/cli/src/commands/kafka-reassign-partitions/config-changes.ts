@@ -1,4 +1,4 @@
-import { type ConfigOwner, changeConfigs as change, describeConfigs } from '@vivarium/kafka-client'
+import type { ConfigResource } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { ServerError } from '../../kafka-tools/server-error.ts'
@@ -6,20 +6,20 @@ import { ServerError } from '../../kafka-tools/server-error.ts'
 /** Changes settings. A value of null deletes one. It does not wait for the brokers: partitions often move because one is slow. */
 export function changeConfigs(
   cluster: Cluster,
-  owner: ConfigOwner,
+  owner: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  return cluster.use(client => change(client, owner, changes, { awaitsBrokers: false }))
+  return cluster.admin(admin => admin.alterConfigs(owner, changes, { awaitsBrokers: false }))
 }
 
 /** Returns the settings of a topic or broker without defaults; null if it does not exist. */
 export async function ownConfigs(
   cluster: Cluster,
-  owner: ConfigOwner,
+  owner: ConfigResource,
   keys: readonly string[],
 ): Promise<Map<string, string> | null> {
   try {
-    const configs = await cluster.use(client => describeConfigs(client, owner, keys))
+    const configs = await cluster.admin(admin => admin.describeConfigs(owner, keys))
     return new Map(configs.filter(({ isOwn }) => isOwn).map(({ name, value }) => [name, value ?? '']))
   } catch (error) {
     if (error instanceof ServerError && error.code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return null

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { logDirectories, moveToDirectory } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { partitionName } from '../../kafka-tools/offsets.ts'
@@ -41,7 +41,9 @@ async function hasMoved(
   { topic, partition, broker, directory }: DirectoryMove,
 ): Promise<boolean> {
   try {
-    await cluster.once(client => moveToDirectory(client, broker, directory, [{ topic, partition }]))
+    await cluster.once(client =>
+      new Admin(client).alterReplicaLogDirs(broker, directory, [{ topic, partition }]),
+    )
     return true
   } catch (error) {
     if (!(error instanceof ServerError)) throw error
@@ -61,7 +63,7 @@ export async function verifyDirectories(
 ): Promise<boolean> {
   let isMoving = false
   for (const move of moves) {
-    const directories = await cluster.use(client => logDirectories(client, move.broker, [move]))
+    const directories = await cluster.admin(admin => admin.describeLogDirs(move.broker, [move]))
     const places = directories.flatMap(({ path, replicas }) =>
       replicas.map(({ isFuture }) => ({ path, isFuture })),
     )

@@ -1,9 +1,4 @@
-import {
-  runningMoves as listMoves,
-  moveReplicas,
-  type ReplicaMove,
-  type RunningMove,
-} from '@vivarium/kafka-client'
+import type { OngoingReassignment, PartitionReassignment } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { byTopicAndPartition, partitionName } from '../../kafka-tools/offsets.ts'
@@ -28,9 +23,9 @@ export async function placementsOf(cluster: Cluster, topics: Iterable<string>): 
 }
 
 /** Asks the controller for new replicas. Null cancels the reassignment of a partition. */
-export async function submit(cluster: Cluster, partitions: readonly ReplicaMove[]): Promise<void> {
+export async function submit(cluster: Cluster, partitions: readonly PartitionReassignment[]): Promise<void> {
   try {
-    await cluster.use(client => moveReplicas(client, partitions))
+    await cluster.admin(admin => admin.alterPartitionReassignments(partitions))
   } catch (error) {
     if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
     const failures = error.refusals.map(
@@ -41,6 +36,6 @@ export async function submit(cluster: Cluster, partitions: readonly ReplicaMove[
 }
 
 /** Lists all running reassignments of the cluster. */
-export async function runningMoves(cluster: Cluster): Promise<RunningMove[]> {
-  return (await cluster.use(listMoves)).sort(byTopicAndPartition)
+export async function runningMoves(cluster: Cluster): Promise<OngoingReassignment[]> {
+  return (await cluster.admin(admin => admin.listPartitionReassignments())).sort(byTopicAndPartition)
 }

@@ -1,11 +1,4 @@
-import {
-  deleteShareGroupOffsets,
-  describeShareGroup,
-  listShareGroups,
-  resetShareGroup,
-  type ShareGroupInfo,
-  shareGroupProgress,
-} from '@vivarium/kafka-client'
+import type { ShareGroupInfo } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, connect } from '../../kafka-tools/client-properties.ts'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
@@ -129,12 +122,12 @@ const handlers: Record<
 > = {
   async list(cluster, options, _, out) {
     const wanted = splitList(options.value('state')).map(stateName)
-    const ids = await cluster.use(listShareGroups)
+    const ids = await shareGroupIds(cluster)
     if (!options.has('state')) {
       for (const id of ids) out.result({ id }, `${id}\n`)
       return 0
     }
-    const groups = await Promise.all(ids.map(id => cluster.use(client => describeShareGroup(client, id))))
+    const groups = await cluster.admin(admin => admin.describeShareGroups(ids))
     const widths = [columnWidth(15, ids), 0]
     out.text(row(widths, ['GROUP', 'STATE']))
     for (const { groupId: id, state } of groups)
@@ -146,7 +139,7 @@ const handlers: Record<
     let exitCode = 0
     const isVerbose = options.has('verbose')
     for (const id of await groupIds(cluster, options)) {
-      const group = await cluster.use(client => describeShareGroup(client, id))
+      const [group] = await cluster.admin(admin => admin.describeShareGroups([id]))
       if (group.state === 'Dead') {
         out.result({ group: id, error: 'does not exist' }, `\nError: Share group '${id}' does not exist.\n`)
         exitCode = 1
@@ -155,7 +148,7 @@ const handlers: Record<
       if (group.state === 'Empty') io.stderr.write(`\nShare group '${id}' has no active members.\n`)
       if (options.has('members')) printMembers(group, isVerbose, out)
       else if (options.has('state')) printStates(group, await cluster.groupCoordinator(id), isVerbose, out)
-      else printProgress(id, await cluster.use(client => shareGroupProgress(client, id)), isVerbose, out)
+      else printProgress(id, await cluster.admin(admin => admin.listShareGroupOffsets(id)), isVerbose, out)
     }
     return exitCode
   },
@@ -164,7 +157,7 @@ const handlers: Record<
     const deleted: string[] = []
     const failures: string[] = []
     for (const id of await groupIds(cluster, options)) {
-      const group = await cluster.use(client => describeShareGroup(client, id))
+      const [group] = await cluster.admin(admin => admin.describeShareGroups([id]))
       const problem = problemWithDeletion(group) ?? (await deleteGroup(cluster, id))?.message ?? null
       out.result(problem === null ? { deleted: id } : { group: id, error: problem }, '')
       if (problem === null) deleted.push(`'${id}'`)
@@ -182,17 +175,17 @@ const handlers: Record<
 
   async 'reset-offsets'(cluster, options, io, out) {
     const id = options.required('group')
-    const { state } = await cluster.use(client => describeShareGroup(client, id))
+    const [{ state }] = await cluster.admin(admin => admin.describeShareGroups([id]))
     if (state !== 'Empty' && state !== 'Dead') throw new ToolError(`Share group '${id}' is not empty.`)
     const partitions = options.has('topic')
       ? await namedPartitions(cluster, options.values('topic'))
-      : await cluster.use(client => shareGroupProgress(client, id))
+      : await cluster.admin(admin => admin.listShareGroupOffsets(id))
     const places = partitions.map(({ topic, partition }) => ({ topic, partition }))
     const offsets = await resetOffsets(cluster, places, [], resetTargetOf(options), message =>
       io.stderr.write(`${message}\n`),
     )
     if (options.has('execute') && offsets.length > 0)
-      await cluster.use(client => resetShareGroup(client, id, offsets))
+      await cluster.admin(admin => admin.alterShareGroupOffsets(id, offsets))
     const widths = [30, 30, 10, 15]
     out.text(`\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'])}`)
     for (const { topic, partition, offset } of offsets)
@@ -208,7 +201,7 @@ const handlers: Record<
     let exitCode = 0
     for (const topic of topics) {
       const problem = await problemOfServer(
-        cluster.use(client => deleteShareGroupOffsets(client, id, [topic])),
+        cluster.admin(admin => admin.deleteShareGroupOffsets(id, [topic])),
       )
       if (problem !== null) exitCode = 1
       out.result(
@@ -221,7 +214,7 @@ const handlers: Record<
 }
 
 async function groupIds(cluster: Cluster, options: Given): Promise<readonly string[]> {
-  return options.has('all-groups') ? cluster.use(listShareGroups) : options.values('group')
+  return options.has('all-groups') ? shareGroupIds(cluster) : options.values('group')
 }
 
 function problemWithDeletion({ groupId, state }: ShareGroupInfo): string | null {
@@ -245,4 +238,9 @@ function stateName(text: string): string {
   if (known === undefined)
     throw new UsageError(`Invalid state list '${text}'. Valid states are: ${states.join(', ')}`)
   return known
+}
+
+async function shareGroupIds(cluster: Cluster): Promise<string[]> {
+  const groups = await cluster.admin(admin => admin.listGroups({ types: ['share'] }))
+  return groups.map(({ groupId }) => groupId)
 }

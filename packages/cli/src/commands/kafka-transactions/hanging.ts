@@ -1,9 +1,4 @@
-import {
-  describeProducers,
-  describeTransaction,
-  listTransactions,
-  type ProducerInfo,
-} from '@vivarium/kafka-client'
+import type { ProducerInfo } from '@vivarium/kafka-client'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { byTopicAndPartition, type TopicPartition } from '../../kafka-tools/offsets.ts'
 
@@ -16,14 +11,14 @@ export async function hangingTransactions(
   partitions: readonly TopicPartition[],
   { broker, longestTransactionMs }: { broker: number | null; longestTransactionMs: number },
 ): Promise<ProducerInfo[]> {
-  const producers = await cluster.use(client => describeProducers(client, partitions, { broker }))
+  const producers = await cluster.admin(admin => admin.describeProducers(partitions, { broker }))
   const suspects = producers.filter(
     ({ openSince, lastTimestampMs }) =>
       openSince !== null && Date.now() - lastTimestampMs > longestTransactionMs,
   )
   if (suspects.length === 0) return []
   const producerIds = [...new Set(suspects.map(({ producerId }) => producerId))]
-  const transactions = await cluster.use(client => listTransactions(client, { producerIds }))
+  const transactions = await cluster.admin(admin => admin.listTransactions({ producerIds }))
   const idOf = new Map(transactions.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
   const hanging: ProducerInfo[] = []
   for (const suspect of suspects)
@@ -38,7 +33,7 @@ async function isKnown(
   transactionalId: string | undefined,
 ): Promise<boolean> {
   if (transactionalId === undefined) return false
-  const transaction = await cluster.use(client => describeTransaction(client, transactionalId))
+  const [transaction] = await cluster.admin(admin => admin.describeTransactions([transactionalId]))
   return (
     transaction.producerId === suspect.producerId &&
     transaction.partitions.some(

@@ -1,11 +1,4 @@
-import {
-  abortTransaction,
-  describeProducers,
-  describeTransaction,
-  listTransactions,
-  type ProducerInfo,
-  type TransactionInfo,
-} from '@vivarium/kafka-client'
+import type { ProducerInfo, TransactionInfo } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
@@ -102,7 +95,7 @@ function placeOf(options: Options): TopicPartition {
 async function list(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const olderThanMs = options.integer('duration-filter', largest)
   const filter = olderThanMs === null ? {} : { olderThanMs }
-  const found = await cluster.use(client => listTransactions(client, filter))
+  const found = await cluster.admin(admin => admin.listTransactions(filter))
   tabTable(
     out,
     ['TransactionalId', 'Coordinator', 'ProducerId', 'TransactionState'],
@@ -165,7 +158,8 @@ async function describe(cluster: Cluster, options: Options, out: Output): Promis
 
 async function transactionOf(cluster: Cluster, id: string): Promise<TransactionInfo> {
   try {
-    return await cluster.use(client => describeTransaction(client, id))
+    const [transaction] = await cluster.admin(admin => admin.describeTransactions([id]))
+    return transaction
   } catch (error) {
     if (!(error instanceof ServerError) || error.code !== errorCode.TRANSACTIONAL_ID_NOT_FOUND) throw error
     throw new ServerError(
@@ -183,7 +177,7 @@ function dataOf({ openSince, lastTimestampMs, ...producer }: ProducerInfo) {
 async function listProducers(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const broker = options.integer('broker-id', { min: 0 })
   const place = placeOf(options)
-  const producers = await cluster.use(client => describeProducers(client, [place], { broker }))
+  const producers = await cluster.admin(admin => admin.describeProducers([place], { broker }))
   tabTable(
     out,
     [
@@ -272,7 +266,7 @@ async function searched(
 async function abort(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const place = placeOf(options)
   const producer = await producerToAbort(cluster, place, options)
-  await cluster.use(client => abortTransaction(client, place, producer))
+  await cluster.admin(admin => admin.abortTransaction(place, producer))
   out.result({ ...place, ...producer }, '')
 }
 
@@ -284,7 +278,7 @@ async function producerToAbort(cluster: Cluster, place: TopicPartition, options:
       producerEpoch: options.integer('producer-epoch', { min: 0, max: 32_767 })!,
       coordinatorEpoch: options.integer('coordinator-epoch', { min: 0 })!,
     }
-  const producers = await cluster.use(client => describeProducers(client, [place]))
+  const producers = await cluster.admin(admin => admin.describeProducers([place]))
   const found = producers.find(({ openSince }) => openSince === startOffset)
   if (found === undefined)
     throw new ToolError(

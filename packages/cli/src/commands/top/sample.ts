@@ -1,4 +1,5 @@
-import { type Cluster, committedOffsets, listGroups, offsetsOf, ServerError } from '@vivarium/kafka-client'
+import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { formatAddress } from '@vivarium/platform'
 import type { Sample } from './activity.ts'
 
@@ -20,7 +21,9 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
   const atMs = performance.now()
   const endOf = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
   const groups = await Promise.all(
-    (await listGroups(cluster)).map(async id => ({ id, committed: await committedBy(cluster, id) })),
+    (await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))).map(
+      async id => ({ id, committed: await committedBy(cluster, id) }),
+    ),
   )
   return {
     atMs,
@@ -37,7 +40,7 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
 
 async function committedBy(cluster: Cluster, id: string) {
   try {
-    return await committedOffsets(cluster, id, null, { awaitsTransactions: false })
+    return await new Admin(cluster).listConsumerGroupOffsets(id)
   } catch (error) {
     // The group has been deleted since it was listed.
     if (error instanceof ServerError) return []

@@ -1,12 +1,5 @@
-import {
-  type Cluster,
-  logDirectories,
-  moveReplicas,
-  offsetsOf,
-  type RunningMove,
-  runningMoves,
-  type TopicInfo,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, type OngoingReassignment, type TopicInfo } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { background, type Clock } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../broker-pings.ts'
@@ -22,6 +15,7 @@ const watchEveryMs = 2_000
 /** Plans moves of partitions, starts and cancels them, and removes their limit when they have ended. */
 export class Moves {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #clock: Clock
   readonly #manyTopics: number
   #isWatching = false
@@ -29,6 +23,7 @@ export class Moves {
 
   constructor(cluster: Cluster, clock: Clock, options: { manyTopics?: number } = {}) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#clock = clock
     this.#manyTopics = options.manyTopics ?? manyTopics
   }
@@ -57,15 +52,17 @@ export class Moves {
       if (now.get(`${topic}-${partition}`) !== from.join())
         throw new RequestError(409, `${topic}-${partition} has changed since; look at the plan again`)
     if (limit !== null) await limitCopies(this.#cluster, moves, limit)
-    await moveReplicas(
-      this.#cluster,
+    await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
     )
     this.#watch()
   }
 
   async progress(): Promise<RunningMoves> {
-    const [moves, limit] = await Promise.all([runningMoves(this.#cluster), currentLimit(this.#cluster)])
+    const [moves, limit] = await Promise.all([
+      this.#admin.listPartitionReassignments(),
+      currentLimit(this.#cluster),
+    ])
     if (moves.length > 0 && limit !== null) this.#watch()
     const sizes = await this.#sizes(moves)
     return {
@@ -90,9 +87,9 @@ export class Moves {
   /** Changes the limit while partitions move; null removes it. */
   async limit(limit: number | null): Promise<void> {
     if (limit === null) return clearLimit(this.#cluster)
-    const moves = await runningMoves(this.#cluster)
+    const moves = await this.#admin.listPartitionReassignments()
     if (moves.length === 0) throw new RequestError(409, 'no partition moves')
-    const before = ({ replicas, adding }: RunningMove) => replicas.filter(id => !adding.includes(id))
+    const before = ({ replicas, adding }: OngoingReassignment) => replicas.filter(id => !adding.includes(id))
     await limitCopies(
       this.#cluster,
       moves.map(move => ({ ...move, from: before(move), to: move.replicas })),
@@ -103,9 +100,8 @@ export class Moves {
 
   /** The partitions stay where they were. */
   async cancel(): Promise<void> {
-    const moves = await runningMoves(this.#cluster)
-    await moveReplicas(
-      this.#cluster,
+    const moves = await this.#admin.listPartitionReassignments()
+    await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
     )
     await clearLimit(this.#cluster)
@@ -118,7 +114,7 @@ export class Moves {
     const watch = async () => {
       try {
         do await new Promise<void>(resolve => this.#clock.after(watchEveryMs, resolve))
-        while (!this.#isClosed && (await runningMoves(this.#cluster)).length > 0)
+        while (!this.#isClosed && (await this.#admin.listPartitionReassignments()).length > 0)
         if (!this.#isClosed) await clearLimit(this.#cluster)
       } finally {
         this.#isWatching = false
@@ -164,7 +160,7 @@ export class Moves {
     })
   }
 
-  #sizes(moves: readonly RunningMove[]): Promise<Map<string, number>> {
+  #sizes(moves: readonly OngoingReassignment[]): Promise<Map<string, number>> {
     const brokers = new Set(moves.flatMap(({ replicas }) => replicas))
     return this.#sizesOf(brokers, moves)
   }
@@ -172,12 +168,12 @@ export class Moves {
   /** Bytes of replicas by `broker topic partition`. Brokers that are down are left out. */
   async #sizesOf(
     brokers: Iterable<number>,
-    partitions: readonly RunningMove[] | null,
+    partitions: readonly OngoingReassignment[] | null,
   ): Promise<Map<string, number>> {
     const sizes = new Map<string, number>()
     await Promise.allSettled(
       [...brokers].map(async id => {
-        for (const { replicas } of await logDirectories(this.#cluster, id, partitions))
+        for (const { replicas } of await this.#admin.describeLogDirs(id, partitions))
           for (const { topic, partition, sizeBytes } of replicas)
             sizes.set(`${id} ${topic} ${partition}`, sizeBytes)
       }),

@@ -1,10 +1,4 @@
-import {
-  type Cluster,
-  type ConfigOwner,
-  changeConfigs,
-  describeConfigs,
-  describeTopicConfigs,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, type ConfigResource } from '@vivarium/kafka-client'
 
 /** Bytes a second that a broker sends to, and takes from, other replicas of the partitions below. */
 const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const
@@ -33,8 +27,7 @@ export async function limitCopies(
   for (const [name, list] of Map.groupBy(moves, ({ topic }) => topic)) {
     const pairs = (brokersOf: (move: Copy) => readonly number[]) =>
       list.flatMap(move => brokersOf(move).map(id => `${move.partition}:${id}`)).join()
-    await changeConfigs(
-      cluster,
+    await new Admin(cluster).alterConfigs(
       { type: 'topic', name },
       {
         [throttled[0]]: pairs(({ from }) => from),
@@ -49,7 +42,7 @@ export async function limitCopies(
 async function setLimit(cluster: Cluster, bytesPerSecond: number): Promise<void> {
   const value = String(bytesPerSecond)
   for (const owner of brokersOf(cluster))
-    await changeConfigs(cluster, owner, { [rates[0]]: value, [rates[1]]: value })
+    await new Admin(cluster).alterConfigs(owner, { [rates[0]]: value, [rates[1]]: value })
 }
 
 /** The lowest limit of any broker; null if there is none. */
@@ -63,19 +56,23 @@ export async function currentLimit(cluster: Cluster): Promise<number | null> {
 export async function clearLimit(cluster: Cluster): Promise<void> {
   for (const owner of brokersOf(cluster)) await clear(cluster, owner, rates)
   const topics = (await cluster.refresh(null)).map(({ name }) => name)
-  for (const [name, configs] of await describeTopicConfigs(cluster, topics, throttled))
+  for (const [name, configs] of await new Admin(cluster).describeTopicConfigs(topics, throttled))
     if (configs.some(({ value }) => value)) await clear(cluster, { type: 'topic', name }, throttled)
 }
 
-async function clear(cluster: Cluster, owner: ConfigOwner, names: readonly string[]): Promise<void> {
+async function clear(cluster: Cluster, owner: ConfigResource, names: readonly string[]): Promise<void> {
   const present = await ownConfigs(cluster, owner, names)
-  await changeConfigs(cluster, owner, Object.fromEntries(present.map(({ name }) => [name, null])), atOnce)
+  await new Admin(cluster).alterConfigs(
+    owner,
+    Object.fromEntries(present.map(({ name }) => [name, null])),
+    atOnce,
+  )
 }
 
-async function ownConfigs(cluster: Cluster, owner: ConfigOwner, names: readonly string[]) {
-  return (await describeConfigs(cluster, owner, names)).filter(({ isOwn }) => isOwn)
+async function ownConfigs(cluster: Cluster, owner: ConfigResource, names: readonly string[]) {
+  return (await new Admin(cluster).describeConfigs(owner, names)).filter(({ isOwn }) => isOwn)
 }
 
-function brokersOf(cluster: Cluster): ConfigOwner[] {
+function brokersOf(cluster: Cluster): ConfigResource[] {
   return [...cluster.brokers.keys()].map(id => ({ type: 'broker', name: String(id) }))
 }

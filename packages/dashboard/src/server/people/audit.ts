@@ -1,4 +1,4 @@
-import { type Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, type Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Disk, Log } from '@vivarium/platform'
 import type { AuditEntry } from '../../api/people.ts'
 import { auditTopic } from './person.ts'
@@ -13,6 +13,7 @@ const shown = 300
 /** Records who did what with the page: as a JSON line in a file, and as a record in a topic. */
 export class Audit {
   readonly #cluster: Cluster
+  readonly #admin: Admin
   readonly #producer: Producer
   readonly #disk: Disk
   readonly #log: Log
@@ -24,6 +25,7 @@ export class Audit {
   /** `file`: null for none. */
   constructor(cluster: Cluster, file: string | null, { disk, log }: { disk: Disk; log: Log }) {
     this.#cluster = cluster
+    this.#admin = new Admin(cluster)
     this.#file = file
     this.#disk = disk
     this.#log = log
@@ -76,7 +78,7 @@ export class Audit {
       if ((await this.#cluster.refresh([auditTopic])).length === 0) {
         const replicationFactor = Math.min(replicas, this.#cluster.brokers.size)
         const configs = { 'retention.ms': String(keptMs) }
-        await createTopics(this.#cluster, [{ name: auditTopic, partitions: 1, replicationFactor, configs }])
+        await this.#admin.createTopics([{ name: auditTopic, partitions: 1, replicationFactor, configs }])
       }
       this.#hasTopic = true
     }

@@ -1,4 +1,4 @@
-import { type Cluster, committedOffsets, listGroups } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/formats'
 import { InvalidSchemaError, type ParsedSchema, type SchemaType } from '@vivarium/registry/compatibility'
 import { parseLeniently } from '@vivarium/registry/internal'
@@ -14,12 +14,12 @@ const maxGroups = 200
 /** Shows the subjects of a schema registry, and says whom a new version would break. */
 export class Subjects {
   readonly #registry: RegistryClient | null
-  readonly #cluster: Cluster
+  readonly #admin: Admin
 
   /** `registry`: null if the dashboard has none. */
   constructor(registry: RegistryClient | null, cluster: Cluster) {
     this.#registry = registry
-    this.#cluster = cluster
+    this.#admin = new Admin(cluster)
   }
 
   get #client(): RegistryClient {
@@ -108,12 +108,13 @@ export class Subjects {
 
   /** The consumer groups that have read a topic. */
   async #readersOf(topic: string): Promise<string[]> {
-    const ids = (await listGroups(this.#cluster)).slice(0, maxGroups)
+    const ids = (await this.#admin.listGroups().then(groups => groups.map(({ groupId }) => groupId))).slice(
+      0,
+      maxGroups,
+    )
     const reading = await Promise.all(
       ids.map(async id =>
-        (await committedOffsets(this.#cluster, id, null, { awaitsTransactions: false })).some(
-          place => place.topic === topic,
-        ),
+        (await this.#admin.listConsumerGroupOffsets(id)).some(place => place.topic === topic),
       ),
     )
     return ids.filter((_, at) => reading[at]).sort()
