@@ -10,7 +10,7 @@ import type { HeldJob, Job } from './job.ts'
 
 export type JobHandler = (job: Job<unknown, unknown>) => unknown
 
-/** What happens to a job that fails. */
+/** The treatment of jobs that fail. */
 export interface FailurePolicy {
   /** Undefined for the default, which gives way to a busy partition. */
   readonly retryBackoffMs: number | undefined
