@@ -74,7 +74,7 @@ const large: Record<string, (count: number) => string> = {
     `syntax = "proto3";\nmessage M {\n${repeated(count, at => `  repeated string field_${at} = ${20_000 + at};\n`).join('')}}`,
 }
 for (const [schemaType, schemaOf] of Object.entries(large))
-  for (const count of [5_000, 10_000, 20_000]) {
+  for (const count of [4_000, 8_000, 16_000]) {
     const register = async (schema: string) => {
       const [body, before] = [JSON.stringify({ schemaType, schema }), process.cpuUsage()]
       const response = await fetch(`${url}/subjects/${schemaType}-${count}/versions`, {

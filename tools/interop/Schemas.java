@@ -1,6 +1,7 @@
 import java.io.BufferedReader;
 import java.io.InputStreamReader;
 import java.util.List;
+import java.util.Map;
 import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.avro.AvroSchema;
 import org.apache.flink.avro.registry.confluent.shaded.io.confluent.kafka.schemaregistry.client.CachedSchemaRegistryClient;
 
@@ -19,13 +20,18 @@ public class Schemas {
     for (String line = input.readLine(); line != null; line = input.readLine()) {
       String[] pair = line.split("\t");
       try {
-        AvroSchema reader = new AvroSchema(pair[0]);
-        boolean isReadable = reader.isBackwardCompatible(new AvroSchema(pair[1])).isEmpty();
+        AvroSchema reader = validated(pair[0]);
+        boolean isReadable = reader.isBackwardCompatible(validated(pair[1])).isEmpty();
         System.out.println(isReadable + "\t" + reader.canonicalString());
       } catch (RuntimeException error) {
         System.out.println("invalid\t" + error.getMessage());
       }
     }
+  }
+
+  /** Parses as the registry parses a new schema, which includes its defaults. */
+  private static AvroSchema validated(String text) {
+    return new AvroSchema(text, List.of(), Map.of(), null, true);
   }
 
   private static void use(CachedSchemaRegistryClient client) throws Exception {

@@ -70,7 +70,7 @@ export class RegistryRequests {
     } catch (error) {
       // The record may have been written for another subject of the context, as in a repartition topic.
       const context = inContextOf(subject, '')
-      if (!(error instanceof UnknownSchemaError) || context === '' || context === subject) throw error
+      if (!(error instanceof UnknownSchemaError) || context === subject) throw error
       return yield* this.ask<T>(idPath(id, context, format))
     }
   }

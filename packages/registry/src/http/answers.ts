@@ -1,6 +1,8 @@
 import type { Context } from 'hono'
 import { RegistryError } from '../errors.ts'
+import type { GivenSchema } from '../operations/candidate.ts'
 import type { Facts } from '../operations/facts.ts'
+import { isDescriptor } from '../schemas/protobuf/linker.ts'
 import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
 import { referredFrom } from '../subjects.ts'
@@ -59,7 +61,12 @@ export function versionOf(facts: Facts, stored: StoredSchema, view: View) {
   return { subject, version, id, ...contentOf(facts, stored, view) }
 }
 
-/** The answer to a registration. */
-export function registered(facts: Facts, stored: StoredSchema, view: View): object {
-  return view.hasAllFields ? versionOf(facts, stored, view) : { id: stored.id }
+/**
+ * The answer to a registration. A client that has sent a descriptor gets one back, because Python's client caches the answer and
+ * cannot parse text.
+ */
+export function registered(facts: Facts, stored: StoredSchema, given: GivenSchema, view: View): object {
+  if (!view.hasAllFields) return { id: stored.id }
+  const hasSentDescriptor = given.schemaType === 'PROTOBUF' && isDescriptor(given.schema)
+  return versionOf(facts, stored, { ...view, format: view.format || (hasSentDescriptor ? 'serialized' : '') })
 }

@@ -5,7 +5,6 @@ import type { RegistryNode } from '../node.ts'
 import { candidateOf } from '../operations/candidate.ts'
 import type { Facts } from '../operations/facts.ts'
 import { alreadyRegistered } from '../operations/register.ts'
-import type { StoredSchema } from '../store/records.ts'
 import type { Identity } from '../topic/election.ts'
 import { answer, answerError, registered, viewIn } from './answers.ts'
 import { type Forwarding, forward, forwardHeader, UnreachableError } from './forward.ts'
@@ -48,8 +47,8 @@ export function createApp(options: AppOptions): { fetch(request: Request): Respo
   app
     // Producers register their schema at each start. If it is known, that needs no writer.
     .post('/subjects/:subject/versions', async (c, next) => {
-      const known = await knownVersion(node.facts, c)
-      return known === null ? next() : answer(c, registered(node.facts, known, viewIn(c)))
+      const known = await knownAnswer(node.facts, c)
+      return known === null ? next() : answer(c, known)
     })
     .use(async (c, next) => (isWrite(c) ? change(c, { ...options, own }) : next()))
     .route('/', reads(node.facts))
@@ -76,8 +75,8 @@ function isWrite(c: Context): boolean {
   )
 }
 
-/** Returns the version of a subject that has the schema of the request; null if there is none. */
-async function knownVersion(facts: Facts, c: Context): Promise<StoredSchema | null> {
+/** Returns the answer to a registration whose schema the subject has already; null otherwise. */
+async function knownAnswer(facts: Facts, c: Context): Promise<object | null> {
   try {
     const given = await schemaIn(c)
     // Only the writer is sure to know the newest version.
@@ -85,7 +84,10 @@ async function knownVersion(facts: Facts, c: Context): Promise<StoredSchema | nu
       given.version !== undefined ||
       given.schema.trim() === '' ||
       given.references?.some(one => one.version === -1)
-    return needsNewest ? null : alreadyRegistered(facts, candidateOf(facts, subjectIn(c), given), given)
+    const known = needsNewest
+      ? null
+      : alreadyRegistered(facts, candidateOf(facts, subjectIn(c), given), given)
+    return known && registered(facts, known, given, viewIn(c))
   } catch (error) {
     // Only the writer is sure to know all schemas that this one uses.
     if (error instanceof RegistryError) return null

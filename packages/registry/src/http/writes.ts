@@ -28,7 +28,7 @@ export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promis
       const [given, view] = [await schemaIn(c), viewIn(c)]
       return change(c, facts => {
         const { records, answer: stored } = register(facts, subjectIn(c), given)
-        return { records, answer: registered(facts, stored, view) }
+        return { records, answer: registered(facts, stored, given, view) }
       })
     })
     .delete('/subjects/:subject', c =>

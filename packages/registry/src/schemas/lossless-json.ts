@@ -11,6 +11,21 @@ const unusualNumber = /\d[.eE]|\d{16}|-0/
 
 /** Parses JSON so that `JSON.stringify` writes each number as it was: 1.0 and integers beyond 2⁵³ stay. */
 export function parseLossless(text: string): unknown {
+  const value = parsed(text)
+  checkDepth(value, 0)
+  return value
+}
+
+/** Deepest nesting of JSON. Recursive code can rely on it. */
+const maxDepth = 1_000
+
+function checkDepth(value: unknown, depth: number): void {
+  if (typeof value !== 'object' || value === null) return
+  if (depth >= maxDepth) throw new RangeError(`it is nested more than ${maxDepth} deep`)
+  for (const part of Object.values(value)) checkDepth(part, depth + 1)
+}
+
+function parsed(text: string): unknown {
   if (!unusualNumber.test(text)) return JSON.parse(text)
   return JSON.parse(text, (_name, value, context?: { source?: string }) =>
     typeof value === 'number' && context?.source !== undefined && String(value) !== context.source

@@ -29,7 +29,7 @@ export function parseLeniently(
     if (type === 'AVRO') return parseAvro(source, [...others.values()])
     return type === 'JSON' ? new JsonSchema(source, others) : new ProtobufSchema(source, others)
   } catch (error) {
-    // The call stack overflowed.
+    // Either a limit of depth is exceeded, or the call stack overflowed.
     if (error instanceof RangeError) throw new InvalidSchemaError('it is nested too deeply')
     throw error
   }

@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { startCluster, type TestCluster } from '@vivarium/testing'
+import { parseSchema } from '../../src/schemas/parse.ts'
 import { record } from '../operations/memory.ts'
 import { ask } from '../registries.ts'
 
@@ -26,6 +27,16 @@ test('a schema has a guid, which is the same in every context', async () => {
   ])
   assert.equal((await get('/schemas/guids/none')).error_code, 40403)
   assert.deepEqual(await get('/contexts/?contextPrefix=.c'), ['.copy'])
+})
+
+test('a client that registers a descriptor gets one back', async () => {
+  const schema = parseSchema('PROTOBUF', 'message M {}').formatted('serialized')
+  for (const attempt of ['new', 'known'])
+    assert.equal(
+      (await request('POST', '/subjects/described/versions', { schemaType: 'PROTOBUF', schema })).schema,
+      schema,
+      attempt,
+    )
 })
 
 test('a version tells when it was registered and whether it is deleted', async () => {

@@ -125,6 +125,7 @@ test('an invalid schema gets an error that names the cause', () => {
     '{"$ref":"#/definitions/100%"}': /neither in the schema nor the name of one of its references/,
     '{"properties":{"a":{"type":"text"}}}': /type must be the name of a type or a list of them, not "text"/,
     '{"required":true}': /required must be a list of strings/,
+    [`{"default":${'['.repeat(2_000)}${']'.repeat(2_000)}}`]: /nested too deeply/,
     '[]': /neither an object nor true or false/,
   }
   for (const [text, message] of Object.entries(refused))

@@ -72,9 +72,11 @@ function read(schema: string): Unlinked {
   } catch (error) {
     throw invalid((error as Error).message)
   }
-  if (file.$unknown !== undefined) throw invalid('it has unknown fields')
-  if (file.name === '' && file.messageType.length + file.enumType.length === 0) throw invalid('it is empty')
+  if (file.name === '' && file.messageType.length + file.enumType.length === 0)
+    throw invalid('it declares nothing')
+  // Comments, and what build tools such as buf note about the file, are not part of the schema.
   delete file.sourceCodeInfo
+  delete file.$unknown
   return { file, options: new Map() }
 }
 

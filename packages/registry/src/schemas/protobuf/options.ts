@@ -1,6 +1,14 @@
 import { create, type DescMessage, fromBinary, toBinary } from '@bufbuild/protobuf'
 import * as wkt from '@bufbuild/protobuf/wkt'
-import { entriesText, isEntries, type OptionValue, valueText, type WrittenOption } from './option-syntax.ts'
+import { InvalidSchemaError } from '../schema.ts'
+import {
+  entriesText,
+  isEntries,
+  type OptionEntry,
+  type OptionValue,
+  valueText,
+  type WrittenOption,
+} from './option-syntax.ts'
 import { OptionValues, UnknownOptionError } from './option-values.ts'
 import type { Symbols } from './symbols.ts'
 import { floatOf, floatText, integerOf, quoted } from './tokens.ts'
@@ -65,11 +73,20 @@ export class Options {
       options.uninterpretedOption.length === 0
         ? options
         : Object.assign(create(schema), options, { uninterpretedOption: [] })
-    const entries = this.#values.decode(`.${schema.typeName}`, toBinary(schema, interpreted))
+    const entries = this.#decode(schema, toBinary(schema, interpreted))
     return [
       ...entries.map(({ name, value }) => `${this.#nameIn(scope, name)} = ${valueText(value)}`),
       ...options.uninterpretedOption.map(uninterpretedText),
     ]
+  }
+
+  #decode({ typeName }: DescMessage, bytes: Uint8Array): OptionEntry[] {
+    try {
+      return this.#values.decode(`.${typeName}`, bytes)
+    } catch (error) {
+      if (error instanceof UnknownOptionError) throw error
+      throw new InvalidSchemaError(`the value of an option is damaged: ${(error as Error).message}`)
+    }
   }
 
   #nameIn(scope: string, entryName: string): string {
