@@ -79,6 +79,21 @@ test('a damaged database is emptied with a warning, so that it is restored', asy
   await next.close()
 })
 
+test('damage that shows only when an entry is read is an error of the storage, never a missing entry', async t => {
+  const { open, folder } = setUp(t)
+  const engine = await open()
+  store(engine, '1')
+  await engine.close()
+  const database = join(folder, 'rocksdb', '0_0', '0', 'db')
+  const table = join(database, readdirSync(database).find(name => name.endsWith('.sst'))!)
+  writeFileSync(table, readFileSync(table).fill(0x55, 10, 20))
+  const next = await open()
+  const expected = { name: 'StorageError', message: /cannot read state from .* Delete that folder/s }
+  assert.throws(() => countIn(next), expected)
+  assert.throws(() => [...next.range('counts', '', '\u{ffff}')], expected)
+  await next.close()
+})
+
 test('a folder that is deleted while its state is open does not fail the close', async t => {
   const { open, folder } = setUp(t)
   const engine = await open()

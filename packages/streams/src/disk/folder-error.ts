@@ -1,22 +1,23 @@
 import { existsSync, statfsSync } from 'node:fs'
-
-/** A state folder cannot be written. */
-export class StateFolderError extends Error {}
+import { StorageError } from '../state/engine.ts'
 
 /** Runs a write to a state folder. An error then names the folder and its free space. */
 export function writingTo<T>(folder: string, write: () => T): T {
   try {
     return write()
   } catch (error) {
-    if (error instanceof StateFolderError) throw error
-    const { message } = error as Error
+    if (error instanceof StorageError) throw error
     const space = existsSync(folder) ? statfsSync(folder) : null
     const free = space === null ? '' : `, where ${Math.floor((space.bavail * space.bsize) / 1e6)} MB are free`
-    throw new StateFolderError(
-      `cannot write state to ${folder}${free}: ${message}. ${fixFor(message)}; the changelogs have all committed state`,
-      { cause: error },
-    )
+    throw storageError(`write state to ${folder}${free}`, error as Error)
   }
+}
+
+export function storageError(action: string, cause: Error): StorageError {
+  return new StorageError(
+    `cannot ${action}: ${cause.message}. ${fixFor(cause.message)}; the changelogs have all committed state`,
+    { cause },
+  )
 }
 
 function fixFor(message: string): string {

@@ -4,7 +4,7 @@ import { setImmediate } from 'node:timers/promises'
 import { RocksDatabase } from '@harperfast/rocksdb-js'
 import { type Changes, type Commit, clearedOrigin, type Engine, type Mark } from '../state/engine.ts'
 import type { Id } from '../state/ids.ts'
-import { writingTo } from './folder-error.ts'
+import { storageError, writingTo } from './folder-error.ts'
 import {
   entriesOf,
   keyEncoder,
@@ -56,16 +56,28 @@ export class RocksDbEngine implements Engine {
   }
 
   get(store: string, id: Id): Buffer | null {
-    const packed: Buffer | undefined = this.#db.getSync(keyOf(store, id))
+    const packed = this.#read(keyOf(store, id))
     return packed === undefined ? null : unpackValue(id, packed)
+  }
+
+  #read(key: string): Buffer | undefined {
+    try {
+      return this.#db.getSync(key)
+    } catch (error) {
+      throw storageError(`read state from ${this.#folder}`, error as Error)
+    }
   }
 
   *range(store: string, from: Id, to: Id): Generator<readonly [Id, Buffer]> {
     const floor = this.#floors.get(store) ?? ''
     const start = from > floor ? from : floor
     if (start >= to) return
-    const rows = this.#db.getRange({ ...keysBetween(store, start, to), fillCache: true, asyncIO: false })
-    for (const entry of entriesOf(store, rows)) if (entry[0] >= start && entry[0] < to) yield entry
+    try {
+      const rows = this.#db.getRange({ ...keysBetween(store, start, to), fillCache: true, asyncIO: false })
+      for (const entry of entriesOf(store, rows)) if (entry[0] >= start && entry[0] < to) yield entry
+    } catch (error) {
+      throw storageError(`read state from ${this.#folder}`, error as Error)
+    }
   }
 
   commit({ changes, expired, marks }: Commit): void {
@@ -106,7 +118,7 @@ export class RocksDbEngine implements Engine {
   }
 
   #metadata(kind: 'mark' | 'origin', changelog: string): string | null {
-    return this.#db.getSync(metadataKey(kind, changelog))?.toString() ?? null
+    return this.#read(metadataKey(kind, changelog))?.toString() ?? null
   }
 
   #setMetadata(kind: 'mark' | 'origin', changelog: string, text: string): void {

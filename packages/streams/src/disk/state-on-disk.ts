@@ -12,8 +12,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { fileLockRelease, tryFileLock } from '@harperfast/rocksdb-js'
 import type { Identity } from '../runtime/identity.ts'
 import type { StateFolders } from '../runtime/state-folders.ts'
-import type { Engine } from '../state/engine.ts'
-import { StateFolderError, writingTo } from './folder-error.ts'
+import { type Engine, StorageError } from '../state/engine.ts'
+import { writingTo } from './folder-error.ts'
 import { takeIdentity } from './identity-file.ts'
 import { RocksDbEngine } from './rocksdb-engine.ts'
 
@@ -108,7 +108,7 @@ async function migrateOnce(legacy: string, database: string, warn: Warn): Promis
     const engine = writingTo(database, () => new RocksDbEngine(database))
     await migrate(legacy, engine).finally(() => engine.close())
   } catch (error) {
-    if (error instanceof StateFolderError) throw error
+    if (error instanceof StorageError) throw error
     warn(
       `cannot migrate the state in ${legacy}, so it is restored from the changelogs: ${(error as Error).message}`,
     )

@@ -1,7 +1,7 @@
 import type { PartitionOffset, Producer } from '@vivarium/kafka-client'
 import type { Fetched } from '@vivarium/kafka-client/internal'
 import { RecordError } from '../record-error.ts'
-import type { Engine, Mark } from '../state/engine.ts'
+import { type Engine, type Mark, StorageError } from '../state/engine.ts'
 import { bytesOf } from '../state/ids.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { Task, type TaskHost } from '../task.ts'
@@ -177,8 +177,8 @@ export class RunningTask {
     }
     if (this.task.failures.length === 0) return
     for (const error of this.task.failures.splice(0)) {
-      // The brokers caused the error, not the record.
-      if (canGoOn(error.cause)) throw error.cause
+      // The brokers or the disk caused the error, not the record.
+      if (canGoOn(error.cause) || error.cause instanceof StorageError) throw error.cause
       if (!this.#services.onRecordError(error)) throw error
     }
   }

@@ -27,6 +27,11 @@ export interface Commit {
 /** The origin of a store that is being cleared. It matches no topic, so that a clearing that a crash interrupts is repeated. */
 export const clearedOrigin = 'cleared'
 
+/** State cannot be read or written. No record is to blame, so the instance stops, whatever `onError` says. */
+export class StorageError extends Error {
+  override name = 'StorageError'
+}
+
 /** Storage for the committed state of a task. */
 export interface Engine {
   get(store: string, id: Id): Buffer | null

@@ -3,6 +3,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { StorageError } from '../../src/state/engine.ts'
 import { Disk } from './disk.ts'
 import { first, others, second, setUp, words } from './stage.ts'
 
@@ -71,6 +72,20 @@ test('an instance that restarts alone after all have crashed ends the transactio
   await run(first, { ...quick, commitEvery: '100ms' }, disk)
   await world.pass(8_000)
   assert.equal((await recordsOf(others.name)).length, 2)
+})
+
+test('state that cannot be read stops the instance, even if it skips bad records', async () => {
+  const { world, site, run, resultOf, send } = await counting()
+  const disk = new Disk()
+  await run(first, { onError: 'skip', maxCacheBytes: 0 }, disk)
+  await resultOf('tea')
+  await world.pass(2_000)
+  disk.engineOf('0_0').get = () => {
+    throw new StorageError('checksum mismatch')
+  }
+  await send({ topic: words.name, key: 'tea', value: '' })
+  await world.pass(2_000)
+  assert.deepEqual(site.problems, ['checksum mismatch'])
 })
 
 test('a task keeps trying to start for as long as the brokers are down', async () => {
