@@ -6,8 +6,8 @@ export interface Purchase {
 }
 export const purchases = topic('purchases', { value: json<Purchase>() })
 
-const longestHistory = 20
-const mostPartners = 50
+const maxHistory = 20
+const maxPartners = 50
 
 export const shop = app('recommendation')
 
@@ -17,7 +17,7 @@ export const histories = shop
   .groupBy(purchase => purchase.customer)
   .aggregate('histories', {
     start: (): string[] => [],
-    add: (items, { item }) => [item, ...items.filter(other => other !== item)].slice(0, longestHistory),
+    add: (items, { item }) => [item, ...items.filter(other => other !== item)].slice(0, maxHistory),
   })
 
 /** For each item, the number of times that the same customers bought each other item. */
@@ -34,8 +34,8 @@ export const boughtTogether = histories
 
 function mostFrequent(counts: Record<string, number>): Record<string, number> {
   const entries = Object.entries(counts)
-  if (entries.length <= mostPartners) return counts
-  return Object.fromEntries(entries.sort(([, a], [, b]) => b - a).slice(0, mostPartners))
+  if (entries.length <= maxPartners) return counts
+  return Object.fromEntries(entries.sort(([, a], [, b]) => b - a).slice(0, maxPartners))
 }
 
 type Reader = Pick<RemoteTable<string, string[]>, 'get'>

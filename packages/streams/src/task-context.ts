@@ -39,7 +39,7 @@ export interface MutableRecordInfo extends RecordInfo {
  * Selects the partition of a record: by its number, by the hash of some bytes, by a function of the partition count, or in
  * rotation.
  */
-export type Place = number | Uint8Array | ((partitionCount: number) => number) | null
+export type Partitioning = number | Uint8Array | ((partitionCount: number) => number) | null
 
 export interface Timer {
   everyMs: number
@@ -68,7 +68,7 @@ export interface TaskContext {
     topic: string,
     key: Uint8Array | null,
     value: Uint8Array | null,
-    place?: Place,
+    partitioning?: Partitioning,
     timestampMs?: number,
     headers?: readonly Header[],
   ): void

@@ -19,7 +19,7 @@ import type {
   KeptRecord,
   MutableRecordInfo,
   OriginalRecord,
-  Place,
+  Partitioning,
   TaskContext,
   Timer,
 } from './task-context.ts'
@@ -49,7 +49,7 @@ export interface TaskHost extends CallHost {
   warn(message: string): void
   send(
     topic: string,
-    place: Place,
+    partitioning: Partitioning,
     key: Uint8Array | null,
     value: Uint8Array | null,
     timestampMs: number,
@@ -353,11 +353,11 @@ export class Task implements TaskContext {
     topic: string,
     key: Uint8Array | null,
     value: Uint8Array | null,
-    place: Place = key,
+    partitioning: Partitioning = key,
     timestampMs: number = this.#at.timestampMs,
     headers: readonly Header[] = this.#at.headers,
   ): void {
-    this.#host.send(topic, place, key, value, timestampMs, headers)
+    this.#host.send(topic, partitioning, key, value, timestampMs, headers)
   }
 
   keep(): KeptRecord {

@@ -65,7 +65,7 @@ export class TestDriver {
       get wallClockMs() {
         return driver.#nowMs
       },
-      send: (topic, _place, key, value, timestampMs, headers) => {
+      send: (topic, _partitioning, key, value, timestampMs, headers) => {
         const sent = { key, value, timestampMs, headers }
         const written = this.#written.get(topic)
         if (written === undefined) this.#written.set(topic, [sent])

@@ -49,14 +49,14 @@ export function addProcessor<K, V, K2, W, S extends AnyStores>(
   const { builder } = from
   builder.claim(name)
   const flow = options.stores === undefined ? from : gather(from, name)
-  const specs: Record<string, StoreSpec> = {}
+  const specs = new Map<string, StoreSpec>()
   for (const [own, formats] of Object.entries(options.stores ?? {})) {
     const { spec } = formats
     if (spec !== undefined && !builder.sharedStores.has(spec))
       throw new TypeError(
         `the store '${spec.name}' belongs to another application than '${builder.applicationId}'`,
       )
-    specs[own] = spec ?? specOf(builder, `${name}-${own}`, formats)
+    specs.set(own, spec ?? specOf(builder, `${name}-${own}`, formats))
   }
   const timers = (options.timers ?? []).map(({ every, by, run }) => ({ everyMs: toMs(every), by, run }))
   const operator = process<S>(

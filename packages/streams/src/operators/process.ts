@@ -20,7 +20,7 @@ export interface ProcessorTimer<S extends AnyStores, K, V> {
 
 /** A custom step of the user, with stores and timers. */
 export function process<S extends AnyStores>(
-  specs: Readonly<Record<string, StoreSpec>>,
+  specs: ReadonlyMap<string, StoreSpec>,
   take: (
     value: never,
     key: never,
@@ -31,11 +31,9 @@ export function process<S extends AnyStores>(
 ): Operator {
   return {
     type: 'process',
-    stores: Object.values(specs),
+    stores: [...specs.values()],
     build: (task, next) => {
-      const stores = Object.fromEntries(
-        Object.entries(specs).map(([name, spec]) => [name, openStore(task, spec)]),
-      )
+      const stores = Object.fromEntries([...specs].map(([name, spec]) => [name, openStore(task, spec)]))
       const context: ProcessorContext<S> = {
         stores: stores as OpenStores<S>,
         get streamTimeMs() {

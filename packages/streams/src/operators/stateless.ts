@@ -136,13 +136,20 @@ export function sink(
         const name = typeof topic === 'string' ? topic : (topic(v, k, task.at) as string)
         try {
           const keyBytes = k === null ? null : key.serialize(k)
-          const place = partitionOf
+          const partitioning = partitionOf
             ? (count: number) => checkedPartition(partitionOf(v, k, count), count, name)
             : k === null
               ? null
               : (key.placedBy?.(k) ?? keyBytes)
           const valueBytes = v === null ? null : value.serialize(v)
-          task.send(name, keyBytes, valueBytes, place, timeOf?.(v, k, task.at), headersOf?.(v, k, task.at))
+          task.send(
+            name,
+            keyBytes,
+            valueBytes,
+            partitioning,
+            timeOf?.(v, k, task.at),
+            headersOf?.(v, k, task.at),
+          )
         } catch (error) {
           throw new UnwritableError(name, error)
         }

@@ -36,5 +36,5 @@ export function accessTo(
   instances: readonly { readonly usesTls?: boolean }[],
   options: QueryClientOptions,
 ): QueryClientOptions {
-  return instances.some(({ usesTls }) => usesTls) ? { tls: {}, ...options } : options
+  return instances.some(({ usesTls }) => usesTls) ? { ...options, tls: options.tls ?? {} } : options
 }

@@ -92,7 +92,8 @@ export class Queries {
       const wanted =
         key === undefined ? owners : owners.filter(([task]) => task === taskOf(sub.id, key, owners.length))
       try {
-        if (wanted.length === 0) throw new KafkaError(`nobody works on '${spec.name}'`, { isRetriable: true })
+        if (wanted.length === 0)
+          throw new KafkaError(`no instance has the table '${spec.name}' at present`, { isRetriable: true })
         const answers = await Promise.all(
           wanted.map(([task, address]) => askInstance(address, routes.access, task, spec.name, key, range)),
         )

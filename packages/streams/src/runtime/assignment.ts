@@ -1,7 +1,7 @@
 /** A member of the application's group, as the leader of the group sees it. */
 export interface Worker {
   readonly memberId: string
-  /** Members of one process share a folder, where a second copy of a state would be useless. */
+  /** Members of one process share a folder, where a standby replica would be useless. */
   readonly processId: string
   readonly rack?: string | null
   /** Tasks that it processed before. */
@@ -15,11 +15,11 @@ export interface Worker {
 export interface TaskAssignment {
   readonly active: string[]
   readonly standby: string[]
-  /** Copies that are made so that the task can move here once they are complete. */
+  /** Warm-up replicas: their tasks move here once they have caught up. */
   readonly warmup: string[]
 }
 
-/** Most copies that are made at a time, because they slow down the work on other tasks. */
+/** Most warm-up replicas at a time, because they slow down the work on other tasks. */
 const maxWarmups = 2
 
 /**
@@ -89,7 +89,7 @@ function waitForState(
 }
 
 /**
- * Places copies in other processes: preferably in other racks, then where a copy already exists, then where there are the
+ * Puts standby replicas in other processes: preferably in other racks, then where the state already exists, then where there are the
  * fewest.
  */
 function addStandbys(

@@ -41,10 +41,10 @@ export class GlobalTables {
     const starts = await offsetsOf(this.#cluster, all, 'earliest')
     const ends = await offsetsOf(this.#cluster, all, 'latest', this.#isReadCommitted)
     const open = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
-    for (const place of starts) {
-      if (place.offset >= open.get(`${place.topic} ${place.partition}`)!)
-        open.delete(`${place.topic} ${place.partition}`)
-      this.#reader.add(place, place.offset)
+    for (const start of starts) {
+      if (start.offset >= open.get(`${start.topic} ${start.partition}`)!)
+        open.delete(`${start.topic} ${start.partition}`)
+      this.#reader.add(start, start.offset)
     }
     const { promise, resolve, reject } = Promise.withResolvers<void>()
     if (open.size === 0) resolve()

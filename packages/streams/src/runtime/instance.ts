@@ -33,9 +33,9 @@ import { taskServices } from './task-services.ts'
 import { TaskSet } from './task-set.ts'
 
 /** Most records that a task processes before the clock is read and the next task gets its turn. */
-const mostRecordsAtOnce = 32
+const maxBatchSize = 32
 /** Longest time that a busy task may delay sockets and timers. */
-const longestTurnMs = 10
+const maxTurnMs = 10
 const purgeEveryMs = 30_000
 /**
  * Time after which brokers abort an open transaction, as in Kafka Streams. After a crash, other instances wait that long for
@@ -44,7 +44,7 @@ const purgeEveryMs = 30_000
 const transactionTimeoutMs = 10_000
 
 /** The longest time that brokers allow by default (`transaction.max.timeout.ms`). */
-const longestTransactionMs = 900_000
+const maxTransactionMs = 900_000
 
 /**
  * One member of an application's group: takes tasks, feeds them records, and commits their results. Only one of these happens
@@ -84,7 +84,7 @@ export class Instance {
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
   /** Grows while records are quick. With slow ones, a round of all tasks could outlast the session or the transaction. */
-  #recordsAtOnce = 1
+  #batchSize = 1
 
   constructor(topology: Topology, options: StartOptions, folders: StateFolders) {
     this.topology = topology
@@ -114,8 +114,8 @@ export class Instance {
         : {
             transactionalId: this.#transactionalId,
             transactionTimeoutMs: Math.min(
-              Math.max(transactionTimeoutMs, 2 * this.#commitEveryMs) + longestCallsMs(topology),
-              longestTransactionMs,
+              Math.max(transactionTimeoutMs, 2 * this.#commitEveryMs) + maxCallsMs(topology),
+              maxTransactionMs,
             ),
           },
     )
@@ -139,7 +139,7 @@ export class Instance {
       onClosed: ({ queues }) => {
         for (const queue of queues) this.#reader.remove(queue)
       },
-      onCopied: () => this.#askForReadyTasks(),
+      onCaughtUp: () => this.#askForReadyTasks(),
       onError,
       isExact: this.#isExact,
     })
@@ -204,7 +204,11 @@ export class Instance {
     this.#isClosing = true
     this.#reader.wake()
     await this.#member.close()
-    if ([...this.tasks.running.values()].some(one => one.task.processed > 0 && one.places().length > 0))
+    if (
+      [...this.tasks.running.values()].some(
+        one => one.task.processed > 0 && one.uncommittedOffsets().length > 0,
+      )
+    )
       this.warn('the instance closes without a last commit, so its newest records are processed again')
     // The group now fences this transactional id, and would hit a successor that used it.
     else this.#folders.identity.save(null)
@@ -286,12 +290,12 @@ export class Instance {
     do {
       const roundMs = nowMs
       let count = 0
-      for (const task of this.tasks.running.values()) count += task.run(this.#recordsAtOnce)
+      for (const task of this.tasks.running.values()) count += task.run(this.#batchSize)
       this.#isBusy = count > 0
       nowMs = this.#clock.monotonicMs()
-      if (nowMs - roundMs > longestTurnMs) this.#recordsAtOnce = 1
-      else if (this.#isBusy) this.#recordsAtOnce = Math.min(2 * this.#recordsAtOnce, mostRecordsAtOnce)
-    } while (this.#isBusy && nowMs - startedMs < longestTurnMs)
+      if (nowMs - roundMs > maxTurnMs) this.#batchSize = 1
+      else if (this.#isBusy) this.#batchSize = Math.min(2 * this.#batchSize, maxBatchSize)
+    } while (this.#isBusy && nowMs - startedMs < maxTurnMs)
   }
 
   /**
@@ -338,11 +342,11 @@ export class Instance {
     this.#purgedAtMs = this.#clock.monotonicMs()
     const own = new Set(this.topology.repartitionTopics.map(({ name }) => name))
     const queues = committed.flatMap(task => task.queues)
-    const places = queues
+    const offsets = queues
       .filter(({ topic, position }) => own.has(topic) && position > 0)
       .map(({ topic, partition, position }) => ({ topic, partition, offset: position }))
     try {
-      if (places.length > 0) await new Admin(this.cluster).deleteRecords(places)
+      if (offsets.length > 0) await new Admin(this.cluster).deleteRecords(offsets)
     } catch (error) {
       // The records only use space until the next attempt.
       this.#tell({ type: 'retrying', error: error as Error })
@@ -362,7 +366,7 @@ export class Instance {
         return encodeFacts(await this.#subscribedTopics(), {
           processId: this.#folders.processId,
           owned: [...this.tasks.running.keys(), ...this.tasks.restoring],
-          held: [...this.tasks.copies, ...this.#folders.held()],
+          held: [...this.tasks.standbys, ...this.#folders.held()],
           ready: this.tasks.ready,
           address: this.address,
           usesTls: this.#options.queries?.tls !== undefined,
@@ -420,7 +424,7 @@ export class Instance {
     )
   }
 
-  /** Starts a rebalance if a task waits for a copy that has caught up. During a rebalance, the next assignment decides. */
+  /** Starts a rebalance if a task waits for a warm-up replica that has caught up. During a rebalance, the next assignment decides. */
   #askForReadyTasks(): void {
     if (this.#membership !== null && this.tasks.ready.some(id => this.work.warmup.includes(id)))
       this.#member.rejoin()
@@ -473,7 +477,7 @@ function progressOf({ id, task, queues }: RunningTask): TaskProgress {
 }
 
 /** Longest time until all calls for the records of a transaction have ended. */
-function longestCallsMs({ nodes }: Topology): number {
+function maxCallsMs({ nodes }: Topology): number {
   return nodes.reduce((sum, { operator }) => sum + (operator.calls ? maxDrainMs(operator.calls) : 0), 0)
 }
 

@@ -35,9 +35,9 @@ export interface Part {
 
 export interface Work {
   readonly active: readonly string[]
-  /** Tasks whose state this member copies. */
+  /** Tasks of which this member keeps a standby replica. */
   readonly standby: readonly string[]
-  /** The copies whose tasks move to this member once they have caught up. */
+  /** The warm-up replicas, whose tasks move to this member once they have caught up. */
   readonly warmup: readonly string[]
   /** The shape of the application as the group runs it. */
   readonly shape: readonly Part[]

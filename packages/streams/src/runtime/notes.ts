@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 
 /** Brokers refuse longer metadata of an offset, unless `offset.metadata.max.bytes` allows it. */
-const longestText = 4096
+const maxTextLength = 4096
 
 /** Numbers that a task commits with its offsets, by name. */
 export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
@@ -15,7 +15,7 @@ export function notesText(notes: Iterable<readonly [name: string, value: number]
   const known = [...notes].filter(([, value]) => value >= 0)
   if (known.length === 0) return ''
   const full = JSON.stringify(Object.fromEntries(known))
-  return full.length <= longestText ? full : shortText(known)
+  return full.length <= maxTextLength ? full : shortText(known)
 }
 
 /** `1700000000000 8Pkl2aQ=0 …`: each number as its difference from the greatest one, which is small for steps of one task. */

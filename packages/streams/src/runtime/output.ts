@@ -8,13 +8,13 @@ import {
   TransactionalProducer,
 } from '@vivarium/kafka-client'
 import { commitOffsets, partitionOf } from '@vivarium/kafka-client/internal'
-import type { Place } from '../task-context.ts'
+import type { Partitioning } from '../task-context.ts'
 import { changeKinds } from './changelog-writer.ts'
 import type { Outbox, RunningTask, Send } from './running-task.ts'
 
-interface Unplaced {
+interface Unpartitioned {
   topic: string
-  place: Exclude<Place, number>
+  partitioning: Exclude<Partitioning, number>
   key: Uint8Array | null
   value: Uint8Array | null
   timestampMs: number
@@ -38,7 +38,7 @@ export class Output {
   readonly #settings: TransactionSettings | null
   readonly #counts = new Map<string, number>()
   #producer: Producer
-  #unplaced: Unplaced[] = []
+  #unpartitioned: Unpartitioned[] = []
   #roundRobin = 0
 
   /** If `settings` is null, records and offsets are not written in transactions. */
@@ -71,16 +71,18 @@ export class Output {
 
   send(
     topic: string,
-    place: Place,
+    partitioning: Partitioning,
     key: Uint8Array | null,
     value: Uint8Array | null,
     timestampMs: number,
     headers: readonly Header[],
   ): void {
-    if (typeof place === 'number') return this.#producer.add(topic, place, key, value, timestampMs, headers)
+    if (typeof partitioning === 'number')
+      return this.#producer.add(topic, partitioning, key, value, timestampMs, headers)
     const count = this.#counts.get(topic)
-    if (count === undefined) this.#unplaced.push({ topic, place, key, value, timestampMs, headers })
-    else this.#producer.add(topic, this.#choose(place, count), key, value, timestampMs, headers)
+    if (count === undefined)
+      this.#unpartitioned.push({ topic, partitioning, key, value, timestampMs, headers })
+    else this.#producer.add(topic, this.#choose(partitioning, count), key, value, timestampMs, headers)
   }
 
   /**
@@ -90,12 +92,14 @@ export class Output {
   outbox(): Outbox {
     const records: Parameters<Send>[] = []
     return {
-      send: (topic, place, ...rest) => {
+      send: (topic, partitioning, ...rest) => {
         const count = this.#counts.get(topic)
         // A partitioner that throws must do so while its record is being processed.
         records.push([
           topic,
-          count === undefined || typeof place === 'number' ? place : this.#choose(place, count),
+          count === undefined || typeof partitioning === 'number'
+            ? partitioning
+            : this.#choose(partitioning, count),
           ...rest,
         ])
       },
@@ -114,12 +118,12 @@ export class Output {
       if (count > 0) this.#counts.set(name, count)
       else this.#counts.delete(name)
     }
-    if (this.#unplaced.length > 0) {
-      const waiting = this.#unplaced
+    if (this.#unpartitioned.length > 0) {
+      const waiting = this.#unpartitioned
       await this.#count([...new Set(waiting.map(({ topic }) => topic))])
-      this.#unplaced = []
-      for (const { topic, place, key, value, timestampMs, headers } of waiting)
-        this.send(topic, place, key, value, timestampMs, headers)
+      this.#unpartitioned = []
+      for (const { topic, partitioning, key, value, timestampMs, headers } of waiting)
+        this.send(topic, partitioning, key, value, timestampMs, headers)
     }
     if (this.#producer.bufferedBytes > maxBufferedBytes) await this.#producer.flush()
   }
@@ -131,7 +135,7 @@ export class Output {
     await this.settle()
     if (producer instanceof TransactionalProducer) {
       for (const kind of changeKinds) for (const task of tasks) task.writeChangelogs(producer, kind)
-      await producer.sendOffsets(placesOf(tasks), member)
+      await producer.sendOffsets(offsetsToCommit(tasks), member)
       await producer.commit()
     } else await this.#commitInSteps(tasks, member)
     for (const task of tasks) task.committed(producer)
@@ -150,12 +154,12 @@ export class Output {
       for (const task of tasks) task.writeChangelogs(this.#producer, kind)
       await this.#producer.flush()
     }
-    await commitOffsets(this.#cluster, placesOf(tasks), member)
+    await commitOffsets(this.#cluster, offsetsToCommit(tasks), member)
   }
 
   /** Discards uncommitted results. */
   async rollBack(): Promise<void> {
-    this.#unplaced = []
+    this.#unpartitioned = []
     if (!(this.#producer instanceof TransactionalProducer)) return
     try {
       await this.#producer.abort()
@@ -169,12 +173,12 @@ export class Output {
     }
   }
 
-  #choose(place: Exclude<Place, number>, count: number): number {
-    if (place === null) return this.#roundRobin++ % count
-    return typeof place === 'function' ? place(count) : partitionOf(place, count)
+  #choose(partitioning: Exclude<Partitioning, number>, count: number): number {
+    if (partitioning === null) return this.#roundRobin++ % count
+    return typeof partitioning === 'function' ? partitioning(count) : partitionOf(partitioning, count)
   }
 }
 
-function placesOf(tasks: readonly RunningTask[]): PartitionOffset[] {
-  return tasks.flatMap(task => task.places())
+function offsetsToCommit(tasks: readonly RunningTask[]): PartitionOffset[] {
+  return tasks.flatMap(task => task.uncommittedOffsets())
 }

@@ -81,7 +81,7 @@ export class RunningTask {
     this.#services = services
     this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
     this.#noteProgress()
-    for (const place of committed) this.#committed.set(place.topic, placeText(place))
+    for (const entry of committed) this.#committed.set(entry.topic, offsetText(entry))
     const { restored, isExact } = options
     const epoch = isExact || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
     for (const spec of this.sub.stores) {
@@ -104,7 +104,7 @@ export class RunningTask {
   #takeEpoch(restored: readonly Restored[]): number {
     const note = this.task.note(epochNote)
     note.value = nextEpoch([note.value, ...restored.map(({ mark }) => mark.epoch)], this.#host.wallClockMs)
-    this.claim = this.places()
+    this.claim = this.uncommittedOffsets()
     return note.value
   }
 
@@ -211,7 +211,7 @@ export class RunningTask {
   }
 
   /** Offsets that have changed since the last commit. The first partition's offset carries the task's notes. */
-  places(): PartitionOffset[] {
+  uncommittedOffsets(): PartitionOffset[] {
     const notes = notesText(Array.from(this.task.notes, ([name, { value }]) => [name, value]))
     return this.queues
       .map(({ topic, partition, position }, i) => ({
@@ -220,18 +220,18 @@ export class RunningTask {
         offset: position,
         metadata: i === 0 ? notes : '',
       }))
-      .filter(place => this.#committed.get(place.topic) !== placeText(place))
+      .filter(entry => this.#committed.get(entry.topic) !== offsetText(entry))
   }
 
   /** Call it once the claim is committed. */
   claimed(): void {
-    for (const place of this.claim) this.#committed.set(place.topic, placeText(place))
+    for (const entry of this.claim) this.#committed.set(entry.topic, offsetText(entry))
     this.claim = []
   }
 
   /** Applies the changes to the local state. Call it once offsets and changelogs are committed. */
   committed(producer: Producer): void {
-    for (const place of this.places()) this.#committed.set(place.topic, placeText(place))
+    for (const entry of this.uncommittedOffsets()) this.#committed.set(entry.topic, offsetText(entry))
     const atMs = this.#host.wallClockMs
     const marks = new Map<string, Mark>()
     for (const [name, changelog] of this.#changelogs) {
@@ -249,10 +249,10 @@ export class RunningTask {
   /** Whether another instance has processed this task since then, so that the local state is outdated. */
   isOvertaken(committed: readonly PartitionOffset[]): boolean {
     return committed.some(
-      place =>
-        place.partition === this.partition &&
-        this.#reads(place.topic) &&
-        this.#committed.get(place.topic) !== placeText(place),
+      entry =>
+        entry.partition === this.partition &&
+        this.#reads(entry.topic) &&
+        this.#committed.get(entry.topic) !== offsetText(entry),
     )
   }
 
@@ -261,11 +261,11 @@ export class RunningTask {
   }
 }
 
-function placeText({ offset, metadata }: PartitionOffset): string {
+function offsetText({ offset, metadata }: PartitionOffset): string {
   return `${offset} ${metadata}`
 }
 
 /** The notes that a task committed with its offsets. */
-function notesOf(places: readonly PartitionOffset[]): Notes {
-  return readNotes(places.find(({ metadata }) => metadata)?.metadata)
+function notesOf(offsets: readonly PartitionOffset[]): Notes {
+  return readNotes(offsets.find(({ metadata }) => metadata)?.metadata)
 }

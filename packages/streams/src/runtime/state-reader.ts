@@ -34,20 +34,20 @@ interface Reading extends TopicPartition {
   epoch: number
   /** Entries whose last record was skipped, with the offset of that record. */
   readonly outdated: Map<Id, number>
-  /** Offset at which reading ends; null for a copy that is kept up to date. */
+  /** Offset at which reading ends; null for a standby replica. */
   end: number | null
   readonly caughtUp: PromiseWithResolvers<void>
   isCaughtUp: boolean
 }
 
-/** A copy that lacks at most this many records has caught up: reading them takes less than a second. */
+/** A standby replica that lacks at most this many records has caught up: reading them takes less than a second. */
 const acceptableLag = 10_000
 /** Compaction removes the records of deletions after this time, unless `delete.retention.ms` says otherwise. */
 const deletionsKeptMs = 86_400_000
 
 /**
  * Reads state from changelogs, in parallel with the processing of other tasks: complete stores that a task needs before it can
- * start, and copies for tasks of other instances. Continues from the end of the local state.
+ * start, and standby replicas. Continues from the end of the local state.
  */
 export class StateReader {
   readonly #cluster: Cluster
@@ -107,7 +107,7 @@ export class StateReader {
     )
   }
 
-  /** Keeps a copy up to date until the term ends. Calls `onCaughtUp` as soon as it could replace the original. */
+  /** Keeps a standby replica up to date until the term ends. Calls `onCaughtUp` as soon as it could replace the original. */
   async follow(
     stores: readonly StoreSpec[],
     partition: number,
@@ -184,7 +184,7 @@ export class StateReader {
     this.#takeTurns()
   }
 
-  /** One store after the other, so that the first tasks can begin soon. Copies are read in parallel. */
+  /** One store after the other, so that the first tasks can begin soon. Standby replicas are read in parallel. */
   #takeTurns(): void {
     const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)
     for (const [i, reading] of restoring.entries()) this.#reader.pause(reading, i > 0)
@@ -195,7 +195,7 @@ export class StateReader {
     this.#reader.close()
   }
 
-  /** Resolves when the state is complete; for a copy, when it has caught up for the first time. */
+  /** Resolves when the state is complete; for a standby replica, when it has caught up for the first time. */
   #begin(reading: Reading): Promise<void> {
     this.#readings.set(`${reading.topic} ${reading.partition}`, reading)
     this.#reader.add(reading, reading.position)

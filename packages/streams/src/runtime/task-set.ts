@@ -22,15 +22,15 @@ export interface World {
   onEvent: (event: StreamsEvent) => void
   onReady: (task: RunningTask) => void
   onClosed: (task: RunningTask) => void
-  /** Called when a copy has caught up with its task. */
-  onCopied: () => void
+  /** Called when a standby replica has caught up with its task. */
+  onCaughtUp: () => void
   onError: (error: Error) => void
   /** Whether the guarantee is exactly once. */
   isExact: boolean
 }
 
 /**
- * The tasks of one instance: those that it processes, those whose state is being restored, and copies for other instances. The
+ * The tasks of one instance: those that it processes, those whose state is being restored, and standby replicas. The
  * terms of a task follow one another: each opens the state only when the one before has closed it.
  */
 export class TaskSet {
@@ -48,7 +48,7 @@ export class TaskSet {
     return this.#idsOf('active').filter(id => !this.running.has(id))
   }
 
-  get copies(): string[] {
+  get standbys(): string[] {
     return this.#idsOf('standby')
   }
 
@@ -113,7 +113,7 @@ export class TaskSet {
     try {
       while (!term.isOver) {
         const error = await passingFailure(() =>
-          term.role === 'active' ? this.#run(id, engine, term) : this.#copy(id, engine, term),
+          term.role === 'active' ? this.#run(id, engine, term) : this.#follow(id, engine, term),
         )
         if (error === null || term.isOver) break
         onEvent({ type: 'retrying', error })
@@ -149,11 +149,11 @@ export class TaskSet {
     }
   }
 
-  #copy(id: string, engine: Engine, term: Term): Promise<void> {
-    const { states, onCopied } = this.#world
+  #follow(id: string, engine: Engine, term: Term): Promise<void> {
+    const { states, onCaughtUp } = this.#world
     return states.follow(this.#subOf(id).stores, partitionOfTask(id), engine, term, () => {
       term.hasCaughtUp = true
-      onCopied()
+      onCaughtUp()
     })
   }
 
@@ -164,10 +164,10 @@ export class TaskSet {
     const committed = await new Admin(cluster).listConsumerGroupOffsets(topology.applicationId, inputs, {
       requireStable: true,
     })
-    const fresh = inputs.filter(({ topic }) => !committed.some(place => place.topic === topic))
-    const places = [...committed, ...(await offsetsOf(cluster, fresh, 'earliest'))]
+    const fresh = inputs.filter(({ topic }) => !committed.some(start => start.topic === topic))
+    const offsets = [...committed, ...(await offsetsOf(cluster, fresh, 'earliest'))]
     const ends = await offsetsOf(cluster, inputs, 'latest', isExact)
-    const queues = places.map(place => new PartitionQueue(place, place.offset, offsetOf(ends, place)))
+    const queues = offsets.map(start => new PartitionQueue(start, start.offset, offsetOf(ends, start)))
     return { committed, queues }
   }
 
@@ -194,6 +194,6 @@ export class TaskSet {
   }
 }
 
-function offsetOf(places: readonly PartitionOffset[], { topic, partition }: TopicPartition): number {
-  return places.find(place => place.topic === topic && place.partition === partition)!.offset
+function offsetOf(offsets: readonly PartitionOffset[], { topic, partition }: TopicPartition): number {
+  return offsets.find(start => start.topic === topic && start.partition === partition)!.offset
 }

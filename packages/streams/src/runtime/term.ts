@@ -1,4 +1,4 @@
-/** An instance processes a task, or keeps a copy of its state. */
+/** An instance processes a task, or keeps a standby replica of its state. */
 export type Role = 'active' | 'standby'
 
 /** The time for which an instance has a task in one role. */

@@ -27,8 +27,8 @@ class RunningInstance implements Running {
   }
 
   get status(): TaskStatus {
-    const { running, restoring, copies } = this.#instance.tasks
-    return { running: [...running.keys()].sort(), restoring: restoring.sort(), standby: copies.sort() }
+    const { running, restoring, standbys } = this.#instance.tasks
+    return { running: [...running.keys()].sort(), restoring: restoring.sort(), standby: standbys.sort() }
   }
 
   get address(): string | null {

@@ -1,7 +1,7 @@
 import type { Id } from './ids.ts'
 
 /** Up to this many new ids are inserted one by one. For more, sorting all is quicker. */
-const mostInserted = 32
+const maxInserted = 32
 
 /** A set of ids that is put in order when somebody reads it, not at every change. */
 export class SortedIds {
@@ -29,7 +29,7 @@ export class SortedIds {
 
   #inOrder(): readonly Id[] {
     if (this.#removed.size > 0) this.#purge()
-    if (this.#added.length > mostInserted) this.#sorted = this.#sorted.concat(this.#added).sort()
+    if (this.#added.length > maxInserted) this.#sorted = this.#sorted.concat(this.#added).sort()
     else for (const id of this.#added) this.#sorted.splice(lowerBound(this.#sorted, id), 0, id)
     this.#added = []
     return this.#sorted

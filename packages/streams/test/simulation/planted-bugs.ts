@@ -42,7 +42,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   'commits offsets before the results are written': {
     file: `${runtime}/output.ts`,
     right: 'await this.#producer.flush()\n    await commitOffsets(this.#cluster, claims,',
-    wrong: 'await commitOffsets(this.#cluster, placesOf(tasks),',
+    wrong: 'await commitOffsets(this.#cluster, offsetsToCommit(tasks),',
   },
   'restores a table beyond the committed offset of its topic': {
     file: `${runtime}/task-set.ts`,

@@ -73,7 +73,8 @@ test('an instance that cannot commit when it closes says so', async () => {
   const { site, events, instanceOn } = await shopIn(world)
   const instance = instanceOn('10.0.5.11')
   await during(world, 'the start', instance.start())
-  const hasWork = () => [...instance.tasks.running.values()].some(task => task.places().length > 0)
+  const hasWork = () =>
+    [...instance.tasks.running.values()].some(task => task.uncommittedOffsets().length > 0)
   await world.until('it has uncommitted work', 10_000, () => instance.commits > 5 && hasWork())
   for (const broker of site.cluster.brokers) broker.kill()
   await during(world, 'it closes', instance.close())

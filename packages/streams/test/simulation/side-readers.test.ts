@@ -17,7 +17,7 @@ async function timeWith(side: 'nothing' | 'a global table' | 'a standby replica'
   const instances = [await run(first, options), await run(second, options)]
   await world.pass(10_000)
   for (const { tasks } of instances)
-    assert.deepEqual([tasks.running.size, tasks.copies.length], [1, options.standbys])
+    assert.deepEqual([tasks.running.size, tasks.standbys.length], [1, options.standbys])
   const startMs = world.nowMs
   for (let i = 0; i < 12; i++) {
     await send(...[0, 1].map(partition => ({ topic: words.name, partition, key: `${partition}`, value: '' })))
