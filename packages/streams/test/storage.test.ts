@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { mkdtempSync, rmSync } from 'node:fs'
+import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
+import { cp } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
@@ -78,6 +79,29 @@ test('stores keep apart, however many a task has, and one can be cleared alone',
     assert.deepEqual(new Map(engine.range(name, '', '\u{ffff}')), isCleared ? new Map() : entriesOf(name))
     assert.equal(engine.markOf(name).offset, isCleared ? 0 : 2)
   }
+  await engine.close()
+})
+
+test('a crash may lose the end of a long restore, but never leaves a mark without its entries', async t => {
+  const parent = mkdtempSync(join(tmpdir(), 'engine-'))
+  t.after(() => rmSync(parent, { recursive: true, force: true }))
+  const engine = new RocksDbEngine(join(parent, 'live'))
+  const afterCrash = async (offset: number, isBulk: boolean) => {
+    const mark = { changelog: 'changelog', offset, epoch: 0, atMs: 0 }
+    engine.commit({ ...commitOf('rows', new Map([[`${offset}`, Buffer.from('row')]]), mark), isBulk })
+    // A flush deletes the old write-ahead log in the background, perhaps during the copy.
+    for (const name of readdirSync(join(parent, 'live')))
+      await cp(join(parent, 'live', name), join(parent, `${offset}`, name)).catch(error =>
+        assert.equal(error.code, 'ENOENT'),
+      )
+    const image = new RocksDbEngine(join(parent, `${offset}`))
+    const found = [image.markOf('changelog').offset, [...image.range('rows', '', '\u{ffff}')].length]
+    await image.close()
+    return found
+  }
+  assert.deepEqual(await afterCrash(1, false), [1, 1])
+  assert.deepEqual(await afterCrash(2, true), [1, 1])
+  assert.deepEqual(await afterCrash(3, false), [3, 3])
   await engine.close()
 })
 

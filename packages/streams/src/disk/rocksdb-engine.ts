@@ -26,6 +26,16 @@ RocksDatabase.config({
   occValidation: 'serial',
 })
 
+const options = {
+  encoding: 'binary',
+  keyEncoder,
+  writeBufferSize: 32 * mebibyte,
+  maxWriteBufferNumber: 3,
+  // One for flushes, one for compactions.
+  parallelismThreads: 2,
+  maxLogFileSize: mebibyte,
+} as const
+
 /**
  * State on disk, in one RocksDB database for each task.
  *
@@ -36,6 +46,10 @@ RocksDatabase.config({
 export class RocksDbEngine implements Engine {
   readonly #folder: string
   readonly #db: RocksDatabase
+  /** The same database, written without its write-ahead log, which would double the writes of a long restore. */
+  readonly #unlogged: RocksDatabase
+  /** Stores that were written that way since the last flush. */
+  readonly #unflushed = new Set<string>()
   readonly #onClosed: () => void
   /** By store: no entry lies before this id. Ranges start there, because RocksDB steps over deleted entries one by one. */
   readonly #floors = new Map<string, Id>()
@@ -44,15 +58,8 @@ export class RocksDbEngine implements Engine {
   constructor(folder: string, onClosed: () => void = () => {}) {
     this.#folder = folder
     this.#onClosed = onClosed
-    this.#db = RocksDatabase.open(folder, {
-      encoding: 'binary',
-      keyEncoder,
-      writeBufferSize: 32 * mebibyte,
-      maxWriteBufferNumber: 3,
-      // One for flushes, one for compactions.
-      parallelismThreads: 2,
-      maxLogFileSize: mebibyte,
-    })
+    this.#db = RocksDatabase.open(folder, options)
+    this.#unlogged = RocksDatabase.open(folder, { ...options, disableWAL: true })
   }
 
   get(store: string, id: Id): Buffer | null {
@@ -80,20 +87,31 @@ export class RocksDbEngine implements Engine {
     }
   }
 
-  commit({ changes, expired, marks }: Commit): void {
+  commit({ changes, expired, marks, isBulk = false }: Commit): void {
     writingTo(this.#folder, () => {
-      for (const [store, entries] of changes) this.#write(store, entries)
+      const stores = [...changes.keys(), ...marks.keys()]
+      if (isBulk) for (const store of stores) this.#unflushed.add(store)
+      else if (stores.some(store => this.#unflushed.has(store))) this.#flushUnlogged()
+      const db = isBulk ? this.#unlogged : this.#db
+      for (const [store, entries] of changes) this.#write(db, store, entries)
       for (const [store, before] of expired) this.#expire(store, before)
-      for (const mark of marks.values()) this.#setMetadata('mark', mark.changelog, JSON.stringify(mark))
+      for (const mark of marks.values())
+        db.putSync(metadataKey('mark', mark.changelog), Buffer.from(JSON.stringify(mark)))
     })
   }
 
-  #write(store: string, entries: Changes): void {
+  /** A mark in the write-ahead log must not survive a crash without the entries that bypassed the log. */
+  #flushUnlogged(): void {
+    this.#db.flushSync()
+    this.#unflushed.clear()
+  }
+
+  #write(db: RocksDatabase, store: string, entries: Changes): void {
     let floor = this.#floors.get(store) ?? ''
     for (const [id, value] of entries) {
       if (id < floor) floor = id
-      if (value === null) this.#db.removeSync(keyOf(store, id))
-      else this.#db.putSync(keyOf(store, id), packValue(id, value))
+      if (value === null) db.removeSync(keyOf(store, id))
+      else db.putSync(keyOf(store, id), packValue(id, value))
     }
     this.#floors.set(store, floor)
   }
@@ -114,15 +132,11 @@ export class RocksDbEngine implements Engine {
   }
 
   setOrigin(changelog: string, origin: string): void {
-    writingTo(this.#folder, () => this.#setMetadata('origin', changelog, origin))
+    writingTo(this.#folder, () => this.#db.putSync(metadataKey('origin', changelog), Buffer.from(origin)))
   }
 
   #metadata(kind: 'mark' | 'origin', changelog: string): string | null {
     return this.#read(metadataKey(kind, changelog))?.toString() ?? null
-  }
-
-  #setMetadata(kind: 'mark' | 'origin', changelog: string, text: string): void {
-    this.#db.putSync(metadataKey(kind, changelog), Buffer.from(text))
   }
 
   async clear(store: string, changelog: string): Promise<void> {
@@ -137,6 +151,7 @@ export class RocksDbEngine implements Engine {
 
   async close(): Promise<void> {
     try {
+      this.#unlogged.close()
       // Closing flushes, too, but blocks the event loop meanwhile. It also reports a flush that has failed.
       await Promise.allSettled([this.#db.flush()])
       if (existsSync(join(this.#folder, 'CURRENT'))) return writingTo(this.#folder, () => this.#db.close())

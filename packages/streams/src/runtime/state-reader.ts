@@ -237,7 +237,8 @@ export class StateReader {
       changes.set(id, value === null ? null : timestamped(value, timestampMs))
     }
     reading.position = end === null ? records.nextOffset : Math.min(records.nextOffset, end)
-    this.#commit(reading, changes)
+    const isFar = !reading.isCaughtUp && (end ?? endOffset) - reading.position > acceptableLag
+    this.#commit(reading, changes, isFar)
     const isNear = reading.position >= (end ?? endOffset - acceptableLag)
     if (!isNear || reading.isCaughtUp) return
     reading.isCaughtUp = true
@@ -245,11 +246,15 @@ export class StateReader {
     reading.caughtUp.resolve()
   }
 
-  #commit({ spec, engine, topic, position, epoch, outdated }: Reading, changes: Changes): void {
+  #commit(
+    { spec, engine, topic, position, epoch, outdated }: Reading,
+    changes: Changes,
+    isBulk: boolean,
+  ): void {
     // The mark stays before a skipped record, so that the next owner finds it again and corrects it.
     const offset = outdated.values().reduce((a, b) => Math.min(a, b), position)
     const mark = { changelog: topic, offset, epoch, atMs: this.#cluster.clock.wallMs() }
-    engine.commit(commitOf(spec.name, changes, mark))
+    engine.commit({ ...commitOf(spec.name, changes, mark), isBulk })
     this.restoredRecords += changes.size
   }
 }

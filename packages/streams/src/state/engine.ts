@@ -22,6 +22,8 @@ export interface Commit {
   readonly expired: ReadonlyMap<string, Id>
   /** By store. */
   readonly marks: ReadonlyMap<string, Mark>
+  /** Whether this is a part of a long restore, of which a crash may lose the last seconds. */
+  readonly isBulk?: boolean
 }
 
 /** The origin of a store that is being cleared. It matches no topic, so that a clearing that a crash interrupts is repeated. */
