@@ -4,7 +4,7 @@ import { hasVersion, isSameContract, merged, withVersion } from '../store/contra
 import type { StoredSchema } from '../store/records.ts'
 import type { SchemaContent } from '../store/state.ts'
 import { referredFrom } from '../subjects.ts'
-import { type Facts, parseStored } from './facts.ts'
+import { type Facts, parseStored, sizeOfStored } from './facts.ts'
 
 /** A schema that a client sends. */
 export interface GivenSchema extends SchemaContent {
@@ -94,11 +94,13 @@ export function findAmong(
   )
   const exact = related.findLast(one => one.schema === content.schema && referencesOf(one) === references)
   if (exact !== undefined) return exact
+  const { size } = schema
   const isEquivalent = (one: StoredSchema) => {
     const hasSameReferences = referencesOf(one) === references
     // An Avro client may spell out the types that the stored schema refers to.
     const mayBeResolved = schema.type === 'AVRO' && content.references === undefined && !hasSameReferences
     if (!mayBeResolved && !(hasSameReferences && (isNormalized || schema.type === 'PROTOBUF'))) return false
+    if (!mayBeResolved && sizeOfStored(facts, one) !== size) return false
     const stored = parseStored(facts, one)
     if (stored instanceof RegistryError) return false
     if (mayBeResolved) return stored.formatted('resolved') === schema.text

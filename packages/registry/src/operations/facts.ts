@@ -14,6 +14,17 @@ export interface Facts {
   warn(message: string): void
 }
 
+const sizes = new WeakMap<StoredSchema, number | null>()
+
+/** Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is not parsed again and again. */
+export function sizeOfStored(facts: Facts, stored: StoredSchema): number | null {
+  if (!sizes.has(stored)) {
+    const schema = parseStored(facts, stored)
+    sizes.set(stored, schema instanceof RegistryError ? null : schema.size)
+  }
+  return sizes.get(stored) ?? null
+}
+
 /** Parses a stored version. Returns the error if that fails, because one version must not block its subject. */
 export function parseStored({ parsed }: Facts, stored: StoredSchema): Schema | RegistryError {
   try {

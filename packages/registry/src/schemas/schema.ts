@@ -35,6 +35,8 @@ export interface ParsedSchema {
 export interface Schema extends ParsedSchema {
   /** Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored schemas may have defects. */
   readonly defects: readonly string[]
+  /** A number that is cheap to compute, and equal for schemas that mean the same. */
+  readonly size: number
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string
   /** Whether another schema of the same type differs only in layout. Unlike for `meaning`, the order of fields counts. */

@@ -119,6 +119,18 @@ test('a long chain of references is compatible with itself', () => {
   assert.equal(verdict(chain, { ...chain, title: 'Chain' }), 'compatible')
 })
 
+test('a definition that many properties share is compared once', () => {
+  const shared = (count: number) => ({
+    properties: Object.fromEntries(
+      Array.from({ length: 1_200 }, (_, at) => [`p${at}`, { $ref: '#/definitions/code' }]),
+    ),
+    definitions: {
+      code: { anyOf: Array.from({ length: count }, (_, at) => ({ const: at })), maximum: count },
+    },
+  })
+  assert.equal(verdict(shared(1_000), shared(1_001)), 'compatible')
+})
+
 test('an invalid schema gets an error that names the cause', () => {
   const refused = {
     '{"$ref":"#/definitions/a","definitions":{"a":{"$ref":"#"}}}': /cycle of references/,

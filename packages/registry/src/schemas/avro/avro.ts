@@ -31,6 +31,10 @@ class AvroSchema implements Schema {
     this.text = avroText(root, others)
   }
 
+  get size(): number {
+    return this.text.length
+  }
+
   isIdentical(other: Schema): boolean {
     return this.text === other.text
   }

@@ -51,7 +51,7 @@ class Comparison implements Judge {
     return this.#equality.isEqual(a, b)
   }
 
-  compare(writer: Subschema, reader: Subschema, path: string): Reasons {
+  compare({ target: writer }: Subschema, { target: reader }: Subschema, path: string): Reasons {
     this.effort.spend()
     if (reader === anything || this.isEqual(writer, reader)) return fine
     const results = this.#results.get(writer) ?? new Map<Subschema, Reasons>()

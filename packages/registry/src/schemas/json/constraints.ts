@@ -42,7 +42,7 @@ export interface Conjunction {
 const cache = new WeakMap<Subschema, Conjunction>()
 
 /** Returns the constraints of a schema, with those that it takes in by `$ref` and `allOf`. */
-export function conjunctionOf(schema: Subschema): Conjunction {
+export function conjunctionOf({ target: schema }: Subschema): Conjunction {
   let found = cache.get(schema)
   if (found === undefined) {
     const constraints = included(schema).flatMap(constraintsOf)

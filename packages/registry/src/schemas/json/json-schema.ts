@@ -25,6 +25,10 @@ export class JsonSchema implements Schema {
     this.#root = root
   }
 
+  get size(): number {
+    return this.text.length
+  }
+
   isIdentical(other: Schema): boolean {
     return this.text === other.text
   }

@@ -17,6 +17,14 @@ export class Subschema {
     return this
   }
 
+  /** The schema that this one stands for, if it has nothing but a `$ref`. Many places share a target, and so the work on it. */
+  get target(): Subschema {
+    let at: Subschema = this
+    while (at.values.size === 0 && at.unknown === undefined && at.children?.size === 1 && at.has('$ref'))
+      at = at.one('$ref')!
+    return at
+  }
+
   has(keyword: string): boolean {
     return this.values.has(keyword) || this.children?.has(keyword) === true
   }

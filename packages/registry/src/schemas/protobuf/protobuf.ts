@@ -24,11 +24,18 @@ export class ProtobufSchema implements Schema {
     this.text = isDescriptor(source) ? checked(printFile(this.#linked) ?? this.#serialized()) : source
   }
 
+  /** The number of messages and fields. */
+  get size(): number {
+    let size = 0
+    eachMessage(this.#linked.file, ({ field }) => {
+      size += 1 + field.length
+    })
+    return size
+  }
+
   /** Clients write the same file in several ways: as text, with or without comments, or as a descriptor. */
   isIdentical(other: Schema): boolean {
-    const that = other as ProtobufSchema
-    // Counting is much cheaper than printing, and tells most versions apart.
-    return sizeOf(this.#linked.file) === sizeOf(that.#linked.file) && this.#printed === that.#printed
+    return this.#printed === (other as ProtobufSchema).#printed
   }
 
   get #printed(): string {
@@ -73,15 +80,6 @@ export function descriptorSetOf(source: string, references: ReadonlyMap<string, 
   const { file, imports } = link(source, references)
   const files = [...imports, ['default', file] as const].map(([name, one]) => named(one, name))
   return toBinary(FileDescriptorSetSchema, create(FileDescriptorSetSchema, { file: files }))
-}
-
-/** The number of messages and fields. */
-function sizeOf(file: File): number {
-  let size = 0
-  eachMessage(file, ({ field }) => {
-    size += 1 + field.length
-  })
-  return size
 }
 
 function named(file: File, name: string): File {
