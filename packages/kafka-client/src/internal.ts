@@ -12,12 +12,12 @@ export { logOf } from './cluster/internals.ts'
 export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
 export { TopicWatch } from './cluster/topic-watch.ts'
 export { RecordCursor } from './common/record-cursor.ts'
+export type { ReaderOptions } from './consumer/fetch-options.ts'
 export type { GroupMemberOptions } from './consumer/membership/classic-member.ts'
 export { GroupMember, type GroupRole } from './consumer/membership/group-member.ts'
 export {
   type Fetched,
   PartitionReader,
-  type ReaderOptions,
 } from './consumer/partition-reader.ts'
 export type { KnownEnd } from './consumer/reading.ts'
 export type { TimeOf, TopicOptions, WritableTopic } from './formats/topic.ts'

@@ -100,6 +100,9 @@ export type {
   /** @deprecated Use `PartitionOffset`. */ PartitionOffset as PlacedPartition,
 } from './common/records.ts'
 export type {
+  /** @deprecated Use `ReadOptions`. */ ReaderOptions,
+} from './consumer/fetch-options.ts'
+export type {
   /** @deprecated Use `GroupConsumerOptions`. */ GroupMemberOptions,
 } from './consumer/membership/classic-member.ts'
 export {
@@ -109,7 +112,6 @@ export {
 export {
   /** @deprecated Use `readTopics`. */ type Fetched,
   /** @deprecated Use `readTopics`. */ PartitionReader,
-  /** @deprecated Use `ReadOptions`. */ type ReaderOptions,
 } from './consumer/partition-reader.ts'
 export type {
   /** @deprecated Use `readTopics`. */ KnownEnd,

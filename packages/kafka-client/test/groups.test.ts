@@ -4,6 +4,7 @@ import { createPartitions, leaveGroup } from '@vivarium/kafka-protocol'
 import type { Clock } from '@vivarium/platform'
 import { nodeClock } from '@vivarium/platform/node'
 import { freePort } from '../../test-support/src/free-ports.ts'
+import { until } from '../../test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../testing/src/index.ts'
 import {
   Cluster,
@@ -37,10 +38,6 @@ after(async () => {
 })
 
 /** Waits for a condition. If it never becomes true, the test runner's time limit ends the test. */
-async function until(isSo: () => boolean | Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await new Promise(resolve => setTimeout(resolve, 5))
-}
-
 async function write(topic: string, values: readonly (string | number)[]): Promise<void> {
   await producer.send(values.map((value, i) => ({ topic, key: `${i}`, value: `${value}` })))
 }

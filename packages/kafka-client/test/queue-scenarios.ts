@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import type { TestContext } from 'node:test'
 import type { Connection, Network } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
+import { until } from '../../test-support/src/until.ts'
 import {
   Cluster,
   changeConfigs,
@@ -36,6 +37,22 @@ export async function testQueues(
   bootstrapServers: string | readonly string[],
 ): Promise<void> {
   await using cluster = new Cluster({ bootstrapServers, retryForMs: 120_000 })
+
+  await t.test(
+    'a queue that starts at the end gets the first jobs of a topic that appears later',
+    async () => {
+      await createTopics(cluster, [{ name: 'growing-1', partitions: 1 }])
+      await using watching = new Cluster({ bootstrapServers, metadataMaxAgeMs: 500 })
+      await using queue = new JobQueue(watching, { groupId: 'growing', topics: [/^growing-/] })
+      const first = queue[Symbol.asyncIterator]()
+      const next = first.next()
+      await until(async () => (await describeShareGroup(cluster, 'growing')).members.length > 0)
+      await queueOf(cluster, 'growing-2', ['a'])
+      assert.equal(`${(await next).value?.value}`, 'a')
+      await first.return()
+      await deleteGroup(cluster, 'growing')
+    },
+  )
 
   await t.test('a slow job does not delay the others of its partition', async () => {
     const names = numbers(50)

@@ -9,7 +9,7 @@ import {
 } from '@vivarium/platform'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
-/** Login and TLS of a client, as options for `ZooKeeper`. */
+/** Credentials and TLS of a client, as options for `ZooKeeper`. */
 export interface ClientAccess {
   /** User and password for SASL; null: without. */
   readonly sasl: Credentials | null
@@ -34,7 +34,7 @@ export function isAccessFlag(key: string): boolean {
 }
 
 /**
- * Reads login and TLS from the properties of Apache's clients, which come from JVM flags or from a file. Kafka has other names
+ * Reads credentials and TLS from the properties of Apache's clients, which come from JVM flags or from a file. Kafka has other names
  * for some, such as `zookeeper.ssl.client.enable`, and these take precedence. Rejects with a ConfigError if a named file cannot
  * be used.
  */
@@ -51,7 +51,7 @@ async function readLogin(properties: Properties, readFile: ReadFile): Promise<Cr
   const section = properties.get(saslKeys.section)?.value ?? 'Client'
   const entries = (await readLoginFile(properties, readFile)).get(section)
   if (entries === undefined) return null
-  // Apache's clients always log in with DIGEST-MD5, even if the user and password come from another module, such as Kafka's
+  // Apache's clients always authenticate with DIGEST-MD5, even if the user and password come from another module, such as Kafka's
   // PlainLoginModule.
   for (const { module, options } of entries) {
     const [username, password] = [options.get('username'), options.get('password')]

@@ -147,12 +147,12 @@ const states: Record<Phase, State> = {
   closed: 'closed',
 }
 
-/** Pause after all servers have refused. It doubles each time, but starts short, because elections take little time. */
+/** Backoff after all servers have refused. It doubles each time, but starts short, because elections take little time. */
 const firstRoundPauseMs = 100
 const maxRoundPauseMs = 1_000
-/** Pause before trying the next server. */
+/** Delay before trying the next server. */
 const hostPauseMs = { minMs: 0, maxMs: 100 }
-/** Pause after losing a server, so that its clients do not all reconnect at the same moment. */
+/** Delay after losing a server, so that its clients do not all reconnect at the same moment. */
 const lossPauseMs = { minMs: 0, maxMs: 500 }
 const maxPingIntervalMs = 10_000
 /** If a timer fires this late, the process was suspended, and replies may be waiting to be read. */

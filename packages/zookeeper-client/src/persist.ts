@@ -2,7 +2,7 @@ import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import type { ZooKeeper } from './zookeeper.ts'
 
 /**
- * Repeats an attempt after a lost connection or session, as long as the client lives. The first attempt may have succeeded
+ * Retries an attempt after a lost connection or session, as long as the client lives. The first attempt may have succeeded
  * without a response, so this is only for requests that may be carried out twice.
  */
 export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {

@@ -13,7 +13,7 @@ import {
   setSaslResponse,
 } from '@vivarium/zookeeper-protocol'
 
-/** The login on one connection, before the session uses it. */
+/** The authentication on one connection, before the session uses it. */
 export class SaslLogin {
   readonly #client: DigestClient
   readonly #send: (body: Buffer) => void
@@ -25,7 +25,7 @@ export class SaslLogin {
     this.#sendToken(Buffer.alloc(0))
   }
 
-  /** Takes the server's reply. Returns whether the login is complete. Throws a DigestError if it has failed. */
+  /** Takes the server's reply. Returns whether authentication is complete. Throws a DigestError if it has failed. */
   take(frame: Buffer): boolean {
     const reader = new ByteReader(frame)
     const { err } = replyHeader.read(reader)

@@ -276,7 +276,7 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Repeats work that fails because the connection was lost, for at most `forMs` (default: a minute). The first attempt may have been
+   * Retries work that fails because the connection was lost, for at most `forMs` (default: a minute). The first attempt may have been
    * carried out without an answer, so the work must allow for that: `setData` without a version does, a sequential `create` does not.
    *
    *     await zk.retry(() => zk.setData('/state', 'ready'))

@@ -64,7 +64,7 @@ export interface SessionOptions {
   hosts: readonly Address[]
   sessionTimeoutMs: number
   readOnly: boolean
-  /** Logs in with SASL after each connect; null: without. */
+  /** Authenticates with SASL after each connect; null: without. */
   sasl: Credentials | null
   /** An existing session to continue, or null. */
   session: SessionSecret | null
@@ -84,7 +84,7 @@ export class Session {
   readonly #identities: Identity[] = []
   /** Identities that wait for a reply on this connection. Replies to them come in order, but may overtake other replies. */
   readonly #identitiesSent = new Fifo<Identity>()
-  /** The login on this connection while it is in progress. */
+  /** The authentication on this connection while it is in progress. */
   #login: SaslLogin | null = null
   /** The session timeout that the server has granted on this connection. */
   #grantedTimeoutMs = 0
@@ -471,7 +471,7 @@ export class Session {
     this.#accepted()
   }
 
-  /** The server refuses the client's login, or the client refuses the server's. Trying again would not help. */
+  /** The server refuses the client's credentials, or the client refuses the server's. Trying again would not help. */
   #refused(reason: string): void {
     const { host, port } = this.#lifecycle.host
     const user = this.#options.sasl === null ? '' : ` as ${this.#options.sasl.username}`

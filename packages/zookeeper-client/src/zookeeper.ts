@@ -262,7 +262,7 @@ export class ZooKeeper extends SessionClient {
   /**
    * Replaces the ACL. `aversion` is the version of the ACL, not of the data.
    *
-   *     await zk.setAcl('/app', [{ perms: 31, id: { scheme: 'auth', id: '' } }]) // all rights, but only for me
+   *     await zk.setAcl('/app', [{ perms: 31, id: { scheme: 'auth', id: '' } }]) // all permissions, but only for me
    */
   async setAcl(path: string, acl: readonly Acl[], aversion = -1): Promise<Stat> {
     checkPath(path)

@@ -29,7 +29,7 @@ export const run = tool(spec, async (options, io, out) => {
     const ids =
       options.words.length > 0
         ? options.words
-        : await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))
+        : (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
     const found = (await Promise.all(ids.map(id => inspectApplication(cluster, id)))).filter(
       one => one !== null,
     )

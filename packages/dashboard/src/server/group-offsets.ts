@@ -11,7 +11,7 @@ export interface GroupOffsets {
 
 /** The committed offsets of every group. */
 export async function offsetsOfGroups(cluster: Cluster): Promise<GroupOffsets[]> {
-  const waiting = await new Admin(cluster).listGroups().then(groups => groups.map(({ groupId }) => groupId))
+  const waiting = (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
   const groups: GroupOffsets[] = []
   const work = async () => {
     for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {

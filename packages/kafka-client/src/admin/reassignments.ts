@@ -8,12 +8,12 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { check, PartitionsError, ServerError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
 
-/** The brokers to which a partition moves; the first becomes its leader. Null cancels a move. */
+/** The new replicas of a partition; the first is its preferred leader. Null cancels a reassignment. */
 export interface PartitionReassignment extends TopicPartition {
   replicas: readonly number[] | null
 }
 
-/** A move in progress. */
+/** A reassignment in progress. */
 export interface OngoingReassignment extends TopicPartition {
   replicas: number[]
   adding: number[]
@@ -24,8 +24,8 @@ export interface OngoingReassignment extends TopicPartition {
 const types = { preferred: 0, unclean: 1 } as const
 
 /**
- * Starts to move partitions to other brokers. `listReassignments` lists those that have not ended. If it rejects with a PartitionsError, the
- * other partitions move.
+ * Starts to reassign partitions. `listReassignments` lists those that have not ended. If it rejects with a PartitionsError, the
+ * others are reassigned.
  */
 export async function reassignPartitions(
   cluster: Cluster,
@@ -59,7 +59,7 @@ export async function listReassignments(cluster: Cluster): Promise<OngoingReassi
     { topics: null, timeoutMs: cluster.requestTimeoutMs },
     ({ errorCode: code }) => [code],
   )
-  check(answer.errorCode, 'listing moves of replicas', answer.errorMessage)
+  check(answer.errorCode, 'listing reassignments', answer.errorMessage)
   return answer.topics.flatMap(({ name, partitions }) =>
     partitions.map(({ partitionIndex, replicas, addingReplicas, removingReplicas }) => ({
       topic: name,

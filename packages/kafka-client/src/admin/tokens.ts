@@ -7,10 +7,10 @@ import {
 import type { Cluster } from '../cluster/cluster.ts'
 import { check, KafkaError } from '../common/errors.ts'
 
-/** A secret with which jobs log in as its owner. Principals are written like `User:anna`. */
+/** A secret with which jobs authenticate as its owner. Principals are written like `User:anna`. */
 export interface DelegationToken {
   tokenId: string
-  /** The secret: with its base64 text as password, and `tokenId` as name, programs log in by SCRAM. */
+  /** The secret: with its base64 text as password, and `tokenId` as name, programs authenticate by SCRAM. */
   hmac: Buffer
   owner: string
   /** The principal that created it. */

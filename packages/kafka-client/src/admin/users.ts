@@ -45,7 +45,7 @@ export async function listUsers(
     })
 }
 
-/** Sets the password with which a user logs in. The password itself does not leave this program. */
+/** Sets the password with which a user authenticates. The password itself does not leave this program. */
 export async function setPassword(
   cluster: Cluster,
   name: string,

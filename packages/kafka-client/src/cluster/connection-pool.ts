@@ -75,7 +75,7 @@ export class ConnectionPool {
   }
 
   async #renew(address: Address, known: Promise<BrokerConnection> | undefined): Promise<BrokerConnection> {
-    // Callers share the failure of an attempt. Otherwise each would wait for the time limits of all before it.
+    // Callers share the failure of an attempt. Otherwise each would wait for the timeouts of all before it.
     const open = await known
     if (open !== undefined && !open.isClosed && !open.isOutdated) return open
     open?.close()

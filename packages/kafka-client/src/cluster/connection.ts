@@ -59,7 +59,7 @@ const tokenTimeoutMs = 30_000
 
 /**
  * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch 13, OffsetCommit
- * 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to the newer kind of transactions.
+ * 10), contain several groups (OffsetFetch 8, FindCoordinator 4, LeaveGroup 3), or belong to transaction version 2.
  */
 const highestVersions: Readonly<Record<string, number>> = {
   Produce: 11,

@@ -17,7 +17,7 @@ export function checkChoice(option: string, value: unknown, choices: readonly (s
 }
 
 /**
- * Throws a KafkaError if an option is less than its value in `least`, or is no number. `Number(process.env.UNSET)` would otherwise
+ * Throws a KafkaError if an option is less than its value in `least`, or is not a number. `Number(process.env.UNSET)` would otherwise
  * switch off a limit, or stall the program without a word.
  */
 export function checkNumbers<T extends object>(options: T, least: { [Option in keyof T]?: number }): void {

@@ -1,6 +1,5 @@
 import { checkNumbers } from '../common/checks.ts'
 import type { OptionNames } from '../common/options.ts'
-import type { ReaderOptions } from './partition-reader.ts'
 
 /** Sizes of fetches, named like the settings of Java's consumer. */
 export interface FetchOptions {
@@ -31,5 +30,38 @@ export function readerOptionsOf(options: FetchOptions): ReaderOptions {
     maxWaitMs: asInt32(options.fetchMaxWaitMs),
     maxBytes: asInt32(options.fetchMaxBytes),
     maxPartitionBytes: asInt32(options.maxPartitionFetchBytes),
+  }
+}
+
+export interface ReaderOptions {
+  /** Whether to leave out records of open and aborted transactions. */
+  isReadCommitted?: boolean
+  /** Longest time that a broker waits for new records before it answers. */
+  maxWaitMs?: number | undefined
+  minBytes?: number | undefined
+  /** Most bytes in one response, and most that wait for `poll` before fetching stops. */
+  maxBytes?: number | undefined
+  maxPartitionBytes?: number | undefined
+  /** Where to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
+  outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined
+  /**
+   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class` chooses one
+   * (KIP-392).
+   */
+  rackId?: string | undefined
+  /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */
+  awaitsPartitions?: boolean
+}
+
+export function withDefaults(options: ReaderOptions) {
+  return {
+    isReadCommitted: options.isReadCommitted ?? false,
+    maxWaitMs: options.maxWaitMs ?? 250,
+    minBytes: options.minBytes ?? 1,
+    maxBytes: options.maxBytes ?? 50 * 1024 * 1024,
+    maxPartitionBytes: options.maxPartitionBytes ?? 1024 * 1024,
+    outOfRange: options.outOfRange,
+    rackId: options.rackId ?? '',
+    awaitsPartitions: options.awaitsPartitions ?? false,
   }
 }

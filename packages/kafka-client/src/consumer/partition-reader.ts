@@ -8,28 +8,9 @@ import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { TopicPartition } from '../common/records.ts'
 import { TimeSlicer } from '../common/time-slicer.ts'
+import { type ReaderOptions, withDefaults } from './fetch-options.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import { inFairOrder, type KnownEnd, needsValidation, type Reading, validate } from './reading.ts'
-
-export interface ReaderOptions {
-  /** Whether to leave out records of open and aborted transactions. */
-  isReadCommitted?: boolean
-  /** Longest time that a broker waits for new records before it answers. */
-  maxWaitMs?: number | undefined
-  minBytes?: number | undefined
-  /** Most bytes in one response, and most that wait for `poll` before fetching stops. */
-  maxBytes?: number | undefined
-  maxPartitionBytes?: number | undefined
-  /** Where to continue if the next offset no longer exists, because old records were deleted. Without it, `poll` throws. */
-  outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined
-  /**
-   * This machine's rack. Records then come from a replica there, if the brokers' `replica.selector.class` chooses one
-   * (KIP-392).
-   */
-  rackId?: string | undefined
-  /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */
-  awaitsPartitions?: boolean
-}
 
 /** The records of one partition from one response. It can be empty; `records.nextOffset` is still the reader's new position. */
 export interface Fetched extends TopicPartition {
@@ -495,18 +476,5 @@ export class PartitionReader {
     if (this.#isClosed || this.#cluster.isClosed) return
     this.#failure = error instanceof KafkaError ? error : new KafkaError(error.message, { cause: error })
     this.#wake?.()
-  }
-}
-
-function withDefaults(options: ReaderOptions) {
-  return {
-    isReadCommitted: options.isReadCommitted ?? false,
-    maxWaitMs: options.maxWaitMs ?? 250,
-    minBytes: options.minBytes ?? 1,
-    maxBytes: options.maxBytes ?? 50 * 1024 * 1024,
-    maxPartitionBytes: options.maxPartitionBytes ?? 1024 * 1024,
-    outOfRange: options.outOfRange,
-    rackId: options.rackId ?? '',
-    awaitsPartitions: options.awaitsPartitions ?? false,
   }
 }

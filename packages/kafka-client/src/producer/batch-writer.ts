@@ -5,7 +5,7 @@ import { KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import { BatchMemory } from './batch-memory.ts'
 
-/** Identifies the producer of a batch, so that brokers can drop repetitions. All fields are −1 if it is not idempotent. */
+/** Identifies the producer of a batch, so that brokers can drop duplicates. All fields are −1 if it is not idempotent. */
 export interface ProducerStamp {
   producerId: number
   producerEpoch: number

@@ -4,7 +4,7 @@ import { check } from '../common/errors.ts'
 
 /**
  * A producer id and epoch. Brokers expect the records of each identity to be numbered from 0 in each partition, which shows
- * repetitions and gaps.
+ * duplicates and gaps.
  */
 export interface Identity {
   readonly producerId: number

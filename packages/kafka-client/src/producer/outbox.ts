@@ -140,7 +140,7 @@ export class Outbox {
     return batch
   }
 
-  /** Changes the numbers only of this partition: in others, brokers would treat a repeated batch as a new one. */
+  /** Changes the sequence numbers only of this partition: in others, brokers would treat a retried batch as a new one. */
   #renumber(): void {
     const { producerId, producerEpoch } = this.identity!
     this.startOver({ producerId, producerEpoch: producerEpoch + 1 })

@@ -80,23 +80,23 @@ export class TransactionState implements Terms {
     return identity
   }
 
-  /** Whether the cluster now supports the newer kind of transactions, which needs a new epoch. */
+  /** Whether the cluster now supports transaction version 2, which needs a new epoch. */
   get wantsNewEpoch(): boolean {
-    return this.joining === null && this.#hasNewerKind
+    return this.joining === null && this.#hasVersion2
   }
 
-  get #hasNewerKind(): boolean {
+  get #hasVersion2(): boolean {
     return this.#cluster.levelOf('transaction.version') >= 2
   }
 
   /**
-   * Prepares the next transaction. It can be of the newer kind only with a new epoch. Otherwise its records could get into the
+   * Prepares the next transaction. It can use version 2 only with a new epoch. Otherwise its records could get into the
    * last one, whose end may not be written to all partitions yet.
    */
   ended(hasNewEpoch = true): void {
     this.#partitions.clear()
     this.state = 'none'
-    if (hasNewEpoch) this.joining = this.#hasNewerKind ? joiningVersions : null
+    if (hasNewEpoch) this.joining = this.#hasVersion2 ? joiningVersions : null
   }
 
   isPrepared({ topic, partition }: TopicPartition): boolean {

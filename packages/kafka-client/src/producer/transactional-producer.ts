@@ -285,7 +285,7 @@ export class TransactionalProducer extends Producer {
         await this.#renewEpoch(this.sender.identity!)
         hasNewEpoch = true
       } catch (error) {
-        // Transactions of the older kind still work.
+        // Transaction version 1 still works.
         logOf(this.cluster).warn(error as Error)
       }
     this.#transaction.ended(hasNewEpoch)
@@ -358,7 +358,7 @@ export class TransactionalProducer extends Producer {
     let isAborted = true
     if (state !== 'none' || joining !== null)
       try {
-        // With transactions of the newer kind, this also returns the next epoch.
+        // With transaction version 2, this also returns the next epoch.
         if (await this.#end(false)) return true
       } catch (error) {
         if (isFencing(error) && state === 'open' && (await this.#hasTimedOut(current)))

@@ -208,12 +208,10 @@ export class LeaderSession {
   }
 
   #reportLost(partition: SharedPartition, offsets: readonly number[]): void {
-    for (const offset of offsets)
-      logOf(this.#cluster).warn(
-        new KafkaError(
-          `the job of ${nameOf(partition)} at offset ${offset} is no longer locked for this program: the queue gives it out again`,
-        ),
-      )
+    if (offsets.length === 0) return
+    const others = offsets.length > 1 ? ` and ${offsets.length - 1} more` : ''
+    const problem = `the lock on the job of ${nameOf(partition)} at offset ${offsets[0]}${others} has ended, so it will be delivered again`
+    logOf(this.#cluster).warn(new KafkaError(problem))
   }
 }
 

@@ -34,7 +34,7 @@ const longestIdleWaitMs = 5_000
 const firstWaitMs = 20
 
 /**
- * Divides free places for jobs among leaders. Never asks for more in all, so that no job waits here while other programs have
+ * Divides the free capacity for jobs among leaders. Never asks for more in all, so that no job waits here while other programs have
  * free workers. Leaders that gave jobs last time get most; those that had none are asked for one, and each has its turn.
  *
  * `idle` are the leaders that can take a request now, `all` includes the others. `hasJobs` tells whether the member has jobs, or news
@@ -51,7 +51,7 @@ export function divide(
   const isAnyGiving = all.some(gives)
   let sharing = isAnyGiving ? idle.filter(gives).length : idle.length
   let left = free
-  // With fewer places than leaders, they take turns, and all must have had one in the usual time.
+  // With less capacity than leaders, they take turns, and all must have had one in the usual time.
   const longestMs = all.length === 1 && !hasJobs ? longestIdleWaitMs : longestWaitMs
   const turns = Math.ceil(all.length / Math.max(1, free))
   for (const leader of [...idle].sort((a, b) => a.lastTurn - b.lastTurn)) {

@@ -158,7 +158,7 @@ export class ShareMember {
     if (assignment.topicPartitions.length > 0) this.#hopes = 0
   }
 
-  /** Finds the names of assigned topics. Repeated with the next heartbeat if a broker does not know a new topic yet. */
+  /** Finds the names of assigned topics. Retried with the next heartbeat if a broker does not know a new topic yet. */
   async #name(target: Assignment): Promise<void> {
     const found = target.length === 0 ? [] : await this.#cluster.refresh(await this.#topics.names())
     const names = new Map(found.map(({ topicId, name }) => [topicId, name]))

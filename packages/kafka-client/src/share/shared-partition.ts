@@ -127,7 +127,7 @@ export class SharedPartition implements TopicPartition {
     this.#remembered.clear()
   }
 
-  /** Releases all failed jobs without a further pause. */
+  /** Releases all failed jobs without a further backoff. */
   releaseAll(): void {
     for (const job of this.jobs.values()) if (job.releaseAtMs !== null) this.settle(job, verdict.release)
   }
@@ -248,11 +248,11 @@ export class SharedPartition implements TopicPartition {
       } catch (error) {
         const cause = error as Error
         const isDamaged = cause instanceof DamagedRecordsError
-        const place = `${topic}-${partition}`
+        const name = `${topic}-${partition}`
         warn(
           isDamaged
-            ? new DamagedRecordsError(`${place}: `, cause, cause)
-            : new ConnectionError(`${place}: ${cause.message}`, cause),
+            ? new DamagedRecordsError(`${name}: `, cause, cause)
+            : new ConnectionError(`${name}: ${cause.message}`, cause),
         )
         // After other errors, the rest of the answer is unusable, and another attempt may bring it whole.
         const offset = isDamaged ? cause.firstOffset : cursor.offset + 1

@@ -108,10 +108,7 @@ export class Subjects {
 
   /** The consumer groups that have read a topic. */
   async #readersOf(topic: string): Promise<string[]> {
-    const ids = (await this.#admin.listGroups().then(groups => groups.map(({ groupId }) => groupId))).slice(
-      0,
-      maxGroups,
-    )
+    const ids = (await this.#admin.listGroups()).map(({ groupId }) => groupId).slice(0, maxGroups)
     const reading = await Promise.all(
       ids.map(async id =>
         (await this.#admin.listConsumerGroupOffsets(id)).some(place => place.topic === topic),
