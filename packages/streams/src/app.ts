@@ -1,4 +1,4 @@
-import { Builder, erase } from './dsl/builder.ts'
+import { Builder, sourceFormats } from './dsl/builder.ts'
 import { Grouped } from './dsl/grouped.ts'
 import { specOf } from './dsl/processor.ts'
 import { Stream } from './dsl/stream.ts'
@@ -30,7 +30,7 @@ export class App {
 
   /** Reads topics as a stream. Several topics must have the same types. */
   stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V> {
-    const { key, value } = erase(topic)
+    const { key, value } = sourceFormats(topic, this.id)
     const all = [topic, ...more]
     const topics = all.map(({ name }) => name)
     const node = this.#builder.add(source, [], {
@@ -45,12 +45,16 @@ export class App {
   streamMatching<V>(pattern: RegExp, options: TopicOptions<string, V>): Stream<string, V>
   streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V> & { key: Format<K> }): Stream<K, V>
   streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V>): Stream<K, V> {
-    const { key = text, value, timeOf, startAt } = options as TopicOptions<unknown, unknown>
+    const { timeOf, startAt } = options as TopicOptions<unknown, unknown>
+    const { key, value } = sourceFormats(
+      { key: (options.key ?? text) as Format<K>, value: options.value },
+      this.id,
+    )
     const node = this.#builder.add(source, [], {
       source: {
         topics: [],
         pattern,
-        key: key as Format<unknown>,
+        key,
         value,
         timeOf: () => timeOf,
         startsAtLatest: () => startAt === 'latest',
@@ -61,7 +65,7 @@ export class App {
     return new Stream({
       builder: this.#builder,
       node,
-      key: key as Format<unknown>,
+      key,
       value,
       isScattered: false,
     })
@@ -117,7 +121,7 @@ export class App {
 
   #readTable<K, V>(topic: Topic<K, V>, isGlobal: boolean) {
     const builder = this.#builder
-    const { key, value } = erase(topic)
+    const { key, value } = sourceFormats(topic, this.id)
     if (topic.startAt === 'latest')
       throw new TypeError(`the table of '${topic.name}' needs all records; leave out startAt: 'latest'`)
     builder.claim(topic.name)

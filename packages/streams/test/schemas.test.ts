@@ -97,3 +97,26 @@ test('tests need no registry', () => {
   driver.send(orders, null, { id: 'a', total: 1 })
   assert.equal(driver.read(ids)[0]!.value, 'a')
 })
+
+test('state and repartition topics are not written with the format of their source, which could register a schema there', () => {
+  const value: Format<string> = {
+    ...text,
+    serialize: () => assert.fail('the format of the source is used for writing'),
+    forState: id => (id === 'shop' ? text : assert.fail(id)),
+  }
+  const shop = app('shop')
+  const sources = {
+    stream: shop.stream(topic('stream', { value })),
+    table: shop.table(topic('table', { value })).toStream(),
+    pattern: shop.streamMatching(/^pattern$/, { value }),
+  }
+  const tables = Object.entries(sources).map(([name, source]) =>
+    source.keyBy(() => name).toTable(`${name}-copy`),
+  )
+  const driver = testDriver(shop)
+  for (const name of Object.keys(sources)) driver.send(topic(name, { value: text }), 'key', 'value')
+  assert.deepEqual(
+    Object.keys(sources).map((name, i) => driver.table(tables[i]!).get(name)),
+    ['value', 'value', 'value'],
+  )
+})

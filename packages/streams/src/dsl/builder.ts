@@ -111,8 +111,13 @@ export function valueFormat({ value }: Flow): Format<unknown> {
   return value ?? plainJson
 }
 
-export function erase<K, V>({ key, value }: Topic<K, V>): { key: Format<unknown>; value: Format<unknown> } {
-  return { key: key as Format<unknown>, value: value as Format<unknown> }
+/** The formats in which an application reads a topic, and in which it stores and repartitions what it has read. */
+export function sourceFormats<K, V>(
+  { key, value }: Pick<Topic<K, V>, 'key' | 'value'>,
+  applicationId: string,
+): { key: Format<unknown>; value: Format<unknown> } {
+  const forState = <T>(format: Format<T>) => (format.forState?.(applicationId) ?? format) as Format<unknown>
+  return { key: forState(key), value: forState(value) }
 }
 
 /** Throws unless a topic's name may contain `name`. */
