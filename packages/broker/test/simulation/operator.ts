@@ -95,8 +95,8 @@ export class Operator extends Administrator {
   }
   readonly #problems: string[] = []
   /** The tasks of this run. With all of them, nearly every loss of a record would be demanded. */
-  readonly #tasks: (() => Promise<void>)[]
-  readonly #course: (() => Promise<void>)[]
+  readonly #tasks: (() => Promise<unknown>)[]
+  readonly #course: (() => Promise<boolean>)[]
   #partitions: { client: LedgerPartition; work: Promise<void> }[] = []
   #hosts = 0
 
@@ -128,7 +128,9 @@ export class Operator extends Administrator {
     await this.#createLedger(null)
     while (!this.isStopped || this.#course.length > 0) {
       await this.pause(this.#course.length > 0 ? chance.between(500, 2_000) : chance.between(50, 1_000))
-      await (this.#course.shift() ?? chance.pick(this.#tasks))?.()
+      const [step] = this.#course
+      if (step === undefined) await chance.pick(this.#tasks)?.()
+      else if (await step()) this.#course.shift()
     }
   }
 
@@ -197,7 +199,8 @@ export class Operator extends Administrator {
     return ids.size === 1 ? [...ids][0]! : null
   }
 
-  async #change(name: string, { of, configs, demands }: Change): Promise<void> {
+  /** Resolves to whether a broker has answered. */
+  async #change(name: string, { of, configs, demands }: Change): Promise<boolean> {
     const resource = {
       resourceType: resourceTypes[of],
       resourceName: of === 'topic' ? ledgerTopic : '',
@@ -212,6 +215,7 @@ export class Operator extends Administrator {
     const answer = await this.ask(broker, incrementalAlterConfigs, 1, { resources: [resource] })
     if (answer?.responses[0]?.errorCode === errorCode.NONE) this.#events.add(name)
     else if (answer !== null && demands !== undefined) this.#demands[demands]--
+    return answer !== null
   }
 
   async #addPartition(): Promise<void> {

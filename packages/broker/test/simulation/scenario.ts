@@ -177,17 +177,13 @@ async function recover(
   const done = administration.finally(() => {
     isDone = true
   })
-  await cluster.world.until(
-    'the administrators are done, and every replica is in sync',
-    2 * recoveryMs,
-    () => {
-      // A broker may still have been shutting down when the faults ended. A failed directory is used again after a restart only.
-      for (const broker of cluster.brokers) {
-        if (hasFailedDirectory(broker)) broker.kill()
-        if (!broker.isUp) broker.boot()
-      }
-      return isDone && isWhole(cluster)
-    },
-  )
+  await cluster.world.until('the administrators are done, and every replica is in sync', recoveryMs, () => {
+    // A broker may still have been shutting down when the faults ended. A failed directory is used again after a restart only.
+    for (const broker of cluster.brokers) {
+      if (hasFailedDirectory(broker)) broker.kill()
+      if (!broker.isUp) broker.boot()
+    }
+    return isDone && isWhole(cluster)
+  })
   await done
 }
