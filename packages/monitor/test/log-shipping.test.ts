@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { appendFileSync, mkdtempSync, renameSync, rmSync, writeFileSync } from 'node:fs'
+import { appendFileSync, mkdtempSync, renameSync, rmSync, utimesSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
@@ -101,6 +101,19 @@ test('a log that was rotated while the monitor was down is read to its end, then
   const next = open(path, first.at(-1))
   assert.deepEqual(messages(await ship(next)), ['message 3', 'message 4'])
   await next.close()
+})
+
+test('a reader that has waited through two rotations reads all three files', async t => {
+  const path = logFile(t)
+  writeFileSync(path, line(1))
+  const reader = open(path)
+  await ship(reader)
+  renameSync(path, `${path}.2`)
+  utimesSync(`${path}.2`, 1, 1)
+  writeFileSync(`${path}.1`, line(2))
+  writeFileSync(path, line(3))
+  assert.deepEqual(messages(await ship(reader)), ['message 2', 'message 3'])
+  await reader.close()
 })
 
 test('entries that differ only in names, numbers or the length of a list are of one kind', () => {

@@ -43,7 +43,7 @@ export class BrokerScraper implements AsyncDisposable {
   readonly #certificates: CertificateDates
   readonly #silentTopics: SilentTopics
   readonly #written = new WrittenRecords()
-  readonly #stalled = new StalledPartitions()
+  readonly #stalled: StalledPartitions
   readonly #metrics = new Map<number, BrokerMetrics>()
   readonly #details = new Map<number, Details>()
   /** null until a broker has provided metadata. */
@@ -58,6 +58,7 @@ export class BrokerScraper implements AsyncDisposable {
     this.#options = options
     this.#clock = client.clock
     this.#last = known
+    this.#stalled = new StalledPartitions(known?.stalled?.names)
     this.#cluster = new Cluster({
       ...client,
       connectTimeoutMs: 2_000,

@@ -1,9 +1,10 @@
 import { Cluster, KafkaError } from '@vivarium/kafka-client'
-import { background, sleep } from '@vivarium/platform'
+import { background } from '@vivarium/platform'
 import { clientOptions, logSources, type MonitorConfig } from '../config.ts'
 import type { BrokersRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { View } from '../rules/view.ts'
+import { earlyMs, untilNext } from './until-next.ts'
 import type { MonitorWorld } from '../world.ts'
 import { BrokerScraper } from './broker-scraper.ts'
 import { GroupScraper } from './group-scraper.ts'
@@ -115,8 +116,7 @@ export class Collector {
     const { signal } = this.#stopping
     while (!signal.aborted) {
       const intervalMs = await task(clock.monotonicMs())
-      // All loops wake at the same moments, which costs an idle machine less.
-      await sleep(clock, intervalMs - ((clock.monotonicMs() + 5) % intervalMs) + 5, signal)
+      await untilNext(clock, intervalMs, signal)
     }
   }
 
@@ -130,7 +130,7 @@ export class Collector {
     const scrapeMs = scrapeIntervalMs >= 5_000 ? scrapeIntervalMs : scrapeIntervalMs * probesPerScrape
     let round = -1
     const probing = this.#repeat(async startedMs => {
-      const now = Math.floor((startedMs + 5) / scrapeMs)
+      const now = Math.floor((startedMs + earlyMs) / scrapeMs)
       const { record, isScraped } = await scraper.sample(now !== round)
       round = now
       this.#emit({ kind: 'server', record }, startedMs, isScraped)

@@ -94,6 +94,7 @@ export class LogFollower {
       const batch = this.#batch(this.#assembler.finish())
       if (batch !== null) return { batch, isCaughtUp: true }
       if (await this.#isLeftBehind(file)) {
+        if (this.#queue.length === 0) await this.#queueRotated()
         await this.#leave()
         return { batch: null, isCaughtUp: false }
       }
@@ -178,6 +179,14 @@ export class LogFollower {
     if (current === null && rotated.length === 0) return 'not yet'
     await current?.close()
     return null
+  }
+
+  /** The log may have been rotated several times while the caller did not poll, for example during an outage of the brokers. */
+  async #queueRotated(): Promise<void> {
+    const found = await this.#findAgain({ file: this.#id, offset: 0 })
+    if (found === null || found === 'not yet') return
+    await found.file.close()
+    this.#queue = found.later
   }
 
   async #isRewritten(file: LogFile): Promise<boolean> {

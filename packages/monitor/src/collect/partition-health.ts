@@ -50,7 +50,12 @@ export function trouble(partitions: readonly { name: string }[]): Trouble {
 
 /** Finds partitions whose leader has records that it cannot acknowledge, while their metadata still looks healthy. */
 export class StalledPartitions {
-  #waiting = new Map<string, { highWatermark: number; sinceMs: number }>()
+  #waiting = new Map<string, { highWatermark: number | null; sinceMs: number }>()
+
+  /** `earlier`: partitions that an earlier run of the monitor has found stalled. They need not prove it again. */
+  constructor(earlier: readonly string[] = []) {
+    for (const name of earlier) this.#waiting.set(name, { highWatermark: null, sinceMs: Number.NEGATIVE_INFINITY })
+  }
 
   /** Takes offsets by partition name. The log end offsets must have been read after the high watermarks. */
   add(
@@ -63,10 +68,8 @@ export class StalledPartitions {
     for (const [name, highWatermark] of highWatermarks) {
       if (!((logEnds.get(name) ?? 0) > highWatermark)) continue
       const before = known.get(name)
-      this.#waiting.set(
-        name,
-        before?.highWatermark === highWatermark ? before : { highWatermark, sinceMs: nowMs },
-      )
+      const isStill = before !== undefined && (before.highWatermark ?? highWatermark) === highWatermark
+      this.#waiting.set(name, { highWatermark, sinceMs: isStill ? before.sinceMs : nowMs })
     }
   }
 
