@@ -4,11 +4,9 @@ import { after, before, test } from 'node:test'
 import { Consumer as PlatformaticConsumer } from '@platformatic/kafka'
 import { Cluster, listGroups, readTopics } from '@vivarium/kafka-client'
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
-import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
-import { ZooKeeper } from '@vivarium/zookeeper-client'
-import { RecordWriter, readTopic, readValues } from '../../test-support/src/kafkajs-client.ts'
+import { assertAllKept, read, records, startWriters, znodes } from './ledger.ts'
 import { type Notification, openDashboard, webhookReceiver } from './listeners.ts'
-import { failingStart, RunningCluster, runTool } from './running-cluster.ts'
+import { RunningCluster, runTool } from './running-cluster.ts'
 
 // Tests `npm start` with real processes and independent clients. All tests use the same cluster, in this order.
 
@@ -38,7 +36,7 @@ test('a ready cluster prints the address and log of every process, and three thi
 test('as soon as it is ready, groups of kafkajs and of @platformatic/kafka read log records of all servers', async () => {
   const isEveryServer = (records: readonly LogRecord[]) => new Set(records.map(r => r.server)).size === 3
   const [byKafkajs, byPlatformatic] = await Promise.all([
-    read<LogRecord>('zookeeper-logs', isEveryServer),
+    read<LogRecord>(cluster, 'zookeeper-logs', isEveryServer),
     readWithPlatformatic('zookeeper-logs', isEveryServer),
   ])
   for (const { message, level, myid, server } of [...byKafkajs, ...byPlatformatic]) {
@@ -48,43 +46,10 @@ test('as soon as it is ready, groups of kafkajs and of @platformatic/kafka read 
   }
 })
 
-test('a second cluster on the same data or the same ports is refused', async () => {
-  const [same, taken] = await Promise.all([
-    failingStart(cluster.options),
-    failingStart([...cluster.options, '--data', `${cluster.folder}/other`]),
-  ])
-  assert.match(same, /A cluster is already running on .*\(process \d+\)/)
-  assert.match(
-    taken,
-    new RegExp(
-      `server-1: port ${cluster.zookeeperPort} on 127\\.0\\.0\\.1 is used by another program .*--zookeeper-port`,
-    ),
-  )
-})
-
-test('topics with three replicas are created through ZooKeeper and through a broker', async () => {
-  const { zookeeperPort, kafkaPort } = cluster
-  const shape = ['--replication-factor', '3', '--partitions', '6']
-  const through = async (option: string, port: number, topic: string) => {
-    const args = ['--create', option, `127.0.0.1:${port}`, ...shape, '--topic', topic]
-    assert.match(await runTool('kafka-topics.sh', ...args), new RegExp(`Created topic ${topic}\\.`))
-  }
-  await through('--zookeeper', zookeeperPort, 'invoices')
-  await through('--bootstrap-server', kafkaPort, 'orders')
-  for (const topic of ['invoices', 'orders']) {
-    const server = ['--bootstrap-server', `127.0.0.1:${kafkaPort}`]
-    const described = await runTool('kafka-topics.sh', '--describe', ...server, '--topic', topic)
-    assert.match(described, new RegExp(`Topic: ${topic}\\s.*PartitionCount: 6\\s+ReplicationFactor: 3`))
-  }
-})
-
-const znodes = new Set<string>()
-const records = new Set<string>()
-
 test('killing the leader loses no acknowledged write, and raises an alert in the topic, the webhook and the dashboard', async () => {
   const victim = (await cluster.leader())!
   await using page = await openDashboard(cluster)
-  await using writers = await startWriters()
+  await using writers = await startWriters(cluster)
   await cluster.until('both write', () => znodes.size > 20 && records.size > 20)
   const before = { znodes: znodes.size, records: records.size }
   cluster.kill(victim)
@@ -97,15 +62,15 @@ test('killing the leader loses no acknowledged write, and raises an alert in the
   const tellsOfChange = ({ rule, state, labels }: AlertRecord) =>
     rule === 'LeaderChanged' && state === 'firing' && labels.from === victim && labels.to === heir
   await Promise.all([
-    read<AlertRecord>('alerts', list => list.some(tellsOfChange)),
-    read<AlertRecord>('alerts-history', list => list.some(tellsOfChange)),
+    read<AlertRecord>(cluster, 'alerts', list => list.some(tellsOfChange)),
+    read<AlertRecord>(cluster, 'alerts-history', list => list.some(tellsOfChange)),
     page.until(alerts => alerts.some(tellsOfChange)),
     told(({ alerts }) =>
       alerts.some(({ status, labels }) => status === 'firing' && labels.alertname === 'LeaderChanged'),
     ),
   ])
   await writers.stop()
-  await assertAllKept()
+  await assertAllKept(cluster)
 })
 
 test('the killed server is restarted, and the alert resolves everywhere', async () => {
@@ -116,7 +81,7 @@ test('the killed server is restarted, and the alert resolves everywhere', async 
     told(({ alerts }) =>
       alerts.some(({ status, labels }) => status === 'resolved' && labels.alertname === 'LeaderChanged'),
     ),
-    read<AlertRecord>('alerts', list => {
+    read<AlertRecord>(cluster, 'alerts', list => {
       const newest = new Map(list.map(alert => [alert.fingerprint, alert.state]))
       return newest.size > 0 && [...newest.values()].every(state => state !== 'firing')
     }),
@@ -124,43 +89,10 @@ test('the killed server is restarted, and the alert resolves everywhere', async 
   assert.ok(cluster.bootstrapServers.every((_, id) => !cluster.output.includes(`broker-${id} ended`)))
 })
 
-test('a killed monitor misses no log record and sends no alert twice', async () => {
-  const leader = await cluster.leader()
-  const follower = ['server-1', 'server-2', 'server-3'].find(name => name !== leader)!
-  const follows = (message: string) => message.includes('FOLLOWING')
-  const timesFollowed = async () => (await cluster.log(follower)).split('\n').filter(follows).length
-  const before = await timesFollowed()
-  cluster.kill('monitor')
-  cluster.kill(follower)
-  await cluster.until('the server follows again', async () => (await timesFollowed()) > before)
-  await cluster.until('the monitor is back', () => cluster.output.includes('monitor has been restarted'))
-  const logged = await timesFollowed()
-  const published = await read<LogRecord>(
-    'zookeeper-logs',
-    list => list.filter(({ server, message }) => server === follower && follows(message)).length >= logged,
-  )
-  const places = published.map(({ server, source }) => `${server} ${source.file} ${source.offset}`)
-  assert.equal(new Set(places).size, places.length, 'no entry is published twice')
-  const history = await read<AlertRecord>('alerts-history', list => list.length > 0)
-  assert.equal(new Set(history.map(({ id }) => id)).size, history.length, 'no transition is reported twice')
-})
-
-test('after killing all processes at once, the next start has every acknowledged znode and record', async () => {
-  await using writers = await startWriters()
-  const before = { znodes: znodes.size, records: records.size }
-  await cluster.until(
-    'both write',
-    () => znodes.size > before.znodes + 50 && records.size > before.records + 50,
-  )
-  await cluster.killAll()
-  await writers.stop()
-  await cluster.start()
-  await assertAllKept()
-})
-
 test('after an ordinary restart, killing a leader raises an alert in the topic, at the webhook, on the page', async () => {
   assert.equal(await cluster.stop(), 0)
   await cluster.start()
+  await assertAllKept(cluster)
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   await cluster.until('the partitions are back at their preferred leaders', async () =>
     (await client.refresh(null)).every(({ partitions }) =>
@@ -204,20 +136,7 @@ test('alert rules can be tried on the recorded past', async () => {
   assert.doesNotMatch(await runTool('vivarium', 'rules', 'test', ...own), /LeaderChanged/)
 })
 
-test('after the supervisor was killed, the next start waits until the others have stopped', async () => {
-  const slow = cluster.pid('broker-1')!
-  process.kill(slow, 'SIGSTOP')
-  await cluster.killSupervisor()
-  const started = cluster.start()
-  await cluster.until('it waits', () =>
-    /Waiting for processes of the last run, which are still stopping: .*broker-1/.test(cluster.output),
-  )
-  process.kill(slow, 'SIGCONT')
-  await started
-  await assertAllKept()
-})
-
-test('Ctrl-C stops everything in order and leaves no process behind', async () => {
+test('Ctrl-C stops everything gracefully and leaves no process behind', async () => {
   const names = ['server-1', 'broker-0', 'registry', 'monitor', 'dashboard']
   await cluster.until('all are up', () => names.every(name => cluster.pid(name) !== null))
   const pids = names.map(name => cluster.pid(name)!)
@@ -228,61 +147,6 @@ test('Ctrl-C stops everything in order and leaves no process behind', async () =
 })
 
 const lastLine = (text: string) => text.trimEnd().split('\n').at(-1)!
-
-// ---- clients -----------------------------------------------------------------------------------------------------------
-
-function zookeeper(): ZooKeeper {
-  return new ZooKeeper({
-    connect: cluster.zookeeperConnect,
-    sessionTimeoutMs: 30_000,
-    network: nodeNetwork,
-    clock: nodeClock,
-    random: nodeRandom,
-  })
-}
-
-/** Writes znodes and records until it is stopped. Adds the acknowledged ones to the sets above. */
-async function startWriters(): Promise<AsyncDisposable & { stop(): Promise<void> }> {
-  let isStopped = false
-  const client = zookeeper()
-  await client.createRecursive('/ledger')
-  const writeZnodes = async () => {
-    while (!isStopped) {
-      try {
-        znodes.add((await client.create('/ledger/n-', 'x', { mode: 'persistent-sequential' })).path)
-      } catch {
-        // Without an acknowledgement, it may exist or not.
-      }
-    }
-  }
-  const done = writeZnodes()
-  const recordWriter = new RecordWriter(cluster.bootstrapServers, 'ledger', records)
-  const stop = async () => {
-    if (isStopped) return
-    isStopped = true
-    await client.close()
-    await recordWriter.stop()
-    await done
-  }
-  return { stop, [Symbol.asyncDispose]: stop }
-}
-
-async function assertAllKept(): Promise<void> {
-  await using client = zookeeper()
-  await client.sync('/ledger')
-  const { children } = await client.getChildren('/ledger')
-  const there = new Set(children.map(name => `/ledger/${name}`))
-  assert.deepEqual(
-    [...znodes].filter(path => !there.has(path)),
-    [],
-  )
-  await readValues(cluster.bootstrapServers, 'ledger', records)
-}
-
-async function read<T>(topic: string, isEnough: (records: readonly T[]) => boolean): Promise<readonly T[]> {
-  const parse = (values: readonly string[]) => values.map(value => JSON.parse(value) as T)
-  return parse(await readTopic(cluster.bootstrapServers, topic, values => isEnough(parse(values))))
-}
 
 /** Resolves when such an alert is written. Reads without a group, which would take seconds to form. */
 async function alertInTopic(isSo: (alert: AlertRecord) => boolean): Promise<void> {

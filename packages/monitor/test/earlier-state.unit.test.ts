@@ -13,9 +13,13 @@ test('alerts of an earlier release stay open without a second notification, and 
   const incidents = new Incidents()
   incidents.adopt(story.engine.firing, 0)
   const sent = () => incidents.update(story.engine.alerts, story.engine.state.view, () => false)
-  const keysOf = (alerts: readonly AlertRecord[]) => alerts.map(({ rule, fingerprint, startsAt }) => [rule, fingerprint, startsAt])
+  const keysOf = (alerts: readonly AlertRecord[]) =>
+    alerts.map(({ rule, fingerprint, startsAt }) => [rule, fingerprint, startsAt])
   story.play(60, { metrics: { 'server-3': { role: 'down', values: {}, error: 'refused' } } })
-  assert.deepEqual([sent(), story.engine.firing.map(({ id }) => id)], [[], earlier.firing.map(({ id }: AlertRecord) => id)])
+  assert.deepEqual(
+    [sent(), story.engine.firing.map(({ id }) => id)],
+    [[], earlier.firing.map(({ id }: AlertRecord) => id)],
+  )
   story.play(1)
   assert.deepEqual(keysOf(sent().filter(({ state }) => state === 'resolved')), keysOf(earlier.firing))
 })

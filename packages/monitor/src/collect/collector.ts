@@ -4,13 +4,13 @@ import { clientOptions, logSources, type MonitorConfig } from '../config.ts'
 import type { BrokersRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { View } from '../rules/view.ts'
-import { earlyMs, untilNext } from './until-next.ts'
 import type { MonitorWorld } from '../world.ts'
 import { BrokerScraper } from './broker-scraper.ts'
 import { GroupScraper } from './group-scraper.ts'
 import type { Position } from './log-follower.ts'
 import { LogWatcher } from './log-watcher.ts'
 import { ServerScraper } from './server-scraper.ts'
+import { earlyMs, untilNext } from './until-next.ts'
 
 /** Every fifth probe of a ZooKeeper server is a scrape of all its metrics. */
 const probesPerScrape = 5

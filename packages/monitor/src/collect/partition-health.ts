@@ -54,7 +54,8 @@ export class StalledPartitions {
 
   /** `earlier`: partitions that an earlier run of the monitor has found stalled. They need not prove it again. */
   constructor(earlier: readonly string[] = []) {
-    for (const name of earlier) this.#waiting.set(name, { highWatermark: null, sinceMs: Number.NEGATIVE_INFINITY })
+    for (const name of earlier)
+      this.#waiting.set(name, { highWatermark: null, sinceMs: Number.NEGATIVE_INFINITY })
   }
 
   /** Takes offsets by partition name. The log end offsets must have been read after the high watermarks. */
