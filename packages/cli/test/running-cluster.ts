@@ -14,7 +14,7 @@ const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url)
 
 const patienceMs = 90_000
 
-/** A cluster as `npm start` runs it: three coordination servers, three brokers, monitor and dashboard, on free ports. */
+/** A cluster as `npm start` runs it: three ZooKeeper servers, three brokers, monitor and dashboard, on free ports. */
 export class RunningCluster implements AsyncDisposable {
   readonly folder: string
   readonly zookeeperPort: number
@@ -84,7 +84,7 @@ export class RunningCluster implements AsyncDisposable {
     await this.until('ready', () => this.#output.includes('Ready after'))
   }
 
-  /** Adds an error to the log of a coordination server, as if it had happened now. */
+  /** Adds an error to the log of a ZooKeeper server, as if it had happened now. */
   async logError(server: string, message: string): Promise<void> {
     const now = new Date()
     const local = new Date(now.getTime() - now.getTimezoneOffset() * 60_000).toISOString()

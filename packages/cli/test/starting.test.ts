@@ -48,14 +48,14 @@ test('Ctrl-C during a start stops all processes, without waiting until the clust
     '--ready-timeout',
     '3600',
   )
-  await says('Starting 1 coordination server and 1 broker on')
+  await says('Starting 1 ZooKeeper server and 1 broker on')
   child.kill('SIGINT')
   const [code] = await ended
   assert.equal(code, 0)
   assert.match(output(), /Stopped\. Your data is kept for the next start\./)
 })
 
-test('one process is restarted in order, also after somebody has stopped it', async () => {
+test('one process is restarted gracefully, also after somebody has stopped it', async () => {
   const data = ['--data', join(folder, 'restarts')]
   const { child, says, ended, output } = await start(...data, '--no-dashboard')
   await says('Ready after')

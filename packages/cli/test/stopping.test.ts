@@ -21,32 +21,32 @@ test('a stopping process may take any time while it makes progress', async t => 
   const child = await stubborn(t)
   let closed = 0
   const stopped = await stopProcess(broker, child, {
-    patienceMs: 3_000,
+    timeoutMs: 3_000,
     progressOf: async () => {
       if (++closed === 8) child.kill('SIGUSR2')
       return `it has closed ${closed} of 8 logs`
     },
     onProgress: () => {},
   })
-  assert.deepEqual([stopped.isOrderly, stopped.how, closed], [true, 'exit code 0', 8])
+  assert.deepEqual([stopped.isGraceful, stopped.how, closed], [true, 'exit code 0', 8])
 })
 
 test('a stopping process without progress is killed, and its stop does not count as clean', async t => {
   const stopped = await stopProcess(broker, await stubborn(t), {
-    patienceMs: 1_000,
+    timeoutMs: 1_000,
     progressOf: async () => 'it has closed 3 of 5 logs',
     onProgress: () => {},
   })
-  assert.deepEqual([stopped.isOrderly, stopped.how], [false, 'killed after 1 s without progress'])
+  assert.deepEqual([stopped.isGraceful, stopped.how], [false, 'killed after 1 s without progress'])
   assert.equal(
     farewell([stopped]),
-    'Stopped, but not in order: broker-0 (killed after 1 s without progress). Your data is kept. The next start checks it first, which takes longer.',
+    'Stopped, but not gracefully: broker-0 (killed after 1 s without progress). Your data is kept. The next start checks it first, which takes longer.',
   )
 })
 
 test('a process that was stopped before it opened its data has nothing to check at the next start', async () => {
   const child = spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1000)'], { stdio: 'ignore' })
-  const options = { patienceMs: 60_000, progressOf: async () => null, onProgress: () => {} }
+  const options = { timeoutMs: 60_000, progressOf: async () => null, onProgress: () => {} }
   const stopped = await stopProcess(broker, child, options)
-  assert.deepEqual([stopped.isOrderly, stopped.how], [true, 'SIGTERM'])
+  assert.deepEqual([stopped.isGraceful, stopped.how], [true, 'SIGTERM'])
 })

@@ -4,7 +4,7 @@ import { z } from 'zod'
 
 const bootstrapServer = z
   .string()
-  .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; several brokers are several texts')
+  .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; give each broker as a string of its own')
 
 /** The time zone of a log, if the monitor should not learn it. */
 export const timeZone = z
@@ -37,7 +37,7 @@ const server = z.strictObject({
   timeZone,
 })
 
-/** Certificates and a key, as PEM texts. */
+/** Certificates and a key, as PEM strings. */
 const tls = z.strictObject({
   ca: z.string().optional(),
   cert: z.string().optional(),
@@ -51,7 +51,7 @@ export const clusterSettings = {
   cluster: z.string().min(1).default('vivarium'),
   servers: z.array(server).min(1),
   bootstrapServers: z.array(bootstrapServer).min(1),
-  /** How to connect to the brokers, if they ask for TLS or a login. */
+  /** How to connect to the brokers, if they require TLS or authentication. */
   client: z
     .strictObject({
       tls: tls.optional(),

@@ -18,7 +18,7 @@ const consequences = {
   server: ['QuorumAtRisk', 'LeaderChanged', 'PeerLinkDown', 'ElectionStorm'],
 }
 
-/** Rules about data that cannot be read or written while a broker or server is away. Planned work does not silence them. */
+/** Rules about data that cannot be read or written while a broker or server is down. Planned work does not silence them. */
 const outages = {
   broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],
   server: ['NoLeader'],

@@ -56,7 +56,10 @@ test('the error for a mistake in monitor.json names its place', async () => {
       { servers: [{ name: 'zk', address: 'a:2181,b:2181' }] },
       /servers\.0\.address .* names several servers; each has an entry of its own/,
     ],
-    [{ bootstrapServers: ['a:9092;b:9092'] }, /bootstrapServers\.0 .* several brokers are several texts/],
+    [
+      { bootstrapServers: ['a:9092;b:9092'] },
+      /bootstrapServers\.0 .* give each broker as a string of its own/,
+    ],
   ] as const)
     await assert.rejects(read(settings), { name: 'ConfigError', message })
 })

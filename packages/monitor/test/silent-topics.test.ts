@@ -34,13 +34,13 @@ test('a topic that got records at this time on each of the last days, and gets n
   const lookAfter = async (minutes: number) => {
     const places = await offsetsOf(client, partitions, 'latest')
     const ends = new Map(places.map(place => [`${place.topic}-${place.partition}`, place.offset]))
-    return topics.look(partitions, ends, nowMs + minutes * minuteMs)
+    return topics.find(partitions, ends, nowMs + minutes * minuteMs)
   }
   assert.deepEqual(await lookAfter(-6), [])
   assert.deepEqual(await lookAfter(3), [])
   assert.deepEqual(await lookAfter(5), ['orders'])
   // Leaders that do not answer say nothing about the topic.
-  assert.deepEqual(await topics.look(partitions, new Map(), nowMs + 6 * minuteMs), ['orders'])
+  assert.deepEqual(await topics.find(partitions, new Map(), nowMs + 6 * minuteMs), ['orders'])
   await write('orders', 1, nowMs)
   assert.deepEqual(await lookAfter(7), [])
 })

@@ -29,8 +29,8 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     status: entry('Show the processes and their roles.', () => import('./up/status.ts')),
     kill: entry('Kill one process (kill -9), to watch the cluster recover.', () => import('./up/kill.ts')),
-    restart: entry('Restart one process in order, without the others.', () => import('./up/restart.ts')),
-    down: entry('Stop all processes in order.', () => import('./up/down.ts'), ['stop']),
+    restart: entry('Restart one process gracefully, without the others.', () => import('./up/restart.ts')),
+    down: entry('Stop all processes gracefully.', () => import('./up/down.ts'), ['stop']),
     maintenance: entry(
       'Silence the alerts that follow from work on a server or broker.',
       () => import('./maintenance.ts'),

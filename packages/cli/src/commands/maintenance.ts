@@ -47,7 +47,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const end = new Date(until).toTimeString().slice(0, 5)
   const text = isDone
     ? `Alerts about ${name} are sent again.`
-    : `Until ${end}, nobody is told that ${name} is away.`
+    : `Until ${end}, nobody is told that ${name} is down.`
   out.result({ name, until: isDone ? null : until }, `${text}\n`)
   return 0
 })

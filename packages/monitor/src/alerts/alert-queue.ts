@@ -12,7 +12,7 @@ interface Entry {
 
 /** Alertmanager repeats a failed notification after the same time. */
 const retryRefusedMs = 5 * 60_000
-/** A receiver that is away for very long must not fill the disk. */
+/** A receiver that is down for very long must not fill the disk. */
 const maxWaiting = 10_000
 
 /**

@@ -260,7 +260,7 @@ export class BrokerScraper implements AsyncDisposable {
         this.#minIsr.refresh([...topicsOf(partitions)], topicsOf(lagging), this.#clock.monotonicMs()),
       )
       this.#silent =
-        (await orNull(this.#silentTopics.look(partitions, ends, this.#clock.wallMs()))) ?? this.#silent
+        (await orNull(this.#silentTopics.find(partitions, ends, this.#clock.wallMs()))) ?? this.#silent
     }
     const done = new AbortController()
     this.#optional = read().finally(() => {

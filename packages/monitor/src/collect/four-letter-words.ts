@@ -1,4 +1,4 @@
-/** Reads the answers of coordination servers to `mntr` and `srvr`. */
+/** Reads the answers of ZooKeeper servers to `mntr` and `srvr`. */
 import type { MetricsRecord, ServerRole } from '../records.ts'
 
 export interface ScrapeAnswers {

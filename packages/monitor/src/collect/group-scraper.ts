@@ -1,7 +1,7 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import type { Clock } from '@vivarium/platform'
 import type { Attempts, GroupRecord } from '../records.ts'
-import { GroupHistory, type Place } from '../rules/group-history.ts'
+import { GroupHistory, type PartitionProgress } from '../rules/group-history.ts'
 import { type GroupOffsets, keyOf, readGroups, readOffsets } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
 import { type PageTls, type ReadPage, readPage } from './read-page.ts'
@@ -140,11 +140,11 @@ export class GroupScraper {
     { groupId, type, state, members }: GroupOffsets,
     positions: readonly PartitionOffset[],
     { starts, ends }: Ends,
-    earlier: ReadonlyMap<string, NonNullable<Place['earlier']>>,
+    earlier: ReadonlyMap<string, NonNullable<PartitionProgress['earlier']>>,
     { ts, nowMs }: { ts: number; nowMs: number },
   ): GroupRecord {
     const partitions = new Map(
-      positions.map((position): [string, Place] => {
+      positions.map((position): [string, PartitionProgress] => {
         const key = keyOf(position)
         const start = starts.get(key)!
         const end = Math.max(position.offset, start, ends.get(key)!)
@@ -196,7 +196,7 @@ export class GroupScraper {
   async #earlierEnds(
     lagging: readonly TopicPartition[],
     { ts, nowMs }: { ts: number; nowMs: number },
-  ): Promise<Map<string, NonNullable<Place['earlier']>>> {
+  ): Promise<Map<string, NonNullable<PartitionProgress['earlier']>>> {
     const unique = new Map(lagging.map(partition => [keyOf(partition), partition]))
     const found = await Promise.all(
       earlierMs.map(ms => readOffsets(this.#cluster, [...unique.values()], ts - ms)),

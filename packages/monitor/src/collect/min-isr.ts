@@ -4,8 +4,8 @@ const key = 'min.insync.replicas'
 /** How long the value of a topic is remembered whose replicas are not all in sync, and that of any other. */
 const urgentAgeMs = 60_000
 const ageMs = 10 * 60_000
-/** Limits the requests of one look. */
-const topicsAtOnce = 500
+/** Limits the requests of one scrape. */
+const topicsPerScrape = 500
 
 /** Knows `min.insync.replicas` of all topics. */
 export class MinIsr {
@@ -29,7 +29,7 @@ export class MinIsr {
       nowMs - (this.#known.get(name)?.readMs ?? Number.NEGATIVE_INFINITY) > age
     const due = [
       ...[...urgent].filter(name => isDue(name, urgentAgeMs)),
-      ...topics.filter(name => !urgent.has(name) && isDue(name, ageMs)).slice(0, topicsAtOnce),
+      ...topics.filter(name => !urgent.has(name) && isDue(name, ageMs)).slice(0, topicsPerScrape),
     ]
     if (due.length === 0) return
     for (const [name, [entry]] of await new Admin(this.#cluster).describeTopicConfigs(due, [key]))

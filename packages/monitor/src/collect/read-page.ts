@@ -1,7 +1,7 @@
 import { get as httpGet } from 'node:http'
 import { get as httpsGet } from 'node:https'
 
-/** Certificates and a key, as PEM texts. */
+/** Certificates and a key, as PEM strings. */
 export interface PageTls {
   ca?: string | undefined
   cert?: string | undefined

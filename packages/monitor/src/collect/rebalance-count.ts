@@ -1,6 +1,6 @@
 import type { GroupInfo } from '@vivarium/kafka-client'
 
-/** Counts the rebalances of a group from looks at it. Several between two looks count as one. */
+/** Counts the rebalances of a group from its samples. Several between two samples count as one. */
 export class RebalanceCount {
   #count = 0
   #last: string | null = null
@@ -14,7 +14,7 @@ export class RebalanceCount {
       .map(({ memberId, assignment }) => `${memberId} ${assignment.toString('base64')}`)
       .sort()
       .join()
-    // While members join, they have no partitions yet. The look after that counts the change.
+    // While members join, they have no partitions yet. The sample after that counts the change.
     if (state === 'PreparingRebalance' || state === 'CompletingRebalance') return this.#count
     if (this.#last !== null && this.#last !== seen) this.#count++
     this.#last = seen

@@ -4,7 +4,7 @@ import type { MetricsRecord } from '../records.ts'
 import { readAnswers } from './four-letter-words.ts'
 
 /**
- * Looks at one server once. Never rejects: if the server does not answer, the record says so.
+ * Scrapes one server. Never rejects: if the server does not answer, the record says so.
  *
  * A server that allows neither `srvr` nor `mntr` is asked `ruok`, so that it at least counts as alive.
  */

@@ -6,7 +6,7 @@ import type { ServerSettings } from '../records.ts'
 const askAgainMs = 60_000
 const timeoutMs = 2_000
 
-/** Asks coordination servers for the settings that must be the same on all. */
+/** Asks ZooKeeper servers for the settings that must be the same on all. */
 export class SettingsReader {
   readonly #world: { network: Network; clock: Clock; timeoutMs: number; tls?: TlsOptions | undefined }
   readonly #known = new Map<string, { settings: ServerSettings | null; readMs: number }>()

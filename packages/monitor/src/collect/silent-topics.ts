@@ -9,8 +9,8 @@ const silenceMs = 10 * minuteMs
 const days = 6
 /** With fewer records in the same minutes of any of these days, their absence is chance. */
 const usualRecords = 10
-/** Limits the requests of one look. */
-const judgedAtOnce = 20
+/** Limits the requests of one scrape. */
+const judgedPerScrape = 20
 
 interface Topic {
   end: number
@@ -34,7 +34,7 @@ export class SilentTopics {
   }
 
   /** Takes the ends of partitions by `topic-partition`. Partitions whose leader does not answer are missing. Returns the names. */
-  async look(
+  async find(
     partitions: readonly (TopicPartition & { name: string })[],
     ends: ReadonlyMap<string, number>,
     nowMs: number,
@@ -44,7 +44,7 @@ export class SilentTopics {
     for (const [name, all] of byTopic) this.#follow(name, all, ends, nowMs)
     const due = [...this.#topics]
       .filter(([, { sinceMs, judgedMs }]) => nowMs - Math.max(sinceMs, judgedMs) >= silenceMs)
-      .slice(0, judgedAtOnce)
+      .slice(0, judgedPerScrape)
     for (const [name, topic] of due) {
       topic.judgedMs = nowMs
       topic.isUnusual = await this.#isUsuallyWritten(byTopic.get(name)!, nowMs)

@@ -14,7 +14,7 @@ export class Absences {
     if (isPresent && this.#sinceMs !== null)
       this.#past = [...this.#past, ts - this.#sinceMs].slice(-remembered)
     if (isPresent) this.#sinceMs = null
-    // An absence that began before the first look has an unknown length.
+    // An absence that began before the first sample has an unknown length.
     else if (this.#wasPresent) this.#sinceMs = ts
     this.#wasPresent = isPresent
   }

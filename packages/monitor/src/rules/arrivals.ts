@@ -6,7 +6,7 @@ interface Mark {
 
 const maxMarks = 40
 
-/** Remembers since when the unread records of a partition have been there, as far as looks at its end can tell. */
+/** Remembers since when the unread records of a partition have been there, as far as samples of its end can tell. */
 export class Arrivals {
   #marks: Mark[] = []
 

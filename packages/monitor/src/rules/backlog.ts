@@ -1,4 +1,4 @@
-/** One look at a group: records that wait, and records written until then. */
+/** One sample of a group: records that wait, and records written until then. */
 export interface Point {
   ts: number
   waiting: number

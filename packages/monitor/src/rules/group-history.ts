@@ -4,15 +4,15 @@ import { Arrivals } from './arrivals.ts'
 import { Progress } from './progress.ts'
 
 /** One sample of a group: its committed offsets and the ends of the partitions. */
-export interface GroupLook {
+export interface GroupSample {
   ts: number
   members: number
-  partitions: ReadonlyMap<string, Place>
+  partitions: ReadonlyMap<string, PartitionProgress>
   /** The partitions of each member. */
   assignments?: readonly (readonly string[])[]
 }
 
-export interface Place {
+export interface PartitionProgress {
   committed: number
   /** Offset of the first record that still exists. */
   start: number
@@ -65,8 +65,8 @@ export class GroupHistory {
   }
 
   /** `oldestMs`: how long the oldest unread record has waited, at least; 0 if there is none. */
-  add(look: GroupLook): { verdict: GroupVerdict; lag: number; oldestMs: number } {
-    const { ts, partitions } = look
+  add(sample: GroupSample): { verdict: GroupVerdict; lag: number; oldestMs: number } {
+    const { ts, partitions } = sample
     this.#firstMs ??= ts
     let lag = 0
     let written = 0
@@ -94,16 +94,16 @@ export class GroupHistory {
     }
     this.#partitions = known
     this.#committed = new Map([...partitions].map(([key, { committed }]) => [key, committed]))
-    if (look.members > 0) this.#commitsWithoutMembers = 0
+    if (sample.members > 0) this.#commitsWithoutMembers = 0
     else if (hasMoved && !this.#hadMembers) this.#commitsWithoutMembers++
-    this.#hadMembers = look.members > 0
-    this.#absences.add(ts, look.members > 0)
+    this.#hadMembers = sample.members > 0
+    this.#absences.add(ts, sample.members > 0)
     this.#group.add({ ts, waiting: lag, written }, hasMoved)
-    this.#stuck = new Map(this.#findStuck(look).map(key => [key, partitions.get(key)!.committed]))
-    return { verdict: this.#judge(look, lag), lag, oldestMs: Math.round(oldestMs) }
+    this.#stuck = new Map(this.#findStuck(sample).map(key => [key, partitions.get(key)!.committed]))
+    return { verdict: this.#judge(sample, lag), lag, oldestMs: Math.round(oldestMs) }
   }
 
-  #findStuck({ ts, partitions, assignments = [] }: GroupLook): string[] {
+  #findStuck({ ts, partitions, assignments = [] }: GroupSample): string[] {
     const isStuckMember = (keys: readonly string[]) => {
       const own = keys.flatMap(key => this.#partitions.get(key)?.progress ?? [])
       const waitingSinceMs = Math.min(...own.map(progress => progress.waitingSinceMs ?? ts))
@@ -118,7 +118,7 @@ export class GroupHistory {
     })
   }
 
-  #judge({ ts, members }: GroupLook, lag: number): GroupVerdict {
+  #judge({ ts, members }: GroupSample, lag: number): GroupVerdict {
     if (lag === 0) return 'keeping-up'
     if (members === 0 && this.#absences.isUsual(ts)) return 'keeping-up'
     const isUsed = members > 0 || (this.#commitsWithoutMembers > 0 && !this.#group.isStuck)
@@ -130,7 +130,7 @@ export class GroupHistory {
   }
 }
 
-function arrivalsSince({ earlier = [] }: Place, unread: number): Arrivals {
+function arrivalsSince({ earlier = [] }: PartitionProgress, unread: number): Arrivals {
   const arrivals = new Arrivals()
   for (const { ts, end } of earlier) arrivals.add(ts, end, unread)
   return arrivals

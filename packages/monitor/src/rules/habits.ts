@@ -45,7 +45,7 @@ export function countEntry(habits: Habits, record: LogRecord): boolean {
   return surpriseOf(habit) !== null
 }
 
-/** Counts the requests that a server has received since the look before. */
+/** Counts the requests that a server has received since the sample before. */
 export function countRequests(habits: Habits, now: MetricsRecord, before: MetricsRecord | undefined): void {
   const received = now.values.packets_received
   const earlier = before?.values.packets_received

@@ -9,7 +9,7 @@ export interface Rebalance {
 /** Longest time that rules look back. */
 const keptMs = 15 * 60_000
 
-/** Adds the rebalances between two looks at a group. */
+/** Adds the rebalances between two samples at a group. */
 export function noteRebalances(
   known: Record<string, Rebalance[]>,
   { group, ts, members, rebalances = 0 }: GroupRecord,

@@ -296,7 +296,7 @@ export function isServing(record: MetricsRecord | undefined): boolean {
   return record !== undefined && record.role !== 'down' && record.role !== 'looking'
 }
 
-/** Whether the last `seconds` say something about everyday operation: nothing was away, or started, in them or shortly before. */
+/** Whether the last `seconds` say something about everyday operation: nothing was down, or started, in them or shortly before. */
 export function isSettled(view: View, { values }: MetricsRecord, seconds: number): boolean {
   const uptimeMs = values.uptime ?? Number.POSITIVE_INFINITY
   return uptimeMs > 2 * seconds * 1000 && !isUnsettled(view, 2 * seconds)

@@ -32,7 +32,7 @@ export function writeProblem(folder: string): string | null {
     return null
   } catch (error) {
     const { code = '', message } = error as NodeJS.ErrnoException
-    const [problem, fix] = problems[code] ?? [message, 'mend the disk']
+    const [problem, fix] = problems[code] ?? [message, 'fix the disk']
     return `Nothing can be written to ${folder}: ${problem}. Fix: ${fix}`
   }
 }

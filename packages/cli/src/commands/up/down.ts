@@ -5,7 +5,7 @@ import { dataDirectoryOf, dataOption, runningCluster, signal } from './running-c
 
 const spec = {
   name: 'vivarium down',
-  about: 'Stop the running cluster in order: dashboard, monitor, brokers, ensemble.',
+  about: 'Stop the running cluster gracefully: dashboard, monitor, brokers, ensemble.',
   runsBare: true,
   misuseExitCode: 2,
   options: dataOption,
@@ -13,7 +13,7 @@ const spec = {
 } as const
 
 /** The supervisor kills a process that makes no progress for 60 s. */
-const patienceMs = 90_000
+const timeoutMs = 90_000
 
 /** Asks the supervisor to stop the cluster, and waits while that makes progress. */
 export const run = tool(spec, async (options, io, out) => {
@@ -28,9 +28,9 @@ export const run = tool(spec, async (options, io, out) => {
       newestMs = performance.now()
       io.stderr.write(`${progress}\n`)
     }
-    if (performance.now() - newestMs > patienceMs)
+    if (performance.now() - newestMs > timeoutMs)
       throw new ToolError(
-        `Process ${supervisorPid} has made no progress with stopping for ${patienceMs / 1000} s. Look at its terminal for the reason.`,
+        `Process ${supervisorPid} has made no progress with stopping for ${timeoutMs / 1000} s. Look at its terminal for the reason.`,
         4,
       )
     await sleep(100)

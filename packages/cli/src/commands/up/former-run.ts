@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { processesLeftBehind } from '../../local-cluster/cluster-file.ts'
 
-const lookEveryMs = 200
-const patienceMs = 60_000
+const pollMs = 200
+const timeoutMs = 60_000
 
 /**
  * Waits until the processes of a run whose supervisor was killed have stopped. They do so by themselves, but keep their ports
@@ -19,7 +19,7 @@ export async function awaitFormerRun(dataDirectory: string, say: (text: string) 
       count = names.length
       changedMs = performance.now()
     }
-    if (performance.now() - changedMs > patienceMs) return
-    await sleep(lookEveryMs)
+    if (performance.now() - changedMs > timeoutMs) return
+    await sleep(pollMs)
   }
 }

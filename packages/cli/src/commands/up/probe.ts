@@ -21,7 +21,7 @@ export interface OwnAccess {
 }
 
 /**
- * Whether a process is ready: a coordination server leads or follows, a broker knows all `brokers`, the monitor's records are
+ * Whether a process is ready: a ZooKeeper server leads or follows, a broker knows all `brokers`, the monitor's records are
  * readable through each broker, and registry and dashboard respond.
  */
 export async function isReady(

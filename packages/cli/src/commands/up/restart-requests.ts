@@ -2,7 +2,7 @@ import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeWhole } from '../../write-whole.ts'
 
-const lookEveryMs = 500
+const pollMs = 500
 
 /** The file in which `vivarium restart` tells the supervisor the name of a process. */
 function fileIn(dataDirectory: string): string {
@@ -20,7 +20,7 @@ export function onRestartRequest(dataDirectory: string, restart: (name: string) 
   const timer = setInterval(() => {
     const name = takeRequest(dataDirectory)
     if (name !== null) restart(name)
-  }, lookEveryMs)
+  }, pollMs)
   return () => clearInterval(timer)
 }
 

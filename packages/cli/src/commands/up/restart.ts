@@ -17,7 +17,7 @@ import {
 
 const spec = {
   name: 'vivarium restart',
-  about: 'Stop one process of the running cluster in order, and start it again. Starts one that is down.',
+  about: 'Stop one process of the running cluster gracefully, and start it again. Starts one that is down.',
   words: '<process>',
   misuseExitCode: 2,
   options: dataOption,
@@ -25,9 +25,9 @@ const spec = {
   notes: '`vivarium status` lists the names of the processes. `leader` is the leader of the ensemble.',
 } as const
 
-const lookEveryMs = 100
+const pollMs = 100
 /** A broker with much data needs long to stop and to start. */
-const patienceMs = 600_000
+const timeoutMs = 600_000
 
 /** Asks the supervisor to restart a process, and waits until that process serves. */
 export const run = tool(spec, async (options, io, out) => {
@@ -44,7 +44,7 @@ export const run = tool(spec, async (options, io, out) => {
   const old = await processNamed(name, cluster, access.tls)
   requestRestart(directory, old.name)
   io.stderr.write(`Restarting ${old.name} …\n`)
-  const deadline = performance.now() + patienceMs
+  const deadline = performance.now() + timeoutMs
   for (;;) {
     const now = runningCluster(options).processes.find(process => process.name === old.name)!
     if (now.pid !== null && now.pid !== old.pid && (await serves(now, access))) {
@@ -53,10 +53,10 @@ export const run = tool(spec, async (options, io, out) => {
     }
     if (performance.now() > deadline)
       throw new ToolError(
-        `${old.name} does not serve after ${patienceMs / 60_000} minutes. Its log: ${old.logFile}`,
+        `${old.name} does not serve after ${timeoutMs / 60_000} minutes. Its log: ${old.logFile}`,
         4,
       )
-    await sleep(lookEveryMs)
+    await sleep(pollMs)
   }
 })
 

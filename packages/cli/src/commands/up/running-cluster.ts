@@ -42,7 +42,7 @@ export function runningCluster(options: Options<'data'>): ClusterFile {
   return cluster
 }
 
-/** How to connect to the coordination servers of a running cluster. */
+/** How to connect to the ZooKeeper servers of a running cluster. */
 export async function serverTls({ isProtected }: ClusterFile, dataDirectory: string): Promise<ClientTls> {
   return isProtected ? (await zooKeeperAccess(clientFilesIn(dataDirectory).zookeeper)).tls : null
 }

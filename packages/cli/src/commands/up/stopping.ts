@@ -3,7 +3,7 @@ import type { PlannedProcess } from './plan/planned.ts'
 
 export interface StopOptions {
   /** A process is killed when it has made no progress for this time. */
-  patienceMs: number
+  timeoutMs: number
   /** Describes the progress of a stopping process; null if it does not report any. A new text counts as progress. */
   progressOf(process: PlannedProcess): Promise<string | null>
   /** Called with each new text of a process that is slow to stop. */
@@ -15,7 +15,7 @@ export interface Stopped {
   name: string
   role: PlannedProcess['role']
   /** False if it was killed or failed, so that its next start has to check its files. */
-  isOrderly: boolean
+  isGraceful: boolean
   how: string
 }
 
@@ -27,7 +27,7 @@ const quietMs = 2_000
 export async function stopProcess(
   planned: PlannedProcess,
   handle: ChildProcess,
-  { patienceMs, progressOf, onProgress }: StopOptions,
+  { timeoutMs, progressOf, onProgress }: StopOptions,
 ): Promise<Stopped> {
   const ended = Promise.withResolvers<string>()
   const end = () => ended.resolve(handle.signalCode ?? `exit code ${handle.exitCode}`)
@@ -47,22 +47,22 @@ export async function stopProcess(
       newestMs = performance.now()
       if (newestMs - startedMs > quietMs) onProgress(planned, progress)
     }
-    if (performance.now() - newestMs <= patienceMs) continue
+    if (performance.now() - newestMs <= timeoutMs) continue
     handle.kill('SIGKILL')
     await ended.promise
-    how = `killed after ${patienceMs / 1000} s without progress`
+    how = `killed after ${timeoutMs / 1000} s without progress`
   }
   const { name, role } = planned
   // A process that the signal itself ends has not opened its data yet: before that, it begins to handle signals.
-  return { name, role, isOrderly: handle.exitCode === 0 || handle.signalCode === 'SIGTERM', how }
+  return { name, role, isGraceful: handle.exitCode === 0 || handle.signalCode === 'SIGTERM', how }
 }
 
 /** Returns the last message, which says whether the next start has to check the data. */
-export function farewell(disorderly: readonly Stopped[]): string {
-  const checked = disorderly.filter(({ role }) => role === 'broker' || role === 'server')
+export function farewell(killed: readonly Stopped[]): string {
+  const checked = killed.filter(({ role }) => role === 'broker' || role === 'server')
   if (checked.length === 0) return 'Stopped. Your data is kept for the next start.'
   const ends = checked.map(({ name, how }) => `${name} (${how})`).join(', ')
-  return `Stopped, but not in order: ${ends}. Your data is kept. The next start checks it first, which takes longer.`
+  return `Stopped, but not gracefully: ${ends}. Your data is kept. The next start checks it first, which takes longer.`
 }
 
 function after(ms: number): Promise<null> {

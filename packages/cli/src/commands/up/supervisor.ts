@@ -63,7 +63,7 @@ export class Supervisor {
     return Object.fromEntries(this.#children.map(c => [c.planned.name, c.handle?.pid ?? null]))
   }
 
-  /** Stops a process in order and starts it again. Starts it if it is down. */
+  /** Stops a process gracefully and starts it again. Starts it if it is down. */
   async restart(name: string, options: StopOptions): Promise<void> {
     const child = this.#children.find(({ planned }) => planned.name === name)
     if (child === undefined || this.#isStopping) return
@@ -75,7 +75,7 @@ export class Supervisor {
     await stopProcess(child.planned, child.handle, options)
   }
 
-  /** Stops all processes in order: dashboard, monitor, registry, brokers, servers. Returns those that did not end by themselves. */
+  /** Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did not end by themselves. */
   async stopAll(options: StopOptions): Promise<Stopped[]> {
     this.#isStopping = true
     const ends: Stopped[] = []
@@ -85,7 +85,7 @@ export class Supervisor {
       const running = ofRole.filter(c => c.handle !== null)
       ends.push(...(await Promise.all(running.map(c => stopProcess(c.planned, c.handle!, options)))))
     }
-    return ends.filter(({ isOrderly }) => !isOrderly)
+    return ends.filter(({ isGraceful }) => !isGraceful)
   }
 
   /** Kills all processes at once. */
@@ -141,7 +141,7 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
     const handle = spawn(
       process.execPath,
       [...serverArguments(planned.package, true), planned.configFile],
-      // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops the others in order.
+      // `detached` puts the process into its own group. So Ctrl-C only reaches the supervisor, which stops the others gracefully.
       // Servers read no input. Ignoring it would need /dev/null, which the smallest systems lack.
       // With VIVARIUM_LOG_FILE, a server writes its log there itself, and rotates it.
       {

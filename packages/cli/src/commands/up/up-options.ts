@@ -13,7 +13,7 @@ export const upSpec = {
   lastOptionWins: true,
   options: {
     data: { ...dataOption.data, about: 'Folder for data, logs and generated configuration.' },
-    servers: { argument: '<count>', about: 'Number of coordination servers.', default: '3' },
+    servers: { argument: '<count>', about: 'Number of ZooKeeper servers.', default: '3' },
     brokers: { argument: '<count>', about: 'Number of brokers.', default: '3' },
     host: { argument: '<address>', about: 'Address on which all of them listen.', default: '127.0.0.1' },
     'zookeeper-port': { argument: '<port>', about: 'First client port of the ensemble.', default: '2181' },

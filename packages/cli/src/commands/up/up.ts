@@ -29,9 +29,9 @@ import { readUpOptions, upSpec } from './up-options.ts'
 import { addressTable, missingPage, threeThings } from './welcome.ts'
 
 /** A stopping process that makes no progress for this time is killed. */
-const stopPatienceMs = 60_000
+const stopTimeoutMs = 60_000
 
-/** Starts a cluster, restarts crashed processes, and stops all in order on Ctrl-C. */
+/** Starts a cluster, restarts crashed processes, and shuts down gracefully on Ctrl-C. */
 export const run = tool(upSpec, async (given, io, out) => {
   const { options: chosen, isSecure, needsRegistry, restartDelayMs, readyTimeoutMs } = readUpOptions(given)
   await claimDirectory(chosen.dataDirectory)
@@ -142,11 +142,11 @@ async function supervise(
     stop.abort()
   })
   const stopped = once(stop.signal, 'abort')
-  const servers = counted(options.servers, 'coordination server')
+  const servers = counted(options.servers, 'ZooKeeper server')
   say(`Starting ${servers} and ${counted(options.brokers, 'broker')} on ${options.dataDirectory} …`)
   supervisor.startAll()
   const stopping: StopOptions = {
-    patienceMs: stopPatienceMs,
+    timeoutMs: stopTimeoutMs,
     progressOf: process => stoppingProgress(process, access.tls),
     onProgress: ({ name }, progress) => say(`${clockTime()} ${name}: ${progress}`),
   }
@@ -179,9 +179,9 @@ async function supervise(
   await stopped
   endRequests()
   say(
-    '\nStopping in order: dashboard, monitor, registry, brokers, ensemble … (press Ctrl-C again to kill them)',
+    '\nShutting down gracefully: dashboard, monitor, registry, brokers, ensemble … (press Ctrl-C again to kill them)',
   )
-  const disorderly = await supervisor.stopAll({
+  const killed = await supervisor.stopAll({
     ...stopping,
     onProgress: (process, progress) => {
       stopping.onProgress(process, progress)
@@ -189,7 +189,7 @@ async function supervise(
     },
   })
   record.remove()
-  say(farewell(disorderly))
+  say(farewell(killed))
   return 0
 }
 

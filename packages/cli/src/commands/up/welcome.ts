@@ -66,11 +66,11 @@ export function threeThings(plan: Plan, options: UpOptions): string {
   if (protection !== null)
     lines.push(
       '',
-      'Clients need a login. These properties are those of the user admin, who may do everything:',
+      'Clients must authenticate. These properties are those of the user admin, who may do everything:',
       '',
       readFileSync(protection.clientFiles.client, 'utf8').trimEnd(),
     )
-  lines.push('', 'Ctrl-C stops everything in order.', '')
+  lines.push('', 'Press Ctrl-C to shut down gracefully.', '')
   return lines.join('\n')
 }
 

@@ -4,7 +4,7 @@ import type { StoredProtection } from '../protection.ts'
 export interface UpOptions {
   /** Folder for data, logs and generated configuration. */
   dataDirectory: string
-  /** Number of coordination servers. */
+  /** Number of ZooKeeper servers. */
   servers: number
   brokers: number
   host: string

@@ -39,7 +39,7 @@ function protectedSettings({
   }
 }
 
-/** The address of that registry for processes of the cluster, with a login if it needs one. */
+/** The address of that registry for processes of the cluster, with credentials if it needs them. */
 export function registryUrl({ host, registryPort: port, protection }: UpOptions): string {
   const address = formatAddress({ host, port })
   if (protection === null) return `http://${address}`

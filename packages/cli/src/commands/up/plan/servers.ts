@@ -11,7 +11,7 @@ import { overriding } from './settings-text.ts'
 /** The ports of a protected cluster for clients with TLS are higher by this than those of an open one. */
 const securePortDistance = 100
 
-/** Plans the coordination servers. `base` is the text of `config/zoo.cfg`. */
+/** Plans the ZooKeeper servers. `base` is the text of `config/zoo.cfg`. */
 export function planServers(options: UpOptions, base: string, at: PathBelow): Plan {
   const { host, protection } = options
   const ids = Array.from({ length: options.servers }, (_, index) => index + 1)
