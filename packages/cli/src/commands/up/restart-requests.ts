@@ -1,37 +1,27 @@
-import { readFileSync, rmSync } from 'node:fs'
+import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
-import { writeWhole } from '../../write-whole.ts'
 
 const pollMs = 500
-
-/** The file in which `vivarium restart` tells the supervisor the name of a process. */
-function fileIn(dataDirectory: string): string {
-  return join(dataDirectory, 'restart')
-}
+/** `vivarium restart` asks the supervisor with an empty file for each process, so that simultaneous requests all count. */
+const prefix = 'restart-'
 
 export function requestRestart(dataDirectory: string, name: string): void {
-  writeWhole(fileIn(dataDirectory), name)
+  writeFileSync(join(dataDirectory, prefix + name), '')
 }
 
 /** Calls `restart` with the name in each request, until the returned function is called. */
 export function onRestartRequest(dataDirectory: string, restart: (name: string) => void): () => void {
   // A request that an earlier supervisor has not seen is out of date.
-  takeRequest(dataDirectory)
+  takeRequests(dataDirectory)
   const timer = setInterval(() => {
-    const name = takeRequest(dataDirectory)
-    if (name !== null) restart(name)
+    for (const name of takeRequests(dataDirectory)) restart(name)
   }, pollMs)
   return () => clearInterval(timer)
 }
 
-function takeRequest(dataDirectory: string): string | null {
-  const file = fileIn(dataDirectory)
-  try {
-    const name = readFileSync(file, 'utf8')
-    rmSync(file)
-    return name
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw error
-  }
+function takeRequests(dataDirectory: string): string[] {
+  if (!existsSync(dataDirectory)) return []
+  const files = readdirSync(dataDirectory).filter(file => /^restart-[a-z]+(-\d+)?$/.test(file))
+  for (const file of files) rmSync(join(dataDirectory, file), { force: true })
+  return files.map(file => file.slice(prefix.length))
 }
