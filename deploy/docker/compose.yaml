@@ -68,6 +68,7 @@ services:
     volumes: [dashboard:/var/lib/vivarium]
     environment:
       <<: *cluster
+      MONITOR_URL: http://monitor:9080
       SCHEMA_REGISTRY: http://registry:8081
 
 volumes: { zookeeper, broker, monitor, dashboard }

@@ -208,6 +208,7 @@ spec:
                 name: BOOTSTRAP_SERVERS,
                 value: "broker-0.broker:9092,broker-1.broker:9092,broker-2.broker:9092",
               }
+            - { name: MONITOR_URL, value: "http://127.0.0.1:9080" }
             - { name: SCHEMA_REGISTRY, value: "http://registry:8081" }
           volumeMounts: [{ name: data, mountPath: /var/lib/vivarium }]
         - name: monitor

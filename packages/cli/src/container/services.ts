@@ -36,18 +36,21 @@ export function planMonitor(container: Container): Plan {
     brokers,
     stateDirectory: dataFolder(container),
     alertsFile: ALERTS_FILE,
+    // Not 8080: in a pod, the monitor shares its address with the dashboard.
+    http: { host: '0.0.0.0', port: 9080 },
     ...(ALERT_WEBHOOK && { receivers: [{ url: ALERT_WEBHOOK }] }),
   }
   return planOf(container, 'monitor', JSON.stringify(config))
 }
 
 export function planDashboard(container: Container): Plan {
-  const { SCHEMA_REGISTRY } = container.env
+  const { MONITOR_URL, SCHEMA_REGISTRY } = container.env
   const config = {
     ...clusterOf(container),
     host: '0.0.0.0',
     port: Number(httpPort(container)),
     tokenFile: join(dataFolder(container), 'dashboard-token'),
+    ...(MONITOR_URL && { monitor: MONITOR_URL }),
     ...(SCHEMA_REGISTRY && { schemaRegistry: SCHEMA_REGISTRY }),
   }
   return planOf(container, 'dashboard', JSON.stringify(config))
