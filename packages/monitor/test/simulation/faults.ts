@@ -14,7 +14,7 @@ type Fault = (scene: Scene) => void | Promise<void>
 const hourMs = 3_600_000
 
 /** One, two or all three of the servers or of the brokers. */
-function victims({ world: { chance }, servers, brokers }: Site): SimulatedProcess[] {
+function victims({ chance, servers, brokers }: Site): SimulatedProcess[] {
   const kind: readonly SimulatedProcess[] = chance.pick([servers, brokers])
   const first = chance.below(3)
   return Array.from({ length: chance.pick([1, 1, 2, 2, 3]) }, (_, index) => kind[(first + index) % 3]!)
@@ -68,7 +68,7 @@ export const troubles: Readonly<Record<string, Fault>> = {
   partition: ({ site }) => {
     const { world, members, servers, brokers, monitor } = site
     const some = victims(site)
-    const others = world.chance
+    const others = site.chance
       .pick<readonly SimulatedProcess[]>([members, servers, brokers, [monitor]])
       .filter(other => !some.includes(other))
     site.note('partition', `${some.map(({ name }) => name)} from ${others.map(({ name }) => name)}`)
@@ -79,12 +79,13 @@ export const troubles: Readonly<Record<string, Fault>> = {
     )
   },
   'crash after a restart': async scene => {
-    const { world, members } = scene.site
-    const member = world.chance.pick(members)
+    const { site } = scene
+    const { members } = site
+    const member = site.chance.pick(members)
     if (member.state !== 'running' || member.isFrozen) return
-    await restart(scene, member, world.chance.pick([0, 4_000]))
-    scene.site.note('crash after a restart', member.name)
-    if (world.chance.happens(0.5)) member.kill()
+    await restart(scene, member, site.chance.pick([0, 4_000]))
+    site.note('crash after a restart', member.name)
+    if (site.chance.happens(0.5)) member.kill()
     else if (member.program !== null) member.freeze()
   },
 }
@@ -92,30 +93,30 @@ export const troubles: Readonly<Record<string, Fault>> = {
 /** Events that must raise no critical alert, and hide none. */
 export const distractions: Readonly<Record<string, Fault>> = {
   'clock jump': ({ site }) => {
-    const { name, machine } = site.world.chance.pick([site.monitor, site.monitor, site.servers[0]!])
-    const ms = site.world.chance.pick([-hourMs, hourMs, -24 * hourMs, 60_000])
+    const { name, machine } = site.chance.pick([site.monitor, site.monitor, site.servers[0]!])
+    const ms = site.chance.pick([-hourMs, hourMs, -24 * hourMs, 60_000])
     site.note('clock jump', `${name} by ${ms} ms`)
     machine.shiftClock(ms)
   },
   'monitor crash': async ({ site, judge, pass }) => {
-    const { monitor, world } = site
+    const { monitor } = site
     // A monitor that could not save its state cannot know it after a crash.
     if (monitor.machine.disk.faults.isFull) return
     site.note('monitor crash')
     judge.mayRepeat = true
-    if (world.chance.happens(0.3)) monitor.losePower()
-    else if (world.chance.happens(0.7)) monitor.kill()
+    if (site.chance.happens(0.3)) monitor.losePower()
+    else if (site.chance.happens(0.7)) monitor.kill()
     else monitor.stop()
-    await pass(world.chance.between(3_000, 10_000))
+    await pass(site.chance.between(3_000, 10_000))
     monitor.boot()
   },
   'monitor suspended': async ({ site, judge, pass }) => {
     site.note('monitor suspended')
     judge.mayRepeat = true
     // Right after a probe has been sent, its timeout is overdue when the monitor wakes.
-    await pass(1_000 - (site.world.nowMs % 1_000) + site.world.chance.pick([0.2, 1, 300]))
+    await pass(1_000 - (site.world.nowMs % 1_000) + site.chance.pick([0.2, 1, 300]))
     site.monitor.freeze()
-    await pass(site.world.chance.between(4_000, 40_000))
+    await pass(site.chance.between(4_000, 40_000))
     site.monitor.thaw()
   },
   'full disk of the monitor': ({ site }) => {
@@ -125,11 +126,11 @@ export const distractions: Readonly<Record<string, Fault>> = {
   'receiver down': ({ site, judge }) => {
     site.note('receiver down')
     judge.mayRepeat = true
-    site.receiver = site.world.chance.pick(['fails', 'hangs'] as const)
+    site.receiver = site.chance.pick(['fails', 'hangs'] as const)
   },
 }
 
 export function plannedRestart(scene: Scene): Promise<void> {
-  const { chance } = scene.site.world
+  const { chance } = scene.site
   return restart(scene, chance.pick(scene.site.members), chance.between(0, 15_000))
 }

@@ -100,6 +100,14 @@ export class Judge {
     assert.ok(!isOverdue, `the heartbeat goes on, although the alert about ${member.name} has not arrived`)
   }
 
+  /** An alert that was delayed by the receiver may be about an earlier failure. Any other must stay until its process is back. */
+  #noteReported(alert: Alert): void {
+    const { nowMs } = this.#site.world
+    if (!isCritical(alert) || (this.#receiverOffMs > 0 && nowMs - this.#receiverOffMs < 25_000)) return
+    for (const member of this.#downSinceMs.keys())
+      if (alert.labels.alertname!.endsWith('Down') && names(alert, member.name)) this.#reported.add(member)
+  }
+
   #hear(notification: Notification): void {
     const { status, alerts } = notification
     this.#site.note(
@@ -121,6 +129,7 @@ export class Judge {
         this.#resolved.delete(key)
         this.open.set(key, alert)
         this.heard.push(alert)
+        this.#noteReported(alert)
       } else if (this.open.delete(key)) this.#resolved.add(key)
       else this.#problem ??= `resolved, but never fired: ${what}`
     }

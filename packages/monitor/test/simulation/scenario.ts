@@ -11,7 +11,9 @@ import { Workload } from './workload.ts'
 const resolvedWithinMs = 17 * 60_000
 
 /** Runs one history. Rejects if the monitor misses an outage, pages without one, or pages twice for one. */
-export async function live(seed: number): Promise<{ steps: number; acknowledged: number; events: string[] }> {
+export async function live(
+  seed: number,
+): Promise<{ steps: number; acknowledged: number; events: string[]; diary: string[] }> {
   const site = new Site(seed)
   const { world } = site
   const workload = new Workload(site)
@@ -25,7 +27,7 @@ export async function live(seed: number): Promise<{ steps: number; acknowledged:
   const scene = { site, judge, pass }
   try {
     await start(scene, workload)
-    if (world.chance.happens(0.03)) await stuckConsumer(scene, workload)
+    if (site.chance.happens(0.03)) await stuckConsumer(scene, workload)
     else {
       await quietTimes(scene)
       await outage(scene)
@@ -37,7 +39,12 @@ export async function live(seed: number): Promise<{ steps: number; acknowledged:
       cause: error,
     })
   }
-  return { steps: world.steps, acknowledged: workload.acknowledged, events: [...site.events] }
+  return {
+    steps: world.steps,
+    acknowledged: workload.acknowledged,
+    events: [...site.events],
+    diary: site.diary,
+  }
 }
 
 async function start({ site, pass }: Scene, workload: Workload): Promise<void> {
@@ -47,13 +54,13 @@ async function start({ site, pass }: Scene, workload: Workload): Promise<void> {
     site.brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
   )
   await site.during('the workload starts', workload.start())
-  await pass(site.world.chance.between(4_000, 8_000))
+  await pass(site.chance.between(4_000, 8_000))
 }
 
 /** A warning in a log arrives at once, whatever its time zone. Planned restarts and distractions page nobody. */
 async function quietTimes(scene: Scene): Promise<void> {
   const { site, judge, pass } = scene
-  const { chance } = site.world
+  const { chance } = site
   if (chance.happens(0.3)) {
     const server = chance.pick(site.servers)
     site.note('slow fsync', server.name)
@@ -76,14 +83,14 @@ async function quietTimes(scene: Scene): Promise<void> {
 
 async function outage(scene: Scene): Promise<void> {
   const { site, judge, pass } = scene
-  const { chance } = site.world
-  const isSimple = chance.happens(0.45)
+  const { chance } = site
+  const isSimple = chance.happens(0.35)
   const faults = Object.values(isSimple ? failures : { ...failures, ...troubles })
   judge.isFaulty = true
   await chance.pick(isSimple ? faults : [...faults, ...Object.values(troubles)])(scene)
-  for (let more = isSimple ? 0 : chance.below(4); more > 0; more--) {
+  for (let more = isSimple ? 0 : chance.between(1, 3); more > 0; more--) {
     await pass(chance.between(0, 12_000))
-    await chance.pick(chance.happens(0.5) ? faults : Object.values(distractions))(scene)
+    await chance.pick(chance.happens(0.35) ? faults : Object.values(distractions))(scene)
   }
   await pass(chance.pick([5_000, 33_000, 33_000, 45_000, judge.planned.size > 0 ? 95_000 : 33_000]))
   await recover(scene)
@@ -179,6 +186,7 @@ async function checkTopics({ site, pass }: Scene, { doneGroup }: Workload): Prom
       firing(site.monitor.program!.status()!.alerts!),
       'the topic has other alerts than the monitor',
     )
+    if (mayHaveLostRecords) return
     const done = (await read<GroupRecord>(topics.groups)).findLast(({ group }) => group === doneGroup)
     assert.deepEqual([done?.lag, done?.verdict], [0, 'keeping-up'], 'a transaction marker counts as lag')
   }

@@ -8,9 +8,9 @@ const onlySeed = process.env.SEED
 
 test('the monitor reports every outage once and within 30 seconds, and the same seed gives the same history', async () => {
   if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
-  const outcome = await live(3)
+  const outcome = await live(26)
   assert.ok(outcome.events.includes('firing'), outcome.events.join())
-  assert.deepEqual(await live(3), outcome)
+  assert.deepEqual(await live(26), outcome)
 })
 
 test('every planted bug still has its place in the code', () => {

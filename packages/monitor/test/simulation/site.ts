@@ -1,7 +1,7 @@
 import type { KafkaBroker } from '@vivarium/broker'
 import { Cluster } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
-import { type MachineAccess, World } from '@vivarium/simulator'
+import { Chance, type MachineAccess, World } from '@vivarium/simulator'
 import type { Transport } from '../../src/alerts/transport.ts'
 import type { MonitorConfig } from '../../src/config.ts'
 import { Monitor } from '../../src/monitor.ts'
@@ -26,6 +26,8 @@ export interface Notification {
 /** An ensemble, three brokers, the monitor and a receiver, each on a simulated machine. */
 export class Site {
   readonly world: World
+  /** Chooses the faults. It is not that of the network and the disks, so a seed keeps its faults when the code changes. */
+  readonly chance: Chance
   readonly servers: readonly SimulatedProcess[]
   readonly brokers: readonly SimulatedProcess<KafkaBroker>[]
   /** Servers and brokers. */
@@ -40,7 +42,8 @@ export class Site {
 
   constructor(seed: number) {
     const world = new World(seed)
-    const { chance } = world
+    const chance = new Chance(~seed)
+    this.chance = chance
     this.world = world
     this.servers = [1, 2, 3].map(id =>
       zooKeeperServer(

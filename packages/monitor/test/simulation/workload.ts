@@ -18,7 +18,7 @@ export class Workload {
   constructor(site: Site) {
     this.#site = site
     this.#cluster = site.client('10.0.6.1')
-    this.doneGroup = site.world.chance.pick(awkwardNames)
+    this.doneGroup = site.chance.pick(awkwardNames)
   }
 
   async start(): Promise<void> {
