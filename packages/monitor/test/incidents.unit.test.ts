@@ -147,3 +147,12 @@ test('the new leader is announced also if its election takes longer than the not
     ['3 firing: ServerDown a', '9 firing: LeaderChanged'],
   )
 })
+
+test('an incident that is over does not take the consequences of the next one', () => {
+  const second = notifications([
+    ['ServerDown a', 0, 3, 9],
+    ['ServerDown b', 40, 43, 999],
+    ['LeaderChanged', 40, 41, 999],
+  ])[2]
+  assert.equal(second, '43 firing: ServerDown b, LeaderChanged')
+})

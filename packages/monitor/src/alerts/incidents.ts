@@ -24,6 +24,8 @@ const recoveryMs = 30_000
 const aftermathMs = 90_000
 /** Longer than any rule looks back. No alert stays attached for longer after the causes are over. */
 const forgetMs = 20 * 60_000
+/** The servers have elected a leader this long after their return at the latest. */
+const electionMs = 5_000
 const maxListed = 20
 
 /**
@@ -210,7 +212,8 @@ function standsBeside(main: AlertRecord, other: AlertRecord): boolean {
 function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean {
   const { notifiedMs, calmSinceMs, isResolved } = incident
   if (!causesOf(incident).some(cause => standsFor(cause, alert))) return false
-  if (isFailover(alert) && causesOf(incident).length === 1 && nowMs - notifiedMs < escalationMs) return false
+  // An election after the failure of one server is news. One that ends the failure of several is part of the recovery.
+  if (isFailover(alert)) return causesOf(incident).length > 1 && nowMs - (calmSinceMs ?? nowMs) < electionMs
   if (calmSinceMs === null)
     return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)
   return isLasting(alert)

@@ -81,7 +81,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     file: `${source}/monitor.ts`,
     right: 'this.#assemble(await this.#load())',
     wrong:
-      'this.#assemble(await this.#load().then(saved => saved && { ...saved, engine: { ...saved.engine, open: {} } }))',
+      'this.#assemble(await this.#load().then(saved => saved && { ...saved, engine: { open: {}, view: { ...saved.engine.view, presence: {} } } }))',
   },
   'sends its heartbeat while no receiver can be reached': {
     file: `${source}/alerts/notifier.ts`,
