@@ -5,7 +5,7 @@ const [bootstrapServers, folder] = process.argv.slice(2) as [string, string]
 const counting = app('killed')
 let isFirst = true
 counting
-  .stream(topic('words', { value: text }))
+  .stream(topic('kill-input', { value: text }))
   .mapValuesAsync(async value => value)
   .groupByKey()
   .count('counts')
@@ -14,7 +14,7 @@ counting
     if (isFirst) process.send!({ type: 'processing', ms: performance.now() })
     isFirst = false
   })
-  .to(topic('counts', { value: int64 }))
+  .to(topic('kill-counts', { value: int64 }))
 await counting.start({
   bootstrapServers,
   state: { folder },

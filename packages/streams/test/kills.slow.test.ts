@@ -20,13 +20,13 @@ test('after kill -9 at random moments, results are exact, and only the last comm
   await using servers = await startBrokers()
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   const admin = new Admin(cluster)
-  await admin.createTopics(['words', 'counts'].map(name => ({ name, partitions: 2 })))
+  await admin.createTopics(['kill-input', 'kill-counts'].map(name => ({ name, partitions: 2 })))
   await using producer = new Producer(cluster)
   const folder = await mkdtemp(join(tmpdir(), 'kills-'))
   t.after(() => rm(folder, { recursive: true }))
   const chance = new Chance(Number(process.env.SEED ?? 1))
   const send = (some: readonly string[]) =>
-    producer.send(some.map(key => ({ topic: 'words', key, value: '' })))
+    producer.send(some.map(key => ({ topic: 'kill-input', key, value: '' })))
   const committed = async () =>
     (await admin.listConsumerGroupOffsets('killed')).reduce((sum, { offset }) => sum + offset, 0)
 
@@ -66,7 +66,7 @@ test('after kill -9 at random moments, results are exact, and only the last comm
 
   const counts = new Map<string, number[]>()
   const options = { untilEnd: true, isReadCommitted: true }
-  for await (const records of readTopics(cluster, [{ topic: 'counts', last: Infinity }], options))
+  for await (const records of readTopics(cluster, [{ topic: 'kill-counts', last: Infinity }], options))
     for (const { key, value } of records)
       counts.set(`${key}`, [...(counts.get(`${key}`) ?? []), int64.deserialize(value!, 0, 8)])
   const exact = Array.from({ length: rounds }, (_, i) => i + 1)
