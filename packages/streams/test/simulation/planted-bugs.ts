@@ -66,15 +66,10 @@ const mistakes: Readonly<Record<string, Mistake>> = {
       },
     ],
   },
-  'writes the results of a paused task in the transaction of the others': {
-    file: `${runtime}/task-services.ts`,
-    right: 'outbox?.send ?? output.send.bind(output)',
-    wrong: 'output.send.bind(output)',
-  },
-  'ignores the start of a range in RocksDB': {
+  'stores marks in RocksDB without their entries': {
     file: 'streams/src/disk/rocksdb-engine.ts',
-    right: 'const start = from > floor ? from : floor',
-    wrong: 'const start = floor',
+    right: 'else db.putSync(keyOf(store, id), packValue(id, value))',
+    wrong: '',
   },
   'opens the state of a task before it is closed': {
     file: `${runtime}/task-set.ts`,
