@@ -142,6 +142,11 @@ export class RecordLoop {
   async #work({ position, records }: Batch): Promise<void> {
     const work = this.#reader.watch.begin([position])
     const end = position.next
+    // Most records need no decoding, tracing or transaction, and go straight to the handler.
+    const isPlain =
+      this.#transactions === null &&
+      this.#reader.options.decoder === null &&
+      !diagnostics.process.hasSubscribers
     let next = position.done
     try {
       for (let i = 0; i < records.length; ) {
@@ -166,7 +171,10 @@ export class RecordLoop {
         const after = records[i + part.length]?.offset ?? end
         const attempt = new RunningAttempt(this.#reader, position, prospect.failures, work)
         try {
-          const running = this.#run(part, position, after, prospect, attempt)
+          const running =
+            isPlain && prospect.error === null
+              ? this.#process(part, attempt)
+              : this.#run(part, position, after, prospect, attempt)
           // Awaiting only promises saves a turn of the event loop for each record of a synchronous function.
           if (isThenable(running)) await running
         } catch (error) {
@@ -228,7 +236,6 @@ export class RecordLoop {
   #call(records: ReceivedRecord[], attempt: Attempt): unknown {
     const { options, events } = this.#reader
     const { decoder } = options
-    if (decoder === null && !diagnostics.process.hasSubscribers) return this.#process(records, attempt)
     const run = () =>
       this.#process(decoder === null ? records : records.map(record => decoder.decode(record)), attempt)
     return diagnostics.process.hasSubscribers
