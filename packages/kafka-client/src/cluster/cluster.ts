@@ -306,7 +306,7 @@ export class Cluster implements AsyncDisposable {
     // The broker may be restarting.
     if (address === undefined) throw new ConnectionError(`broker ${id} is not available`)
     try {
-      return await this.#connect({ id, ...address }, lane)
+      return this.#pool.usable(address, lane) ?? (await this.#connect({ id, ...address }, lane))
     } catch (error) {
       // The broker may have returned at another address, which the next attempt looks up.
       if (this.#brokers.get(id) === address) this.#brokers.delete(id)

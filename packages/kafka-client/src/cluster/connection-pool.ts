@@ -17,6 +17,7 @@ export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'joi
 export class ConnectionPool {
   readonly #settings: ConnectionSettings
   readonly #connections = new Map<string, Promise<BrokerConnection>>()
+  readonly #opened = new WeakMap<Promise<BrokerConnection>, BrokerConnection>()
   /** Lanes that belong to one reader or member and were not closed yet. */
   readonly #ownedLanes = new Set<Lane>()
   #lanesOpened = 0
@@ -60,6 +61,13 @@ export class ConnectionPool {
     return this.#suspects.has(formatAddress(address))
   }
 
+  /** Returns the connection if it is open and usable, which spares most requests the waiting for `connect`. */
+  usable({ host, port }: Address, lane: Lane): BrokerConnection | null {
+    const connecting = this.#connections.get(`${host}:${port} ${lane}`)
+    const open = connecting && this.#opened.get(connecting)
+    return open === undefined || open.isClosed || open.isOutdated || this.#isClosed ? null : open
+  }
+
   /** Returns the connection, or opens a new one if none works. */
   connect(address: Address, lane: Lane): Promise<BrokerConnection> {
     if (this.#isClosed) return Promise.reject(new KafkaError('the client is closed'))
@@ -67,9 +75,12 @@ export class ConnectionPool {
       return Promise.reject(new KafkaError('the consumer is closed'))
     const key = `${address.host}:${address.port} ${lane}`
     const connecting = this.#renew(address, this.#connections.get(key))
-    connecting.catch(() => {
-      if (this.#connections.get(key) === connecting) this.#connections.delete(key)
-    })
+    connecting.then(
+      connection => this.#opened.set(connecting, connection),
+      () => {
+        if (this.#connections.get(key) === connecting) this.#connections.delete(key)
+      },
+    )
     this.#connections.set(key, connecting)
     return connecting
   }

@@ -22,9 +22,8 @@ export interface SerializedRecord extends OutgoingRecord {
 const overheadBytes = 100
 
 export function isTyped(record: AnyRecord): record is TypedRecord<unknown, unknown> {
-  return (
-    typeof (record?.topic as WritableTopic<unknown, unknown> | undefined)?.value?.serialize === 'function'
-  )
+  const topic = record?.topic
+  return typeof topic === 'object' && typeof topic?.value?.serialize === 'function'
 }
 
 /** Loads the schemas that typed records need. Returns null if they are all known. */

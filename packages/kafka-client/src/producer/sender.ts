@@ -55,7 +55,8 @@ export class Sender {
   readonly #options: SenderOptions
   readonly #terms: Terms
   readonly #memory = new BatchMemory()
-  readonly #outboxes = new Map<string, Outbox>()
+  /** By topic and partition. */
+  readonly #outboxes = new Map<string, Map<number, Outbox>>()
   /** Partitions with records that are not acknowledged. */
   readonly #busy = new Set<Outbox>()
   readonly #failing = new Set<Outbox>()
@@ -100,11 +101,12 @@ export class Sender {
   /** Brokers expect the records of each identity to be numbered from 0. */
   set identity(identity: Identity) {
     this.#identity = identity
-    for (const outbox of this.#outboxes.values()) outbox.startOver(null)
+    for (const partitions of this.#outboxes.values())
+      for (const outbox of partitions.values()) outbox.startOver(null)
   }
 
   lastOffsetOf(topic: string, partition: number): number {
-    return this.#outboxes.get(`${topic} ${partition}`)?.lastOffset ?? -1
+    return this.#outboxes.get(topic)?.get(partition)?.lastOffset ?? -1
   }
 
   /** Incremented when records are abandoned. */
@@ -154,12 +156,10 @@ export class Sender {
   }
 
   #outboxOf(topic: string, partition: number): Outbox {
-    const key = `${topic} ${partition}`
-    let outbox = this.#outboxes.get(key)
-    if (outbox === undefined) {
-      outbox = new Outbox(topic, partition)
-      this.#outboxes.set(key, outbox)
-    }
+    const known = this.#outboxes.get(topic)?.get(partition)
+    if (known !== undefined) return known
+    const outbox = new Outbox(topic, partition)
+    this.#outboxes.set(topic, (this.#outboxes.get(topic) ?? new Map()).set(partition, outbox))
     return outbox
   }
 

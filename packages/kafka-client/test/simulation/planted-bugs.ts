@@ -63,7 +63,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
     wrong: `const batch = outbox.giveUp()
     if (this.#terms.transactionalId === null) {
       this.#identity = null
-      for (const other of this.#outboxes.values()) other.startOver(null)
+      for (const others of this.#outboxes.values()) for (const other of others.values()) other.startOver(null)
     }`,
   },
   'lets a fenced producer take its transactional id back': {
