@@ -130,28 +130,20 @@ test('tests of several packages share code through test-support', () => {
     }
 })
 
-/** Packages whose files depend on each other in one direction only. */
-const withoutCircles = [
-  'broker',
-  'bytes',
-  'kafka-client',
-  'kafka-protocol',
-  'platform',
-  'zab',
-  'zookeeper-server',
-]
+/** In these packages, not even types refer to each other in a cycle. Elsewhere some must, as a stream and a table do. */
+const withoutTypeCycles = ['broker', 'bytes', 'kafka-client', 'kafka-protocol', 'platform', 'zab', 'zookeeper-server']
 
-test('no files import each other in a circle', () => {
+test('there are no import cycles', () => {
   const isDone = new Map<string, boolean>()
   const visit = (path: string, way: readonly string[]): void => {
     assert.notEqual(isDone.get(path), false, [...way.slice(way.indexOf(path)), path].join(' → '))
-    if (isDone.has(path)) return
+    if (isDone.has(path) || !textOf.has(path)) return
     isDone.set(path, false)
-    const imported = importsOf(path).filter(name => name.startsWith('.'))
-    for (const name of imported) visit(join(dirname(path), name), [...way, path])
+    const imported = importsOf(path, { withTypes: withoutTypeCycles.includes(packageOf(path)) })
+    for (const name of imported.filter(one => one.startsWith('.'))) visit(join(dirname(path), name), [...way, path])
     isDone.set(path, true)
   }
-  for (const path of sources.filter(p => withoutCircles.includes(packageOf(p)))) visit(path, [])
+  for (const path of sources) visit(path, [])
 })
 
 test('no two folders of a package import each other', () => {
@@ -195,6 +187,7 @@ test('only the entry points of programs import the real clock, disk and network'
 test('pure decisions use no clock, file, socket or random number, and never wait', () => {
   const forbidden =
     /\b(Date\.now|new Date\(\)|performance\.|Math\.random|setTimeout|setInterval|setImmediate|process\.|await )|from 'node:/
+  for (const pattern of pure) assert.ok(sources.some(path => pattern.test(path)), `${pattern} matches no file`)
   for (const path of sources.filter(p => pure.some(pattern => pattern.test(p)))) {
     const found = withoutComments(textOf.get(path)!).match(forbidden)
     assert.equal(found, null, `${path} must contain pure decisions only, but uses "${found?.[0]}"`)
@@ -264,8 +257,9 @@ function folderOf(path: string): string {
   return dirname(path).split('/').slice(0, 4).join('/')
 }
 
-function importsOf(path: string): string[] {
-  const text = withoutComments(textOf.get(path)!)
+function importsOf(path: string, { withTypes = true } = {}): string[] {
+  const code = withoutComments(textOf.get(path)!)
+  const text = withTypes ? code : code.replace(/^(import|export) type [^'"]*? from '.*|typeof import\(.*?\)/gm, '')
   return [
     ...text.matchAll(
       /(?:^|\n)\s*(?:import|export)\s[^'"`;]*?from\s*'([^']+)'|import\(\s*'([^']+)'|\nimport '([^']+)'/g,

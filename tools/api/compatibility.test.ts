@@ -29,6 +29,10 @@ const compatible: Record<string, Change> = {
   'a new field of a result': [withResult('a: 1'), withResult('a: 1; b: 2')],
   'a new field of an event': [withEvents('a: 1'), withEvents('a: 1; b: 2')],
   'a new method of a class that is passed in': [withClass('a(): void'), withClass('a(): void; b(): void')],
+  'a new field of a former base': [
+    `interface Base { a: 1 }\nexport declare function g(): Base\n${withOptions('').replace('Options {', 'Options extends Partial<Base> {')}`,
+    `interface Base { a: 1; b: 2 }\nexport declare function g(): Base\n${withOptions('a?: 1')}`,
+  ],
   'a renamed internal type': [withResult('a: 1'), withResult('a: 1').replaceAll('Result', 'Outcome')],
   'a renamed class with an alias': [
     withClass(''),

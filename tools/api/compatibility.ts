@@ -179,9 +179,10 @@ function strictForm(statement: Statement, successors: ReadonlyMap<string, string
   }
   const members = (node.body.body as Node[]).filter(({ accessibility }) => !accessibility)
   const isStatic = (member: Node) => member.static || member.kind === 'constructor'
+  // An interface keeps its released bases, or it would seem to have had the fields that those have gained since.
   const bases = node.superClass
     ? print(node.superClass) + print(node.superTypeArguments)
-    : (node.extends ?? []).map(print).join(', ')
+    : (node.extends ?? []).map(({ start, end }: Node) => text.slice(start, end)).join(', ')
   const type = `export interface ${node.id.name}${print(node.typeParameters)}${bases && ` extends ${bases}`} {\n${body(members.filter(one => !isStatic(one)))}\n}`
   if (node.type !== 'ClassDeclaration') return type
   const statics = members.filter(one => isStatic(one) && !(node.abstract && one.kind === 'constructor'))

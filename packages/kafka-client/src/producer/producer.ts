@@ -66,6 +66,7 @@ class SingleRecords implements Terms {
 export class Producer implements AsyncDisposable {
   protected readonly cluster: Cluster
   protected readonly options: SenderOptions
+  /** @internal */
   protected readonly sender: Sender
   readonly #chooser: PartitionChooser
   /** The last call of `send` for each topic whose partitions or schemas are not known yet. */
