@@ -1,5 +1,6 @@
 // Tests the packages as users get them: builds and packs them, installs them into an empty folder, and runs the READMEs'
 // examples.
+
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -20,6 +21,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { freePorts } from '../packages/test-support/src/free-ports.ts'
+import { until } from '../packages/test-support/src/until.ts'
 import { build } from './build.ts'
 import { runExamples } from './examples.ts'
 import { createProject } from './release/projects.ts'
@@ -158,9 +160,11 @@ test('the start commands of the image and of the systemd units run the installed
   const ready = [brokerPages, serverPages, otherPages].map(port => `${port}/ready`)
   const registries = [registry, second].map(port => `${port}/schemas/types`)
   for (const url of [...ready, ...registries, `${dashboard}/`])
-    await until(`http://127.0.0.1:${url} answers`, started, () => isServed(`http://127.0.0.1:${url}`))
-  await until('the monitor works', started, () => started.some(({ output }) => /Watching one/.test(output())))
-  await until('the monitor of the image knows its receivers', started, () =>
+    await untilStarted(`http://127.0.0.1:${url} answers`, started, () => isServed(`http://127.0.0.1:${url}`))
+  await untilStarted('the monitor works', started, () =>
+    started.some(({ output }) => /Watching one/.test(output())),
+  )
+  await untilStarted('the monitor of the image knows its receivers', started, () =>
     started.some(({ output }) => /alerts\.json is in force/.test(output())),
   )
   // The processes get SIGTERM directly, and stop one after another, because the broker needs its coordination server for that.
@@ -178,7 +182,7 @@ test('a container that is stopped while its server is loading ends cleanly', asy
     VIVARIUM_DATA: data,
     ZOO_CFG_EXTRA: `clientPort=${client} admin.enableServer=false`,
   })
-  await until('it has begun', [started], () => existsSync(join(data, 'zookeeper.conf')))
+  await untilStarted('it has begun', [started], () => existsSync(join(data, 'zookeeper.conf')))
   started.process.kill('SIGTERM')
   if (started.process.exitCode === null) await once(started.process, 'exit')
   assert.equal(started.process.exitCode, 0, started.output())
@@ -193,7 +197,7 @@ test('the dashboard of the image logs an address that any browser opens', async 
     BOOTSTRAP_SERVERS: '127.0.0.1:1',
   })
   const address = () => /Serving (http:\/\/localhost:\S+)/.exec(started.output())?.[1]
-  await until('it serves', [started], () => address() !== undefined)
+  await untilStarted('it serves', [started], () => address() !== undefined)
   const page = await fetch(address()!, { redirect: 'manual' })
   assert.equal(page.headers.get('location'), '/')
   started.process.kill('SIGTERM')
@@ -219,18 +223,15 @@ function launch(args: readonly string[], more: NodeJS.ProcessEnv = {}) {
   return { process: child, output: () => text }
 }
 
-/** Resolves when a condition is true. Rejects after a minute, with the output of the processes. */
-async function until(
+function untilStarted(
   what: string,
   started: readonly ReturnType<typeof launch>[],
   isTrue: () => boolean | Promise<boolean>,
-): Promise<void> {
-  const deadlineMs = performance.now() + 60_000
-  while (!(await isTrue())) {
-    const texts = started.map(({ output }) => output()).join('\n')
-    assert.ok(performance.now() < deadlineMs, `not true after a minute: ${what}\n${texts}`)
-    await delay(100)
-  }
+): Promise<true> {
+  return until(
+    isTrue,
+    () => `not true after a minute: ${what}\n${started.map(({ output }) => output()).join('\n')}`,
+  )
 }
 
 /** Whether a page answers with a status of 200. */

@@ -76,10 +76,13 @@ const pure = [
   /^packages\/zab\/src\//,
   /^packages\/zookeeper-server\/src\/(tree|sessions|writes)\//,
   /^packages\/log-storage\/src\/(log-catalogue|segment-info|open-transactions|leader-epochs|producer-state)/,
-  /^packages\/broker\/src\/groups\/group\.ts$/,
+  /^packages\/broker\/src\/groups\/(group\.ts|consumer\/(?!live-group|classic-members)|share\/delivery\/deliveries)/,
+  /^packages\/broker\/src\/(transactions\/transaction\.ts|tiering\/remote-retention)/,
+  /^packages\/broker\/src\/controller\/(?!control-queues|controller\.ts|event-queue|known-changes|znode-effects)/,
+  /^packages\/broker\/src\/replication\/(fetch-plan|fetch-sessions|replica-progress|replica-selector|truncation)/,
   /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions)/,
-  /^packages\/monitor\/src\/rules\/(engine|lifecycle|view)/,
-  /^packages\/registry\/src\/(store|operations)\//,
+  /^packages\/monitor\/src\/(rules\/(?!hash)|alerts\/(causes|incidents))/,
+  /^packages\/registry\/src\/(store|operations|schemas)\//,
 ]
 
 const files = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
@@ -131,7 +134,15 @@ test('tests of several packages share code through test-support', () => {
 })
 
 /** In these packages, not even types refer to each other in a cycle. Elsewhere some must, as a stream and a table do. */
-const withoutTypeCycles = ['broker', 'bytes', 'kafka-client', 'kafka-protocol', 'platform', 'zab', 'zookeeper-server']
+const withoutTypeCycles = [
+  'broker',
+  'bytes',
+  'kafka-client',
+  'kafka-protocol',
+  'platform',
+  'zab',
+  'zookeeper-server',
+]
 
 test('there are no import cycles', () => {
   const isDone = new Map<string, boolean>()
@@ -140,7 +151,8 @@ test('there are no import cycles', () => {
     if (isDone.has(path) || !textOf.has(path)) return
     isDone.set(path, false)
     const imported = importsOf(path, { withTypes: withoutTypeCycles.includes(packageOf(path)) })
-    for (const name of imported.filter(one => one.startsWith('.'))) visit(join(dirname(path), name), [...way, path])
+    for (const name of imported.filter(one => one.startsWith('.')))
+      visit(join(dirname(path), name), [...way, path])
     isDone.set(path, true)
   }
   for (const path of sources) visit(path, [])
@@ -186,8 +198,12 @@ test('only the entry points of programs import the real clock, disk and network'
 
 test('pure decisions use no clock, file, socket or random number, and never wait', () => {
   const forbidden =
-    /\b(Date\.now|new Date\(\)|performance\.|Math\.random|setTimeout|setInterval|setImmediate|process\.|await )|from 'node:/
-  for (const pattern of pure) assert.ok(sources.some(path => pattern.test(path)), `${pattern} matches no file`)
+    /\b(Date\.now|new Date\(\)|performance\.|Math\.random|setTimeout|setInterval|setImmediate|process\.\w|await )|from 'node:(?!buffer)/
+  for (const pattern of pure)
+    assert.ok(
+      sources.some(path => pattern.test(path)),
+      `${pattern} matches no file`,
+    )
   for (const path of sources.filter(p => pure.some(pattern => pattern.test(p)))) {
     const found = withoutComments(textOf.get(path)!).match(forbidden)
     assert.equal(found, null, `${path} must contain pure decisions only, but uses "${found?.[0]}"`)
@@ -259,7 +275,9 @@ function folderOf(path: string): string {
 
 function importsOf(path: string, { withTypes = true } = {}): string[] {
   const code = withoutComments(textOf.get(path)!)
-  const text = withTypes ? code : code.replace(/^(import|export) type [^'"]*? from '.*|typeof import\(.*?\)/gm, '')
+  const text = withTypes
+    ? code
+    : code.replace(/^(import|export) type [^'"]*? from '.*|typeof import\(.*?\)/gm, '')
   return [
     ...text.matchAll(
       /(?:^|\n)\s*(?:import|export)\s[^'"`;]*?from\s*'([^']+)'|import\(\s*'([^']+)'|\nimport '([^']+)'/g,

@@ -9,6 +9,7 @@ import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { freePort } from '../../packages/test-support/src/free-ports.ts'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { keepingOldRecords } from '../../packages/test-support/src/test-cluster.ts'
+import { until as poll } from '../../packages/test-support/src/until.ts'
 import { classpath, type PeerName } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -130,14 +131,11 @@ export function openZooKeeper(connect: string): ZooKeeper {
   })
 }
 
+/** Like the `until` of other tests, with more time: several JVMs start slowly on two cores. */
 export async function until(
   isSo: () => boolean | Promise<boolean>,
   complaint: () => string,
-  forMs: number = patienceMs,
+  timeoutMs: number = patienceMs,
 ): Promise<void> {
-  const deadlineMs = performance.now() + forMs
-  while (!(await isSo())) {
-    if (performance.now() > deadlineMs) throw new Error(complaint())
-    await delay(50)
-  }
+  await poll(isSo, complaint, timeoutMs)
 }

@@ -31,6 +31,7 @@ import {
   runningMoves,
   setPassword,
 } from '@vivarium/kafka-client'
+import { until } from '../../packages/test-support/src/until.ts'
 
 const partition = { topic: 'managed', partition: 0 } as const
 
@@ -57,10 +58,6 @@ async function since(
 ): Promise<void> {
   if (version >= first) await use()
   else await assert.rejects(use, new RegExp(`does not support ${request}`))
-}
-
-async function eventually(cluster: Cluster, isSo: () => Promise<boolean>): Promise<void> {
-  while (!(await isSo())) await cluster.pause(20)
 }
 
 async function manageTopic(cluster: Cluster, version: number): Promise<void> {
@@ -106,18 +103,18 @@ async function manageRights(cluster: Cluster, version: number): Promise<void> {
     ...{ principal: 'User:anna', host: '*', operation: 'READ', permissionType: 'ALLOW' },
   } as const
   await createAcls(cluster, [acl])
-  await eventually(cluster, async () => (await listAcls(cluster)).length === 1)
+  await until(async () => (await listAcls(cluster)).length === 1)
   assert.deepEqual(await deleteAcls(cluster, { principal: 'User:anna' }), [acl])
 
   await since(206, version, '(Alter|Describe)ClientQuotas', async () => {
     await changeQuotas(cluster, { user: 'anna' }, { producer_byte_rate: 1000 })
-    await eventually(cluster, async () => (await listQuotas(cluster)).length === 1)
+    await until(async () => (await listQuotas(cluster)).length === 1)
   })
   await since(207, version, '(Alter|Describe)UserScramCredentials', async () => {
     await setPassword(cluster, 'anna', 'secret')
-    await eventually(cluster, async () => (await listUsers(cluster)).length === 1)
+    await until(async () => (await listUsers(cluster)).length === 1)
     await deletePassword(cluster, 'anna', 'SCRAM-SHA-512')
-    await eventually(cluster, async () => (await listUsers(cluster)).length === 0)
+    await until(async () => (await listUsers(cluster)).length === 0)
   })
 }
 
@@ -134,15 +131,15 @@ async function manageFeatures(cluster: Cluster): Promise<void> {
     /feature transaction.version: INVALID_UPDATE_VERSION/,
   )
   await changeFeature(cluster, name, before - 1, { isDowngrade: true })
-  await eventually(cluster, async () => (await levelOf(name)) === before - 1)
+  await until(async () => (await levelOf(name)) === before - 1)
   await changeFeature(cluster, name, before)
-  await eventually(cluster, async () => (await levelOf(name)) === before)
+  await until(async () => (await levelOf(name)) === before)
 }
 
 async function manageReplicas(cluster: Cluster, version: number): Promise<void> {
   await since(204, version, 'AlterPartitionReassignments', async () => {
     await moveReplicas(cluster, [{ ...partition, replicas: [1] }])
-    await eventually(cluster, async () => (await runningMoves(cluster)).length === 0)
+    await until(async () => (await runningMoves(cluster)).length === 0)
   })
   await since(202, version, 'ElectLeaders', () => electPreferredLeaders(cluster, [partition]))
 }

@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Cluster, describeGroup, GroupConsumer } from '@vivarium/kafka-client'
 import { freePort } from '../../test-support/src/free-ports.ts'
+import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
 // Runs the tools against one coordination server and one broker, each in its own process.
@@ -36,7 +37,7 @@ before(async () => {
     'offsets.topic.replication.factor=1',
     'group.initial.rebalance.delay.ms=0',
   ])
-  await until('the broker serves', async () => (await kafka('topics', '--list')).exitCode === 0)
+  await until(async () => (await kafka('topics', '--list')).exitCode === 0, 'not true: the broker serves')
 })
 
 after(async () => {
@@ -51,14 +52,6 @@ function start(packageName: string, configName: string, lines: string[]): void {
   writeFileSync(config, `${lines.join('\n')}\n`)
   const main = fileURLToPath(new URL(`../../${packageName}/src/main.ts`, import.meta.url))
   children.push(spawn(process.execPath, ['--conditions=source', main, config], { stdio: 'ignore' }))
-}
-
-async function until(what: string, isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + 60_000
-  while (!(await isSo())) {
-    assert.ok(performance.now() < deadlineMs, `not within a minute: ${what}`)
-    await new Promise(resolve => setTimeout(resolve, 100))
-  }
 }
 
 /** Runs `kafka-<name>` with `--bootstrap-server` and the options in `line`. */
@@ -82,17 +75,20 @@ test('a topic is created, described, given more partitions, and deleted', async 
     [1, "Error while executing topic command : Topic 'life' already exists.\n"],
   )
   assert.equal((await kafka('topics', '--alter --topic life --partitions 3')).exitCode, 0)
-  await until('three partitions are led', async () => {
+  await until(async () => {
     const { stdout } = await kafka('topics', '--describe --topic life')
     return stdout.split('\tLeader: 1\tReplicas: 1\tIsr: 1\t').length === 4
-  })
+  }, 'not true: three partitions are led')
   const { stdout } = await kafka('topics', '--describe --topic life')
   assert.match(
     stdout,
     /^Topic: life\tTopicId: [\w-]{22}\tPartitionCount: 3\tReplicationFactor: 1\tConfigs: retention\.ms=1000\n/,
   )
   assert.equal((await kafka('topics', '--delete --topic life')).exitCode, 0)
-  await until('the topic is gone', async () => !(await kafka('topics', '--list')).stdout.includes('life\n'))
+  await until(
+    async () => !(await kafka('topics', '--list')).stdout.includes('life\n'),
+    'not true: the topic is gone',
+  )
 })
 
 test('a tool that asks ZooKeeper instead of a broker says so', async () => {
@@ -104,10 +100,12 @@ test('kafka-topics --zookeeper creates a topic', async () => {
   const argv = '--create --replication-factor 1 --partitions 1 --topic zookeeper-logs'.split(' ')
   const created = await runCommand('kafka-topics', ['--zookeeper', zookeeper, ...argv])
   assert.deepEqual(created, { exitCode: 0, stdout: 'Created topic zookeeper-logs.\n', stderr: '' })
-  await until('the partition is led', async () =>
-    (await kafka('topics', '--describe --topic zookeeper-logs')).stdout.includes(
-      '\tPartition: 0\tLeader: 1\t',
-    ),
+  await until(
+    async () =>
+      (await kafka('topics', '--describe --topic zookeeper-logs')).stdout.includes(
+        '\tPartition: 0\tLeader: 1\t',
+      ),
+    'not true: the partition is led',
   )
   const described = await runCommand('kafka-topics', [
     '--zookeeper',
@@ -197,8 +195,8 @@ test('a stream application with members begins anew only if that is forced', asy
   // Its heartbeats tell it that it was removed. It then joins again.
   const reading = member.poll(60_000)
   await until(
-    'the member has joined',
     async () => (await describeGroup(client, 'counter')).state === 'Stable',
+    'not true: the member has joined',
   )
   const refused = await kafka('streams-application-reset', '--application-id counter')
   assert.match(refused.stderr, /^ERROR: Consumer group 'counter' is still active and has following members: /)
@@ -215,10 +213,12 @@ test('topic settings are changed and described', async () => {
     '--alter --topic set --add-config cleanup.policy=[compact,delete],retention.ms=5',
   )
   assert.equal(altered.stdout, 'Completed updating config for topic set.\n')
-  await until('the setting is told', async () =>
-    (await kafka('configs', '--describe --topic set')).stdout.includes(
-      '  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:',
-    ),
+  await until(
+    async () =>
+      (await kafka('configs', '--describe --topic set')).stdout.includes(
+        '  cleanup.policy=compact,delete sensitive=false synonyms={DYNAMIC_TOPIC_CONFIG:',
+      ),
+    'not true: the setting is told',
   )
   assert.equal((await kafka('configs', '--alter --topic set --delete-config retention.ms')).exitCode, 0)
   const wrong = await kafka('configs', '--alter --topic set --add-config nonsense=1')

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { fileURLToPath } from 'node:url'
 import { freeBasePort } from '../../test-support/src/free-ports.ts'
+import { until } from '../../test-support/src/until.ts'
 import { serverMode } from '../src/commands/up/probe.ts'
 import { serverTls } from '../src/commands/up/running-cluster.ts'
 import { readClusterFile } from '../src/local-cluster/cluster-file.ts'
@@ -140,14 +141,13 @@ export class RunningCluster implements AsyncDisposable {
   }
 
   async until(what: string, isSo: () => boolean | Promise<boolean>): Promise<void> {
-    const deadlineMs = performance.now() + patienceMs
-    while (!(await isSo())) {
-      if (performance.now() > deadlineMs) throw new Error(`not in ${patienceMs} ms: ${what}\n${this.#output}`)
+    const probe = async () => {
+      if (await isSo()) return true
       const { exitCode, signalCode } = this.#process!
-      if (exitCode !== null || signalCode !== null)
-        throw new Error(`it ended before: ${what}\n${this.#output}`)
-      await delay(50)
+      if (exitCode === null && signalCode === null) return false
+      throw new Error(`it exited before: ${what}\n${this.#output}`)
     }
+    await until(probe, () => `not in ${patienceMs} ms: ${what}\n${this.#output}`, patienceMs)
   }
 
   #processes() {

@@ -8,8 +8,8 @@ import {
   protectCluster,
   protectedBrokerSettings,
 } from '@vivarium/broker/protected-cluster'
-import { type Property, readJvmFlags } from '@vivarium/platform'
-import { nodeNetwork } from '@vivarium/platform/node'
+import { type Property, readJvmFlags, sleep } from '@vivarium/platform'
+import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { type ClientAccess, readAccess } from '@vivarium/zookeeper-client'
 import { type CoordinatedKind, EmbeddedBroker } from './embedded-broker.ts'
 import { EmbeddedRegistry, registryGroup, schemasTopic } from './embedded-registry.ts'
@@ -193,7 +193,7 @@ export class TestCluster implements AsyncDisposable {
     while (!isSo()) {
       if (performance.now() > deadlineMs)
         throw new Error(`not within ${readyWithinMs / 1000} s: ${what}\n${this.#logs()}`)
-      await new Promise(resolve => setTimeout(resolve, 1))
+      await sleep(nodeClock, 1)
     }
   }
 

@@ -19,6 +19,8 @@ import {
   findCoordinator,
   metadata,
 } from '@vivarium/kafka-protocol'
+import { sleep } from '@vivarium/platform'
+import { nodeClock } from '@vivarium/platform/node'
 import type { CoordinatedKind } from './embedded-broker.ts'
 import { moveLeader } from './leader-moves.ts'
 
@@ -140,7 +142,7 @@ export class KafkaState {
           `group ${group} has not caught up within ${withinMs} ms: ${lags || 'it has no member and has committed nothing'}`,
         )
       }
-      await new Promise(resolve => setTimeout(resolve, pauseMs))
+      await sleep(nodeClock, pauseMs)
     }
   }
 

@@ -1,5 +1,5 @@
 import { FrameDecoder, MalformedBytesError } from '@vivarium/bytes'
-import { background, type Clock } from '@vivarium/platform'
+import { background, type Clock, sleep } from '@vivarium/platform'
 import { FrameHeads } from './frame-heads.ts'
 
 /** A fault to inject into requests. With only a delay, requests are then answered as usual. */
@@ -154,7 +154,7 @@ export class RequestGate {
 
   async #interfere(frame: Buffer, request: SeenRequest, fault: Fault): Promise<void> {
     this.#queue = []
-    if (fault.delayMs !== undefined) await new Promise<void>(done => this.#clock.after(fault.delayMs!, done))
+    if (fault.delayMs !== undefined) await sleep(this.#clock, fault.delayMs)
     if (fault.disconnect) return this.#ends.cut()
     if (fault.loseAnswer && request.isAnswered) {
       await this.#allAnswered()

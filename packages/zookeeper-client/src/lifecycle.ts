@@ -1,4 +1,4 @@
-import type { Address } from '@vivarium/platform'
+import { type Address, backoff } from '@vivarium/platform'
 import { errorCode } from '@vivarium/zookeeper-protocol'
 
 /**
@@ -323,6 +323,6 @@ export class Lifecycle {
 }
 
 function roundPause(rounds: number): { minMs: number; maxMs: number } {
-  const pauseMs = Math.min(maxRoundPauseMs, firstRoundPauseMs * 2 ** (rounds - 1))
+  const pauseMs = backoff({ initialMs: firstRoundPauseMs, maxMs: maxRoundPauseMs }, rounds - 1)
   return { minMs: pauseMs / 2, maxMs: pauseMs * 1.5 }
 }

@@ -1,5 +1,14 @@
 import type { ByteReader } from '@vivarium/bytes'
-import { type Address, type Clock, type Log, type Network, type Random, silentLog } from '@vivarium/platform'
+import {
+  type Address,
+  backoff,
+  type Clock,
+  type Log,
+  type Network,
+  type Random,
+  silentLog,
+  sleep,
+} from '@vivarium/platform'
 import { type Credentials, errorCode, type WatcherEvent, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { parseConnectString, shuffled } from './host-list.ts'
 import type { State } from './lifecycle.ts'
@@ -283,14 +292,15 @@ export abstract class SessionClient implements AsyncDisposable {
    */
   async retry<T>(work: () => Promise<T>, forMs = 60_000): Promise<T> {
     const deadlineMs = this.#clock.monotonicMs() + forMs
-    for (let pauseMs = 50; ; pauseMs = Math.min(pauseMs * 2, 1_000)) {
+    for (let retries = 0; ; retries++) {
+      const pauseMs = backoff({ initialMs: 50, maxMs: 1_000 }, retries)
       try {
         return await work()
       } catch (error) {
         const isOver = this.#isClosed || this.#clock.monotonicMs() + pauseMs > deadlineMs
         if (isOver || !(error instanceof ZooKeeperError) || !this.#canRepeat(error.code)) throw error
       }
-      await new Promise<void>(resolve => this.#clock.after(pauseMs, resolve))
+      await sleep(this.#clock, pauseMs)
     }
   }
 

@@ -1,4 +1,4 @@
-import type { Clock, Log } from '@vivarium/platform'
+import { type Clock, type Log, sleep } from '@vivarium/platform'
 
 const pauseMs = 1_000
 /** The log repeats this often that a name has no address. */
@@ -29,6 +29,6 @@ export async function listenPatiently<T>(
           `${host} has no address yet, so this server cannot listen there (${key}). Waiting until the DNS or /etc/hosts knows the name`,
         )
     }
-    await new Promise<void>(resolve => clock.after(pauseMs, resolve))
+    await sleep(clock, pauseMs)
   }
 }

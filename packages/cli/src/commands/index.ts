@@ -53,10 +53,9 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     registry: entry('Start a schema registry for any cluster.', () => import('./registry.ts')),
     clusters: entry('Give names to clusters, for --cluster.', () => import('./clusters.ts')),
-    completion: entry(
-      'Let the Tab key complete commands, topics, groups, znodes …',
-      () => import('./completion/completion.ts'),
-    ),
+    completion: entry('Let the Tab key complete commands, topics, groups, znodes …', async () => ({
+      run: (await import('./completion/completion.ts')).completion([...commands.keys()]),
+    })),
   },
   'One server, with your own settings': {
     'zookeeper-server-start': entry('Start a coordination server.', () => server('startZooKeeper')),
@@ -209,7 +208,9 @@ export const commands: ReadonlyMap<string, Entry> = new Map(Object.values(groups
 
 /** Called by the scripts of `vivarium completion`. The help leaves it out, because users do not call it. */
 const hidden: Readonly<Record<string, Entry>> = {
-  complete: entry('', () => import('./completion/complete.ts')),
+  complete: entry('', async () => ({
+    run: (await import('./completion/complete.ts')).complete({ commands, findCommand }),
+  })),
 }
 
 /** Finds a command by its name or one of its aliases. */

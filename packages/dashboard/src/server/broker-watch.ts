@@ -1,6 +1,6 @@
 import type { Cluster } from '@vivarium/kafka-client'
 import { apiVersions } from '@vivarium/kafka-protocol'
-import type { Clock } from '@vivarium/platform'
+import { type Clock, sleep } from '@vivarium/platform'
 import { software } from './broker-pings.ts'
 
 /** A broker that takes longer to answer counts as slow. */
@@ -71,6 +71,6 @@ export class BrokerWatch {
   }
 
   #patience(): Promise<null> {
-    return new Promise(resolve => this.#clock.after(slowMs, () => resolve(null)))
+    return sleep(this.#clock, slowMs).then(() => null)
   }
 }

@@ -1,4 +1,5 @@
 import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
+import { sleep } from '@vivarium/platform'
 import type { World } from '@vivarium/simulator'
 import { recoveryMs, type Site } from './site.ts'
 
@@ -60,7 +61,7 @@ export class Process {
   }
 
   pause(ms: number): Promise<void> {
-    return new Promise(resolve => void this.#access.clock.after(ms, resolve))
+    return sleep(this.#access.clock, ms)
   }
 
   hang(): Promise<never> {

@@ -1,5 +1,5 @@
 import { MalformedBytesError } from '@vivarium/bytes'
-import { assert, Fifo, formatAddress, type Quantiles, type Timer } from '@vivarium/platform'
+import { assert, backoff, Fifo, formatAddress, type Quantiles, type Timer } from '@vivarium/platform'
 import { Learner, LearnerError, type Sid, type Work } from '@vivarium/zab'
 import { encode, formatZxid, learnerInfo, packetType, type QuorumPacket } from '@vivarium/zookeeper-protocol'
 import { type Configuration, configurationIn, parseConfiguration } from '../members/configuration.ts'
@@ -229,7 +229,7 @@ export class Following implements Upstream, LogListener {
         return new PeerStream(connection, clock, initLimit * tickMs)
       } catch (error) {
         const nowMs = clock.monotonicMs()
-        const pauseMs = Math.min(connectRetryMs, firstRetryMs * 2 ** (attempt - 1))
+        const pauseMs = backoff({ initialMs: firstRetryMs, maxMs: connectRetryMs }, attempt - 1)
         const text = `Unexpected exception, tries=${attempt}, connecting to ${masters.map(formatAddress).join('|')} (${(error as Error).message})`
         if (pauseMs < connectRetryMs) log.named('Learner').debug(text)
         else log.named('Learner').warn(text)

@@ -2,6 +2,7 @@ import {
   type Address,
   AssertionError,
   background,
+  backoff,
   type Clock,
   type Log,
   type Timer,
@@ -407,7 +408,10 @@ export class QuorumPeer implements Voter {
   async #rest(): Promise<void> {
     const tries = this.#fruitless++
     if (tries < promptTries) return
-    const pauseMs = Math.min(this.#settings.values.tickTime, firstRestMs * 2 ** (tries - promptTries))
+    const pauseMs = backoff(
+      { initialMs: firstRestMs, maxMs: this.#settings.values.tickTime },
+      tries - promptTries,
+    )
     await new Promise<void>(resolve => {
       this.#restTimer = this.#clock.after(pauseMs, resolve)
     })

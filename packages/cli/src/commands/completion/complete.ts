@@ -1,29 +1,36 @@
 import { basename } from 'node:path'
-import type { CommandIo } from '../../io.ts'
+import type { Command } from '../../io.ts'
 import type { Tool } from '../../tool/tool.ts'
-import { commands, findCommand } from '../index.ts'
 import { candidates } from './candidates.ts'
 import { namesOf, zkWords } from './values.ts'
 
+/** The commands to complete. This file is one of them, so it cannot import their list. */
+type Catalog = Pick<typeof import('../index.ts'), 'commands' | 'findCommand'>
+
 /**
- * Prints the completions of a command line, one per line, or `:file` for names of files. The scripts of `vivarium completion`
+ * Returns the command that prints the completions of a command line, one per line, or `:file` for names of files. The scripts of `vivarium completion`
  * call it as `complete <shell> <line>`.
  */
-export async function run([shell, line = '']: string[], io: CommandIo): Promise<number> {
-  const words = line.trimStart().split(/\s+/)
-  const last = words.at(-1)!
-  try {
-    const found = (await wordsFor(words)).filter(word => word.startsWith(last) || word === ':file')
-    // Bash replaces only the part after the last colon or equals sign.
-    const kept = shell === 'bash' ? last.length - (/[^:=]*$/.exec(last)?.[0].length ?? 0) : 0
-    for (const word of found) io.stdout.write(`${word === ':file' ? word : word.slice(kept)}\n`)
-  } catch {
-    // The cluster does not answer, or the line is wrong. Both leave nothing to propose.
+export const complete =
+  (catalog: Catalog): Command =>
+  async ([shell, line = ''], io) => {
+    const words = line.trimStart().split(/\s+/)
+    const last = words.at(-1)!
+    try {
+      const found = (await wordsFor(catalog, words)).filter(word => word.startsWith(last) || word === ':file')
+      // Bash replaces only the part after the last colon or equals sign.
+      const kept = shell === 'bash' ? last.length - (/[^:=]*$/.exec(last)?.[0].length ?? 0) : 0
+      for (const word of found) io.stdout.write(`${word === ':file' ? word : word.slice(kept)}\n`)
+    } catch {
+      // The cluster does not answer, or the line is wrong. Both leave nothing to propose.
+    }
+    return 0
   }
-  return 0
-}
 
-async function wordsFor([program = '', ...rest]: string[]): Promise<string[]> {
+async function wordsFor(
+  { commands, findCommand }: Catalog,
+  [program = '', ...rest]: string[],
+): Promise<string[]> {
   const own = basename(program, '.sh')
   const [name = '', ...words] = own === 'vivarium' ? rest : [own, ...rest]
   if (words.length === 0) return [...commands].flatMap(([command, { aliases }]) => [command, ...aliases])

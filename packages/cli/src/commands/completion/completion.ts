@@ -1,7 +1,6 @@
 import { commandLine } from '../../installation.ts'
 import { UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
-import { commands } from '../index.ts'
 import { scripts } from './scripts.ts'
 
 const spec = {
@@ -17,13 +16,14 @@ const spec = {
   ],
 } as const
 
-/** Prints the completion script for a shell. */
-export const run = tool(spec, async (options, _, out) => {
-  const [shell = ''] = options.words
-  if (!Object.hasOwn(scripts, shell))
-    throw new UsageError(`Name your shell: ${Object.keys(scripts).join(', ')}`)
-  const apache = [...commands.keys()].filter(name => /^(kafka-|zk[A-Z])/.test(name)).map(name => `${name}.sh`)
-  const script = scripts[shell]!(commandLine, ['vivarium', ...apache, 'zkCli.sh'])
-  out.result({ shell, script }, script)
-  return 0
-})
+/** Returns the command that prints the completion script for a shell. */
+export const completion = (commands: readonly string[]) =>
+  tool(spec, async (options, _, out) => {
+    const [shell = ''] = options.words
+    if (!Object.hasOwn(scripts, shell))
+      throw new UsageError(`Name your shell: ${Object.keys(scripts).join(', ')}`)
+    const apache = commands.filter(name => /^(kafka-|zk[A-Z])/.test(name)).map(name => `${name}.sh`)
+    const script = scripts[shell]!(commandLine, ['vivarium', ...apache, 'zkCli.sh'])
+    out.result({ shell, script }, script)
+    return 0
+  })

@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { backoff } from '@vivarium/platform'
 import { serverArguments } from '../../programs.ts'
 import type { PlannedProcess } from './plan/planned.ts'
 import { type StopOptions, type Stopped, stopProcess } from './stopping.ts'
@@ -159,5 +160,5 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
 
 /** Each crash in a row doubles the pause, up to half a minute or, if that is longer, the first pause. */
 export function restartDelay(firstMs: number, crashesBefore: number): number {
-  return Math.min(firstMs * 2 ** crashesBefore, Math.max(firstMs, longestDelayMs))
+  return backoff({ initialMs: firstMs, maxMs: Math.max(firstMs, longestDelayMs) }, crashesBefore)
 }

@@ -1,6 +1,6 @@
 import { Admin, type Cluster, type OngoingReassignment, type TopicInfo } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
-import { background, type Clock } from '@vivarium/platform'
+import { background, type Clock, sleep } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../broker-pings.ts'
 import { RequestError } from '../http.ts'
@@ -113,7 +113,7 @@ export class Moves {
     this.#isWatching = true
     const watch = async () => {
       try {
-        do await new Promise<void>(resolve => this.#clock.after(watchEveryMs, resolve))
+        do await sleep(this.#clock, watchEveryMs)
         while (!this.#isClosed && (await this.#admin.listPartitionReassignments()).length > 0)
         if (!this.#isClosed) await clearLimit(this.#cluster)
       } finally {
