@@ -302,7 +302,7 @@ test('an open page shows the alert about a killed leader, its advice and its end
   const { page, problems } = await open('alerts')
   await page.evaluate('globalThis.isFirstLoad = true')
   cluster.kill((await cluster.leader())!)
-  await shows(page, /server-\d leads now; before it was server-\d/)
+  await shows(page, /ZooKeeper leader changed from server-\d to server-\d/)
   await shows(page, 'The log of the former leader shows the reason')
   await cluster.until('the title counts it', async () => /^\(\d\) /.test(await page.title()))
   await keepPicture(page, 'firing')
