@@ -137,7 +137,7 @@ async function command(): Promise<void> {
     if ('error' in report) {
       total.failures++
       console.log(
-        `SEED=${report.seed} npm test -- packages/${systems[system]}/test/simulation/simulation.test.ts`,
+        `SEED=${report.seed} npm test -- packages/${systems[system]}/test/simulation/simulation.slow.test.ts`,
       )
       console.error(report.error)
     } else {

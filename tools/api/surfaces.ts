@@ -69,7 +69,12 @@ function routes(): string[] {
   const list = (prefix: string, app: { routes: { method: string; path: string }[] }) =>
     app.routes
       .filter(({ method }) => method !== 'ALL')
-      .flatMap(route => (route.path.endsWith('?') ? [route.path.slice(0, -1), route.path.replace(/\/[^/]*$/, '')] : [route.path]).map(path => ({ ...route, path })))
+      .flatMap(route =>
+        (route.path.endsWith('?')
+          ? [route.path.slice(0, -1), route.path.replace(/\/[^/]*$/, '')]
+          : [route.path]
+        ).map(path => ({ ...route, path })),
+      )
       // The name of a parameter is not visible to clients.
       .map(({ method, path }) => `${prefix}${path.replace(/:\w+/g, '*')} ${method}`)
   return [

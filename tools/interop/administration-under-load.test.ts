@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { shortLived } from '../../packages/test-support/src/java.ts'
-import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
 import { BrokerProcess, until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
@@ -53,7 +53,7 @@ class Story implements AsyncDisposable {
 
   static async begin(kind: 'ours' | 'apache'): Promise<Story> {
     await using parts = new AsyncDisposableStack()
-    const { zooKeeperConnect } = parts.use(await TestCluster.start(0))
+    const { zooKeeperConnect } = parts.use(await InspectableCluster.start(0))
     const brokers: BrokerProcess[] = []
     for (const id of [0, 1, 2])
       brokers.push(parts.use(await BrokerProcess.configure(id, zooKeeperConnect, settings)))

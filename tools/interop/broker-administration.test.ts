@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { until } from '../../packages/test-support/src/until.ts'
 import { without } from './peers.ts'
 import { java, linesOf } from './programs.ts'
@@ -18,7 +18,7 @@ async function tool(name: string, ...args: string[]): Promise<string> {
 test('kafka-reassign-partitions --throttle moves a partition, and --verify lifts the throttle', {
   skip,
 }, async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await cluster.createTopic('orders', 0)
   const plan = join(cluster.folder, 'plan.json')
   const partitions = [{ topic: 'orders', partition: 0, replicas: [1] }]
@@ -49,7 +49,7 @@ test('kafka-reassign-partitions --throttle moves a partition, and --verify lifts
 })
 
 test('kafka-configs changes one broker, all brokers and log levels', { skip }, async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const configs = (...args: string[]) =>
     tool('kafka.admin.ConfigCommand', '--bootstrap-server', cluster.bootstrap.join(','), ...args)
   const one = ['--entity-type', 'brokers', '--entity-name', '0']

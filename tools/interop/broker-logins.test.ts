@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Cluster, readTopics } from '@vivarium/kafka-client'
 import { makeCertificate } from '@vivarium/platform/certificates'
+import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../packages/test-support/src/oauth-provider.ts'
-import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
 import {
   type Door,
   javaLogin,
@@ -30,7 +30,7 @@ const forBroker = { name: 'broker', hosts: ['127.0.0.1'], authority }
 const skip = without('apache-3.9')
 const { clients, runTool, stop } = startClients()
 let folder: string
-let cluster: TestCluster
+let cluster: InspectableCluster
 let provider: OAuthProvider
 let foreignProvider: OAuthProvider
 
@@ -46,7 +46,7 @@ before(async () => {
   await store('foreign.pem', foreign.certificate)
   provider = await OAuthProvider.start({ app: 'right' })
   foreignProvider = await OAuthProvider.start({ app: 'wrong' })
-  cluster = await TestCluster.start(1, [
+  cluster = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,LOGIN://127.0.0.1:0,EXPIRED://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_SSL,EXPIRED:SASL_SSL',
     'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,SCRAM-SHA-512,OAUTHBEARER',

@@ -1,5 +1,5 @@
 // `npm run interop`: downloads Apache's servers and tools, and clients in other languages, and tests this clone against them.
-// `npm run interop -- clients znodes` runs only `clients.test.ts` and `znodes.test.ts`. `--lag` works as in `npm test`.
+// `npm run interop -- clients znodes` runs only `clients.core.test.ts` and `znodes.core.test.ts`. `--lag` works as in `npm test`.
 // `--core` runs only the scenarios named `*.core.test.ts`. `--download` runs no tests.
 import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'

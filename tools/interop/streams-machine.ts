@@ -4,7 +4,7 @@ import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { app, type QueryOptions, text, topic } from '@vivarium/streams'
-import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { until } from '../../packages/test-support/src/until.ts'
 
 const bootstrapServers = '10.9.0.1:9092'
@@ -50,7 +50,7 @@ if (process.send !== undefined) {
   await once(second, 'message')
   ip(`link add first type veth peer name second netns ${second.pid}`)
   plugIn('first', '10.9.0.1')
-  const servers = await TestCluster.start(1, [`listeners=PLAINTEXT://${bootstrapServers}`])
+  const servers = await InspectableCluster.start(1, [`listeners=PLAINTEXT://${bootstrapServers}`])
   const cluster = new Cluster({ bootstrapServers })
   await new Admin(cluster).createTopics([{ name: 'prices', partitions: 2 }])
   await new Producer(cluster).send(

@@ -1,6 +1,6 @@
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
-import type { TestCluster } from '../../test-support/src/test-cluster.ts'
+import type { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 /** The registration of an Apache Kafka 3.9 broker. */
 const apacheBroker = JSON.stringify({
@@ -15,7 +15,7 @@ const apacheBroker = JSON.stringify({
 })
 
 /** Lets the brokers believe that one of Apache's has joined them. It leaves when the returned session is closed. */
-export async function registerApacheBroker(cluster: TestCluster): Promise<ZooKeeper> {
+export async function registerApacheBroker(cluster: InspectableCluster): Promise<ZooKeeper> {
   const session = new ZooKeeper({
     connect: `${cluster.zooKeeperConnect}/kafka`,
     sessionTimeoutMs: 30_000,

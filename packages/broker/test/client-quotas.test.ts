@@ -11,16 +11,16 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import { candidates, entityPath } from '../src/security/quotas/quota-entities.ts'
 import { RateLimit } from '../src/security/quotas/rate-limit.ts'
 
 const options = { timeoutMs: 20_000 }
-let cluster: TestCluster
+let cluster: InspectableCluster
 
 before(async () => {
-  cluster = await TestCluster.start(1, ['quota.window.num=2', 'controller.quota.window.num=1'])
+  cluster = await InspectableCluster.start(1, ['quota.window.num=2', 'controller.quota.window.num=1'])
   await cluster.createTopic('orders')
 })
 
@@ -164,7 +164,7 @@ test('use within the window causes no delay, but use beyond it does', () => {
 })
 
 test('a client that uses the broker for too long waits for one window of its quota at most', async () => {
-  await using other = await TestCluster.start(1, ['quota.window.size.seconds=3'])
+  await using other = await InspectableCluster.start(1, ['quota.window.size.seconds=3'])
   const ops = [{ key: 'request_percentage', value: 0.000001, remove: false }]
   const body = { entries: [{ entity: clientId('busy'), ops }], validateOnly: false }
   await other.client.requestTo(other.address(0), alterClientQuotas, 1, body, options)

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { test } from 'node:test'
 import { apiVersions } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { commonLevels } from '../src/metadata/cluster-features.ts'
 import { registerApacheBroker } from './apache-broker.ts'
@@ -28,7 +28,7 @@ test('a feature is in force at the highest level that all brokers support', () =
 })
 
 test('features are on until a broker of Apache’s joins, whose versions are then supported, and again after it has left', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   const ask = async (id: number) => {
     const { apiKeys, finalizedFeatures, supportedFeatures, finalizedFeaturesEpoch } =
       await cluster.client.requestTo(

@@ -13,7 +13,7 @@ import {
   offsetCommitValue,
   offsetFetch,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { replayAll } from '../src/coordination/coordinator-runtime.ts'
 import { CommittedOffsets } from '../src/groups/committed-offsets.ts'
@@ -25,8 +25,8 @@ import type { LiveShareGroup } from '../src/groups/share/membership/live-share-g
 const timeoutMs = 15_000
 
 /** Starts a broker with the topic `orders` and the consumer group `readers`. */
-async function clusterWithGroup(): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1, ['offsets.topic.num.partitions=1'])
+async function clusterWithGroup(): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1, ['offsets.topic.num.partitions=1'])
   await createOrders(cluster)
   await until(
     async () => (await hasCoordinator(cluster)) && (await committed(cluster, 'readers')) === -1,
@@ -35,13 +35,13 @@ async function clusterWithGroup(): Promise<TestCluster> {
   return cluster
 }
 
-async function hasCoordinator(cluster: TestCluster): Promise<boolean> {
+async function hasCoordinator(cluster: InspectableCluster): Promise<boolean> {
   const request = { key: 'readers', keyType: 0 }
   const found = await cluster.client.requestTo(cluster.address(0), findCoordinator, 2, request, { timeoutMs })
   return found.errorCode === errorCode.NONE
 }
 
-async function createOrders(cluster: TestCluster): Promise<void> {
+async function createOrders(cluster: InspectableCluster): Promise<void> {
   const assignments = [{ partitionIndex: 0, brokerIds: [0] }]
   const topic = { name: 'orders', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
   const request = { topics: [topic], timeoutMs }
@@ -57,7 +57,7 @@ async function createOrders(cluster: TestCluster): Promise<void> {
   )
 }
 
-async function commit(cluster: TestCluster, groupId: string, committedOffset: number): Promise<void> {
+async function commit(cluster: InspectableCluster, groupId: string, committedOffset: number): Promise<void> {
   const partitions = [{ partitionIndex: 0, committedOffset, committedMetadata: null }]
   const { topics } = await cluster.client.requestTo(
     cluster.address(0),
@@ -70,7 +70,7 @@ async function commit(cluster: TestCluster, groupId: string, committedOffset: nu
 }
 
 /** The committed offset; −1 if there is none, null while the group has no coordinator. */
-async function committed(cluster: TestCluster, groupId: string): Promise<number | null> {
+async function committed(cluster: InspectableCluster, groupId: string): Promise<number | null> {
   const topics = [{ name: 'orders', partitionIndexes: [0] }]
   const answer = await cluster.client.requestTo(
     cluster.address(0),
@@ -82,7 +82,7 @@ async function committed(cluster: TestCluster, groupId: string): Promise<number 
   return answer.errorCode === errorCode.NONE ? answer.topics[0]!.partitions[0]!.committedOffset : null
 }
 
-async function restart(cluster: TestCluster): Promise<void> {
+async function restart(cluster: InspectableCluster): Promise<void> {
   await cluster.stopBroker(0)
   await cluster.startBroker(0)
   await until(
@@ -109,7 +109,7 @@ test('deleting a topic deletes its committed offsets, so a new topic of that nam
 
 test('offsets are compressed, and acknowledged by one broker alone, if the settings ask for it', async () => {
   const zstd = 4
-  await using cluster = await TestCluster.start(2, [
+  await using cluster = await InspectableCluster.start(2, [
     'offsets.topic.num.partitions=1',
     'offsets.topic.replication.factor=2',
     'min.insync.replicas=2',

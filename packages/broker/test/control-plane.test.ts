@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { buildBatch, createTopics, encodeRequest, errorCode, produce } from '@vivarium/kafka-protocol'
 import { ConfigError } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { checkSettings } from '../src/settings.ts'
 
@@ -11,7 +11,7 @@ const timeoutMs = 15_000
 
 test('the controller has its own listener and login, and clients cannot delay its requests', async () => {
   const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
-  await using cluster = await TestCluster.start(2, [
+  await using cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,CONTROLLER:SASL_PLAINTEXT',
     'control.plane.listener.name=CONTROLLER',

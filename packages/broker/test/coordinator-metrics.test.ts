@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { offsetDelete } from '@vivarium/kafka-protocol'
 import { Cluster, commitOffsets, GroupConsumer, TransactionalProducer } from '../../kafka-client/src/index.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { RecentTimes } from '../src/metrics/recent-times.ts'
 import { Member, settle, start, timeoutMs } from './group-members.ts'
@@ -68,7 +68,7 @@ test('load times include only partitions that a coordinator has loaded recently'
 })
 
 test('transactions are counted while they delay consumers, and while they cannot be completed', async () => {
-  await using servers = await TestCluster.start(3, [
+  await using servers = await InspectableCluster.start(3, [
     'transaction.state.log.num.partitions=1',
     'transaction.state.log.replication.factor=2',
     'transaction.state.log.min.isr=2',

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 test('a second broker on the same log.dirs stops with an error before it reads them, and the first is not disturbed', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const first = cluster.brokers.get(0)!
   await assert.rejects(cluster.startBroker(0), {
     name: 'ConfigError',

@@ -12,7 +12,7 @@ import {
   errorCode,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
@@ -83,7 +83,7 @@ function batch(): Buffer {
 }
 
 test('every API answers in every version that the broker announces', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const address = cluster.address(0)
   await cluster.client.requestTo(
     address,
@@ -133,7 +133,7 @@ test('every API answers in every version that the broker announces', async () =>
 })
 
 test('ApiVersions in an unknown version is answered with the supported versions', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const { host, port } = cluster.address(0)
   const socket = connect(port, host)
   const header = Buffer.alloc(4 + 2 + 2 + 4 + 2)
@@ -150,7 +150,7 @@ test('ApiVersions in an unknown version is answered with the supported versions'
 })
 
 test('malformed bytes close their own connection and no other', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const { host, port } = cluster.address(0)
   await cluster.client.requestTo({ host, port }, apiVersions, 0, {}, { timeoutMs })
   const cases = [

@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Consumer, MessagesStreamModes } from '@platformatic/kafka'
 import { buildBatch, createTopics, electLeaders, errorCode, fetch, produce } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
 
 /** `replicas`: the first one is the preferred leader. */
-async function createTopic(cluster: TestCluster, name: string, replicas: number[]): Promise<void> {
+async function createTopic(cluster: InspectableCluster, name: string, replicas: number[]): Promise<void> {
   const { controllerId } = cluster.brokers.get(0)!.metadata
   const assignments = [{ partitionIndex: 0, brokerIds: replicas }]
   const topic = { name, numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
@@ -24,7 +24,7 @@ async function createTopic(cluster: TestCluster, name: string, replicas: number[
   await leaderIs(cluster, name, replicas[0]!)
 }
 
-async function leaderIs(cluster: TestCluster, topic: string, leader: number): Promise<void> {
+async function leaderIs(cluster: InspectableCluster, topic: string, leader: number): Promise<void> {
   await until(
     () =>
       [...cluster.brokers.values()].every(({ metadata, replicas }) => {
@@ -35,7 +35,12 @@ async function leaderIs(cluster: TestCluster, topic: string, leader: number): Pr
   )
 }
 
-async function send(cluster: TestCluster, leader: number, topic: string, value: string): Promise<void> {
+async function send(
+  cluster: InspectableCluster,
+  leader: number,
+  topic: string,
+  value: string,
+): Promise<void> {
   const records = buildBatch({ records: [{ key: null, value: Buffer.from(value), timestampMs: 1_000 }] })
   const topicData = [{ name: topic, partitionData: [{ index: 0, records }] }]
   const { responses } = await cluster.client.requestTo(
@@ -49,7 +54,7 @@ async function send(cluster: TestCluster, leader: number, topic: string, value: 
 }
 
 async function fetched(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   broker: number,
   options: { topic: string; offset: number; version: number; rackId?: string; maxWaitMs?: number },
 ) {
@@ -63,7 +68,7 @@ async function fetched(
 }
 
 test('a consumer of two topics continues when the leader of one moves to another broker', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'stays', [0, 1])
   await createTopic(cluster, 'moves', [1, 0])
   await cluster.stopBroker(1)
@@ -116,7 +121,7 @@ test('a consumer of two topics continues when the leader of one moves to another
 })
 
 test('since Fetch 11, consumers can read from followers, up to the follower’s high watermark', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'orders', [0, 1])
   await send(cluster, 0, 'orders', 'a')
   const options = { topic: 'orders', offset: 0, version: 11 }
@@ -138,7 +143,7 @@ test('since Fetch 11, consumers can read from followers, up to the follower’s 
 
 test('a leader sends consumers to the follower in their rack', async () => {
   const selector = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
-  await using cluster = await TestCluster.start(1, [selector])
+  await using cluster = await InspectableCluster.start(1, [selector])
   await cluster.startBroker(1, ['broker.rack=east'])
   await createTopic(cluster, 'orders', [0, 1])
   await send(cluster, 0, 'orders', 'a')

@@ -8,20 +8,24 @@ import {
   findCoordinator,
   offsetCommit,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 export const timeoutMs = 15_000
 
 /** Starts a broker that coordinates groups, with the topic `orders` of four partitions. */
-export async function start(settings: readonly string[] = []): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1, ['offsets.topic.num.partitions=1', ...settings])
+export async function start(settings: readonly string[] = []): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1, ['offsets.topic.num.partitions=1', ...settings])
   await createTopic(cluster, 'orders', 4)
   await coordinated(cluster)
   return cluster
 }
 
-export async function createTopic(cluster: TestCluster, name: string, numPartitions: number): Promise<void> {
+export async function createTopic(
+  cluster: InspectableCluster,
+  name: string,
+  numPartitions: number,
+): Promise<void> {
   const topics = [{ name, numPartitions, replicationFactor: 1, assignments: [], configs: [] }]
   await cluster.client.requestTo(cluster.address(0), createTopics, 5, { topics, timeoutMs }, { timeoutMs })
   await until(
@@ -30,7 +34,7 @@ export async function createTopic(cluster: TestCluster, name: string, numPartiti
   )
 }
 
-export async function coordinated(cluster: TestCluster): Promise<void> {
+export async function coordinated(cluster: InspectableCluster): Promise<void> {
   const request = { key: 'readers', keyType: 0 }
   await until(
     async () => {
@@ -55,7 +59,7 @@ const subscription: Fields = {
 
 /** A consumer that sends heartbeats when the test says so. */
 export class Member {
-  readonly #cluster: TestCluster
+  readonly #cluster: InspectableCluster
   readonly id: string
   epoch = 0
   partitions: number[] = []
@@ -63,7 +67,7 @@ export class Member {
   heartbeatMs = 0
   readonly #fields: Fields
 
-  constructor(cluster: TestCluster, id: string, fields: Fields = {}) {
+  constructor(cluster: InspectableCluster, id: string, fields: Fields = {}) {
     this.#cluster = cluster
     this.id = id
     this.#fields = fields
@@ -114,7 +118,7 @@ export class Member {
 }
 
 /** Lets the members send heartbeats in turn until the group is stable. */
-export async function settle(cluster: TestCluster, ...members: Member[]): Promise<void> {
+export async function settle(cluster: InspectableCluster, ...members: Member[]): Promise<void> {
   await until(
     async () => {
       for (const member of members) assert.equal(await member.beat(), errorCode.NONE, member.id)
@@ -124,7 +128,7 @@ export async function settle(cluster: TestCluster, ...members: Member[]): Promis
   )
 }
 
-export async function describe(cluster: TestCluster) {
+export async function describe(cluster: InspectableCluster) {
   const request = { groupIds: ['readers'], includeAuthorizedOperations: false }
   const answer = await cluster.client.requestTo(cluster.address(0), consumerGroupDescribe, 1, request, {
     timeoutMs,

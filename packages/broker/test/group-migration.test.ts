@@ -13,19 +13,19 @@ import {
   listGroups,
   syncGroup,
 } from '@vivarium/kafka-protocol'
-import type { TestCluster } from '../../test-support/src/test-cluster.ts'
+import type { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { all, Member, start, timeoutMs } from './group-members.ts'
 
 /** A consumer with the classic protocol. It gives up its partitions before it joins again. */
 class ClassicMember {
-  readonly #cluster: TestCluster
+  readonly #cluster: InspectableCluster
   readonly #sessionTimeoutMs: number
   id = ''
   generation = -1
   partitions: number[] = []
 
-  constructor(cluster: TestCluster, sessionTimeoutMs = 10_000) {
+  constructor(cluster: InspectableCluster, sessionTimeoutMs = 10_000) {
     this.#cluster = cluster
     this.#sessionTimeoutMs = sessionTimeoutMs
   }
@@ -103,13 +103,13 @@ class ClassicMember {
   }
 }
 
-async function typeOf(cluster: TestCluster): Promise<string> {
+async function typeOf(cluster: InspectableCluster): Promise<string> {
   const { groups } = await cluster.client.requestTo(cluster.address(0), listGroups, 5, {}, { timeoutMs })
   return groups[0]!.groupType
 }
 
 /** Lets the members send heartbeats in turn until each partition has one owner, and each member has some. */
-async function share(cluster: TestCluster, ...members: (Member | ClassicMember)[]): Promise<void> {
+async function share(cluster: InspectableCluster, ...members: (Member | ClassicMember)[]): Promise<void> {
   await until(
     async () => {
       for (const member of members) await member.beat()

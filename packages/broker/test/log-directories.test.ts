@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { alterReplicaLogDirs, buildBatch, describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
 
 test('a replica moves to the log directory that a client names, with all its records', async () => {
-  await using cluster = await TestCluster.start(0)
+  await using cluster = await InspectableCluster.start(0)
   const [first, second] = [join(cluster.folder, 'first'), join(cluster.folder, 'second')]
   const broker = await cluster.startBroker(0, [`log.dirs=${first},${second}`])
   await cluster.createTopic('t')

@@ -3,12 +3,12 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, Producer } from '../../kafka-client/src/index.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
 test('syncs of logs are counted, and partitions that cannot be compacted', async () => {
-  await using servers = await TestCluster.start(1, [
+  await using servers = await InspectableCluster.start(1, [
     'log.cleanup.policy=compact',
     'log.cleaner.backoff.ms=50',
     'log.cleaner.min.cleanable.ratio=0',
@@ -40,7 +40,7 @@ test('syncs of logs are counted, and partitions that cannot be compacted', async
 })
 
 test('a log that nobody compacts is wholly dirty', async () => {
-  await using servers = await TestCluster.start(1, [
+  await using servers = await InspectableCluster.start(1, [
     'log.cleanup.policy=compact',
     'log.cleaner.enable=false',
     'log.flush.interval.messages=1',

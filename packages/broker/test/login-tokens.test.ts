@@ -11,18 +11,18 @@ import {
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { generateKeyPair, UnsecuredJWT } from 'jose'
 import { Kafka, logLevel } from 'kafkajs'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import { securedNetwork } from '../src/security/outgoing.ts'
 
 const options = { timeoutMs: 10_000 }
-let cluster: TestCluster
+let cluster: InspectableCluster
 let provider: OAuthProvider
 
 before(async () => {
   provider = await OAuthProvider.start()
-  cluster = await TestCluster.start(1, [
+  cluster = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,LOGIN://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms=PLAIN,SCRAM-SHA-256,OAUTHBEARER',

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { buildBatch, describeLogDirs, errorCode, fetch, metadata, produce } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { KafkaBroker } from '../src/index.ts'
 import { dashboardSeries, missingSeries } from './apache-dashboards.ts'
@@ -10,11 +10,11 @@ import { measured, metricOf } from './measured.ts'
 // One broker that has served a producer and a consumer, measured as Prometheus does it.
 
 const timeoutMs = 15_000
-let cluster: TestCluster
+let cluster: InspectableCluster
 let broker: KafkaBroker
 
 before(async () => {
-  cluster = await TestCluster.start(1)
+  cluster = await InspectableCluster.start(1)
   broker = cluster.brokers.get(0)!
   await cluster.createTopic('orders')
   await send('orders')

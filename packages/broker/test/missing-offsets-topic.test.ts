@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorCode, findCoordinator } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 test('a broker names the setting that keeps consumer groups waiting', async () => {
-  await using cluster = await TestCluster.start(1, ['offsets.topic.replication.factor=3'])
+  await using cluster = await InspectableCluster.start(1, ['offsets.topic.replication.factor=3'])
   const request = { key: 'readers', keyType: 0, coordinatorKeys: [] }
   const answer = await cluster.client.requestTo(cluster.address(0), findCoordinator, 3, request, {
     timeoutMs: 10_000,

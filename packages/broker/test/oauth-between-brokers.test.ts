@@ -2,18 +2,18 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createTopics, oauthTokens } from '@vivarium/kafka-protocol'
 import { Cluster, Producer } from '../../kafka-client/src/index.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
-let cluster: TestCluster
+let cluster: InspectableCluster
 let provider: OAuthProvider
 
 before(async () => {
   provider = await OAuthProvider.start({ broker: 'b', app: 'a', 'my app': 'a:b+c/d%' })
   provider.lifetimeSeconds = 2
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required'
-  cluster = await TestCluster.start(2, [
+  cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:SASL_PLAINTEXT',
     'inter.broker.listener.name=INTERNAL',

@@ -12,14 +12,14 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { damagedBatches, damagedMessages, rawMessage } from '../../test-support/src/damaged-batches.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
 const topic = 'old'
 
-async function clusterWithRecords(values: string[]): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1)
+async function clusterWithRecords(values: string[]): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1)
   const address = cluster.address(0)
   const topics = [{ name: topic, numPartitions: 1, replicationFactor: 1, assignments: [], configs: [] }]
   await cluster.client.requestTo(address, createTopics, 5, { topics, timeoutMs }, { timeoutMs })
@@ -35,7 +35,7 @@ async function clusterWithRecords(values: string[]): Promise<TestCluster> {
   return cluster
 }
 
-async function fetched(cluster: TestCluster, version: number, fetchOffset: number) {
+async function fetched(cluster: InspectableCluster, version: number, fetchOffset: number) {
   const partitions = [{ partition: 0, fetchOffset, partitionMaxBytes: 100_000 }]
   const { responses } = await cluster.client.requestTo(
     cluster.address(0),

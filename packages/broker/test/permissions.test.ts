@@ -16,7 +16,7 @@ import {
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import { handlers } from '../src/handlers/index.ts'
@@ -27,12 +27,12 @@ import { securedNetwork } from '../src/security/outgoing.ts'
 // These tests are derived from the permissions that handlers declare: every request is sent by users with and without them.
 
 const timeoutMs = 10_000
-let cluster: TestCluster
+let cluster: InspectableCluster
 const clients = new Map<string, BrokerChannels>()
 
 before(async () => {
   const users = ['stranger', 'member'].map(name => `user_${name}="x"`).join(' ')
-  cluster = await TestCluster.start(1, [
+  cluster = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,LOGIN://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,LOGIN:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms=PLAIN',

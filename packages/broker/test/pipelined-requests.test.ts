@@ -13,7 +13,7 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 10_000
@@ -22,8 +22,8 @@ const topic = 'orders'
 async function clusterWithTopic(
   brokers: number,
   configs: { name: string; value: string }[] = [],
-): Promise<TestCluster> {
-  const cluster = await TestCluster.start(brokers)
+): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(brokers)
   const topics = [{ name: topic, numPartitions: 1, replicationFactor: brokers, assignments: [], configs }]
   await cluster.client.requestTo(cluster.address(0), createTopics, 5, { topics, timeoutMs }, { timeoutMs })
   await until(
@@ -33,7 +33,7 @@ async function clusterWithTopic(
   return cluster
 }
 
-function leaderOf(cluster: TestCluster): number | undefined {
+function leaderOf(cluster: InspectableCluster): number | undefined {
   const leads = (id: number) => cluster.brokers.get(id)!.replicas.partition(topic, 0)?.isLeader === true
   return [...cluster.brokers.keys()].find(leads)
 }
@@ -56,7 +56,7 @@ function production(acks: number, keys: (string | null)[] = [null]): Sent {
 }
 
 /** Sends all requests at once on one connection. Returns the responses in the order in which they come. */
-async function sendTogether(cluster: TestCluster, requests: readonly Sent[], count: number) {
+async function sendTogether(cluster: InspectableCluster, requests: readonly Sent[], count: number) {
   const connection = await nodeNetwork.connect(cluster.address(leaderOf(cluster)!), { timeoutMs })
   const decoder = new FrameDecoder(1_000_000)
   const frames: Buffer[] = []

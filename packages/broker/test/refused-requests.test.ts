@@ -16,7 +16,7 @@ import {
   produce,
   syncGroup,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 // tools/interop/same-broker-answers.test.ts compares many more requests with Apache's broker.
@@ -100,7 +100,7 @@ const cases: readonly (readonly [
 ]
 
 test('requests with a mistake get the same errors as from Apache’s brokers', async () => {
-  await using cluster = await TestCluster.start(1, [
+  await using cluster = await InspectableCluster.start(1, [
     'transaction.state.log.num.partitions=1',
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',

@@ -6,7 +6,7 @@ import { createInterface } from 'node:readline'
 import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../test-support/src/free-ports.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 
@@ -53,7 +53,7 @@ class BrokerProcess implements AsyncDisposable {
 }
 
 test('a killed broker can register again at once, even if its old session would last ten more minutes', async () => {
-  await using cluster = await TestCluster.start(0)
+  await using cluster = await InspectableCluster.start(0)
   const settings = await cluster.writeSettings(7, [
     `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`,
     'zookeeper.session.timeout.ms=600000',
@@ -68,7 +68,7 @@ test('a killed broker can register again at once, even if its old session would 
 })
 
 test('a broker started on a copy of another’s log directory does not end the other’s session', async () => {
-  await using cluster = await TestCluster.start(0)
+  await using cluster = await InspectableCluster.start(0)
   const start = async (logDirectory: string) =>
     new BrokerProcess(
       await cluster.writeSettings(7, [

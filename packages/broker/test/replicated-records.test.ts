@@ -11,13 +11,13 @@ import {
   fetch,
   produce,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
 
 async function createTopic(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   name: string,
   replicationFactor: number,
   minIsr: number,
@@ -55,7 +55,7 @@ function leaderOf(
   return broker.metadata.partition(topic, 0)?.leader
 }
 
-async function send(cluster: TestCluster, leader: number, topic: string, values: string[], acks = -1) {
+async function send(cluster: InspectableCluster, leader: number, topic: string, values: string[], acks = -1) {
   const records = values.map(value => ({
     key: null,
     value: Buffer.from(value),
@@ -79,7 +79,7 @@ async function send(cluster: TestCluster, leader: number, topic: string, values:
   return response.responses[0]!.partitionResponses[0]!
 }
 
-async function readAll(cluster: TestCluster, leader: number, topic: string): Promise<string[]> {
+async function readAll(cluster: InspectableCluster, leader: number, topic: string): Promise<string[]> {
   const values: string[] = []
   for (let offset = 0; ; ) {
     const response = await cluster.client.requestTo(
@@ -108,7 +108,7 @@ async function readAll(cluster: TestCluster, leader: number, topic: string): Pro
 }
 
 test('records written with acks=all survive the leader’s death, and the old leader returns as follower', async () => {
-  await using cluster = await TestCluster.start(3, ['replica.lag.time.max.ms=4000'])
+  await using cluster = await InspectableCluster.start(3, ['replica.lag.time.max.ms=4000'])
   await createTopic(cluster, 'orders', 3, 2)
   const any = () => [...cluster.brokers.values()][0]!
   const first = leaderOf(any(), 'orders')!
@@ -141,7 +141,7 @@ test('records written with acks=all survive the leader’s death, and the old le
 })
 
 test('a write is refused, and nothing stored, if fewer than min.insync.replicas are in sync', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'strict', 2, 2)
   const leader = leaderOf(cluster.brokers.get(0)!, 'strict')!
   assert.equal((await send(cluster, leader, 'strict', ['kept'])).errorCode, errorCode.NONE)
@@ -156,7 +156,7 @@ test('a write is refused, and nothing stored, if fewer than min.insync.replicas 
 })
 
 test('a broker stops cleanly while the ensemble is down, and has its records when both are back', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'kept', 2, 1)
   const leader = leaderOf(cluster.brokers.get(0)!, 'kept')!
   assert.equal((await send(cluster, leader, 'kept', ['x'])).errorCode, errorCode.NONE)
@@ -180,7 +180,7 @@ test('a broker stops cleanly while the ensemble is down, and has its records whe
 })
 
 test('a restarted broker has its records at the same offsets', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   await createTopic(cluster, 'alone', 1, 1)
   const { baseOffset } = await send(cluster, 0, 'alone', ['x', 'y'])
   assert.equal(baseOffset, 0)
@@ -195,7 +195,7 @@ test('a restarted broker has its records at the same offsets', async () => {
 })
 
 test('after a deletion of records is acknowledged, kill -9 does not restore them on any replica', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'orders', 2, 2)
   const leader = leaderOf(cluster.brokers.get(0)!, 'orders')!
   for (const value of ['a', 'b', 'c', 'd']) await send(cluster, leader, 'orders', [value])

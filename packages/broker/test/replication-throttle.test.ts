@@ -7,14 +7,14 @@ import {
   incrementalAlterConfigs,
   produce,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
 const timeoutMs = 15_000
 const [topicType, brokerType] = [2, 4]
 
-async function set(cluster: TestCluster, resourceType: number, resourceName: string, config: object) {
+async function set(cluster: InspectableCluster, resourceType: number, resourceName: string, config: object) {
   const configs = Object.entries(config).map(([name, value]) => ({ name, configOperation: 0, value }))
   const request = { resources: [{ resourceType, resourceName, configs }], validateOnly: false }
   const to = cluster.address(resourceType === brokerType ? Number(resourceName) : 0)
@@ -24,7 +24,7 @@ async function set(cluster: TestCluster, resourceType: number, resourceName: str
 
 const [leader, follower] = [0, 1]
 
-async function fill(cluster: TestCluster, name: string): Promise<void> {
+async function fill(cluster: InspectableCluster, name: string): Promise<void> {
   await cluster.createTopic(name, leader)
   const value = Buffer.alloc(900)
   for (let i = 0; i < 10; i++) {
@@ -37,7 +37,7 @@ async function fill(cluster: TestCluster, name: string): Promise<void> {
 
 for (const side of ['leader', 'follower'] as const) {
   test(`a replica that is being moved is slowed down by the ${side}’s throttle until that is removed, and does not count as missing meanwhile`, async () => {
-    await using cluster = await TestCluster.start(2, ['replica.fetch.max.bytes=1000'])
+    await using cluster = await InspectableCluster.start(2, ['replica.fetch.max.bytes=1000'])
     await fill(cluster, 'slow')
     await fill(cluster, 'fast')
     const throttled = side === 'leader' ? leader : follower

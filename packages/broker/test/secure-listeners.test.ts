@@ -13,7 +13,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { Kafka, logLevel, type SASLOptions } from 'kafkajs'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { metricOf } from './measured.ts'
 
@@ -30,13 +30,13 @@ const own = makeCertificate({
 
 const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 const plainLogin = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
-let cluster: TestCluster
+let cluster: InspectableCluster
 
 /** Brokers connect to each other with TLS and PLAIN. A listener without protection is for the helpers of these tests. */
 before(async () => {
   const store = join(process.env.TMPDIR ?? '/tmp', `secure-${process.pid}.pem`)
   await writeFile(store, own.key + own.certificate + authority.certificate)
-  cluster = await TestCluster.start(2, [
+  cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0,LOGIN://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,INTERNAL:SASL_SSL,LOGIN:SASL_PLAINTEXT',
     'inter.broker.listener.name=INTERNAL',

@@ -11,7 +11,7 @@ import {
   shareGroupHeartbeat,
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import type { TestCluster } from '../../test-support/src/test-cluster.ts'
+import type { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 
 const timeoutMs = 20_000
@@ -31,7 +31,7 @@ export interface Job {
 
 /** A member of the share group `workers`, which reads `jobs` and sends requests when the test says so. */
 export class Worker {
-  readonly #cluster: TestCluster
+  readonly #cluster: InspectableCluster
   readonly #channels: BrokerChannels
   readonly id: string
   readonly groupId: string
@@ -40,7 +40,7 @@ export class Worker {
   partitions: number[] = []
   #topicId = ''
 
-  constructor(cluster: TestCluster, id: string, groupId = 'workers') {
+  constructor(cluster: InspectableCluster, id: string, groupId = 'workers') {
     this.#cluster = cluster
     this.#channels = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, id, () => null)
     this.id = id
@@ -163,7 +163,7 @@ function recordsIn(records: Buffer | null): { offset: number; value: Buffer | nu
 }
 
 /** Changes settings of the group `workers`. */
-export async function configure(cluster: TestCluster, settings: Readonly<Record<string, string>>) {
+export async function configure(cluster: InspectableCluster, settings: Readonly<Record<string, string>>) {
   const configs = Object.entries(settings).map(([name, value]) => ({ name, value, configOperation: 0 }))
   const resources = [{ resourceType: 32, resourceName: 'workers', configs }]
   const request = { resources, validateOnly: false }
@@ -174,12 +174,12 @@ export async function configure(cluster: TestCluster, settings: Readonly<Record<
 }
 
 /** Writes records to a partition of `jobs`, one batch with these values. They are old. */
-export function send(cluster: TestCluster, partition: number, ...values: string[]): Promise<void> {
+export function send(cluster: InspectableCluster, partition: number, ...values: string[]): Promise<void> {
   return sendAt(cluster, partition, 0, values)
 }
 
 export async function sendAt(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   partition: number,
   timestampMs: number,
   values: readonly string[],

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createPartitions, createTopics, errorCode, metadata } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 30_000
@@ -15,7 +15,7 @@ const skip = process.platform !== 'linux' && 'only Linux listens on every addres
 test('eight brokers on three machines never share one for two replicas, and clients see no racks', {
   skip,
 }, async () => {
-  await using cluster = await TestCluster.start(0)
+  await using cluster = await InspectableCluster.start(0)
   await Promise.all(
     Array.from({ length: 8 }, (_, id) => cluster.startBroker(id, [`listeners=PLAINTEXT://${hostOf(id)}:0`])),
   )

@@ -2,11 +2,11 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createTopics } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 test('a stopping broker reports which partitions others take over, and how many logs it has closed', async () => {
-  await using cluster = await TestCluster.start(2)
+  await using cluster = await InspectableCluster.start(2)
   const broker = cluster.brokers.get(0)!
   const count = 20
   const topic = { name: 'many', numPartitions: count, replicationFactor: 2, assignments: [], configs: [] }

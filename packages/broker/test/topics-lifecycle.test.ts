@@ -8,18 +8,18 @@ import {
   errorCode,
   incrementalAlterConfigs,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { KafkaBroker } from '../src/index.ts'
 
 const patient = { timeoutMs: 20_000 }
 
-function controllerOf(cluster: TestCluster): KafkaBroker {
+function controllerOf(cluster: InspectableCluster): KafkaBroker {
   return [...cluster.brokers.values()].find(({ controller }) => controller.isActive)!
 }
 
 async function create(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   at: number,
   name: string,
   numPartitions: number,
@@ -82,13 +82,13 @@ const apacheTree = `/admin v0 null
 /log_dir_event_notification v0 null`.split('\n')
 
 test('a broker with one topic creates the same znodes as Apache’s', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   assert.equal((await create(cluster, 0, 'orders', 2, 1)).errorCode, errorCode.NONE)
   assert.deepEqual(await tree(cluster.brokers.get(0)!), apacheTree)
 })
 
 test('topics are created, extended, configured and deleted, and a new controller knows them', async () => {
-  await using cluster = await TestCluster.start(3)
+  await using cluster = await InspectableCluster.start(3)
   const controller = controllerOf(cluster)
   const other = [...cluster.brokers.keys()].find(id => id !== controller.id)!
 

@@ -15,7 +15,7 @@ import {
   txnOffsetCommit,
 } from '@vivarium/kafka-protocol'
 import { Cluster, committedOffsets, createTopics, readTopics } from '../../kafka-client/src/index.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { registerApacheBroker } from './apache-broker.ts'
 
@@ -30,11 +30,11 @@ const passing: ReadonlySet<number> = new Set([
   errorCode.NOT_ENOUGH_REPLICAS,
 ])
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(1, [
+  servers = await InspectableCluster.start(1, [
     'transaction.state.log.num.partitions=1',
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',

@@ -23,18 +23,18 @@ import {
   readTopics,
   TransactionalProducer,
 } from '../../kafka-client/src/index.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import type { ProducerIdentity } from '../src/transactions/transaction.ts'
 
 const member = { groupId: 'copier', generationId: -1, memberId: '', groupInstanceId: null }
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(2, [
+  servers = await InspectableCluster.start(2, [
     'default.replication.factor=2',
     'offsets.topic.replication.factor=2',
     'transaction.state.log.num.partitions=3',

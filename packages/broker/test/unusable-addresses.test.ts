@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 test('a broker that cannot listen names the listener, the reason and what to change', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const taken = cluster.address(0)
   for (const [address, reason] of [
     // No DNS is asked for a name with an empty part.

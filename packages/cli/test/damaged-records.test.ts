@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { Cluster, commitOffsets, DamagedRecordsError, readTopics } from '@vivarium/kafka-client'
 import { buildBatch, compress, errorCode } from '@vivarium/kafka-protocol'
 import { rawBatch } from '../../test-support/src/damaged-batches.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { runCommand } from './run-command.ts'
 
 const timeoutMs = 15_000
@@ -13,8 +13,8 @@ const text = (value: string) =>
   buildBatch({ records: [{ key: null, value: Buffer.from(value), timestampMs: 1 }] })
 
 /** A topic with the records a, x, x, b. The batches with x are unreadable, like some that earlier versions stored. */
-async function clusterWithDamage(): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1)
+async function clusterWithDamage(): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1)
   await cluster.createTopic('orders')
   const garbage = rawBatch(compress(1, Buffer.from('no records')), { count: 2, compression: 1 })
   for (const records of [text('a'), garbage, text('b')]) {

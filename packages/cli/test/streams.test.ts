@@ -3,7 +3,7 @@ import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
 import { Cluster, createTopics } from '@vivarium/kafka-client'
 import { app, int64, text, topic } from '@vivarium/streams'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { run } from '../src/commands/streams.ts'
 import type { CommandIo } from '../src/io.ts'
@@ -17,7 +17,7 @@ async function output(...argv: string[]): Promise<[number, string]> {
 }
 
 test('`vivarium streams` lists applications with their tasks and lag', async () => {
-  await using servers = await TestCluster.start(1)
+  await using servers = await InspectableCluster.start(1)
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   await createTopics(cluster, [
     { name: 'clicks', partitions: 2 },

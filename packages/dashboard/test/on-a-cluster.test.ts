@@ -8,8 +8,8 @@ import { nodeClock } from '@vivarium/platform/node'
 import { app, text, topic } from '@vivarium/streams'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { Hono } from 'hono'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { registryWith } from '../../test-support/src/schema-registry.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { BrokerDetails } from '../src/api/brokers.ts'
 import type { MessageEvent, MessageView, TopicSchemas } from '../src/api/messages.ts'
@@ -32,7 +32,7 @@ import { Streams } from '../src/server/streams.ts'
 import { Topics } from '../src/server/topics.ts'
 import { Znodes } from '../src/server/znodes.ts'
 
-let brokers: TestCluster
+let brokers: InspectableCluster
 let cluster: Cluster
 let api: Hono
 const closing: (() => unknown)[] = []
@@ -40,7 +40,7 @@ const closing: (() => unknown)[] = []
 const visit = JSON.stringify({ type: 'record', name: 'Visit', fields: [{ name: 'page', type: 'string' }] })
 
 before(async () => {
-  brokers = await TestCluster.start(2)
+  brokers = await InspectableCluster.start(2)
   cluster = new Cluster({ bootstrapServers: brokers.bootstrap })
   const registry = await registryWith([{ subject: 'views-value', schema: visit }])
   const messages = new Messages(cluster, new Schemas(new RegistryClient(registry.url)))

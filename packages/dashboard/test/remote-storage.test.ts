@@ -4,8 +4,8 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, Producer } from '@vivarium/kafka-client'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { Topics } from '../src/server/topics.ts'
 
@@ -13,7 +13,7 @@ test('the partitions of a topic with remote storage tell where its records are',
   await using parts = new AsyncDisposableStack()
   const root = await mkdtemp(join(tmpdir(), 'vivarium-segments-'))
   parts.defer(() => rm(root, { recursive: true }))
-  const servers = parts.use(await TestCluster.start(1, remoteStorageIn(root)))
+  const servers = parts.use(await InspectableCluster.start(1, remoteStorageIn(root)))
   const cluster = parts.use(new Cluster({ bootstrapServers: servers.bootstrap }))
   const topics = new Topics(cluster)
   const settings = { 'remote.storage.enable': 'true', 'segment.bytes': '1000', 'local.retention.bytes': '0' }

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import {
@@ -42,11 +42,11 @@ import {
   TransactionalProducer,
 } from '../src/index.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(2, [
+  servers = await InspectableCluster.start(2, [
     'authorizer.class.name=kafka.security.authorizer.AclAuthorizer',
     'super.users=User:ANONYMOUS',
     'transaction.state.log.replication.factor=1',

@@ -7,7 +7,7 @@ import { createServer as createTlsServer } from 'node:tls'
 import { alterClientQuotas } from '@vivarium/kafka-protocol'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { nodeClock } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import {
   type BatchOutcome,
   type ClientWarning,
@@ -20,10 +20,10 @@ import {
   type SendTrace,
 } from '../src/index.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 
 before(async () => {
-  servers = await TestCluster.start(1)
+  servers = await InspectableCluster.start(1)
 })
 after(() => servers?.[Symbol.asyncDispose]())
 

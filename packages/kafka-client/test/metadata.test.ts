@@ -2,14 +2,14 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { createPartitions } from '@vivarium/kafka-protocol'
 import { nodeClock } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { Cluster, createTopics, Producer, type TopicInfo } from '../src/index.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(2, ['default.replication.factor=2'])
+  servers = await InspectableCluster.start(2, ['default.replication.factor=2'])
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
 })
 after(async () => {

@@ -4,13 +4,13 @@ import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { test } from 'node:test'
 import { OAuthRefusal, saslLogin } from '@vivarium/kafka-protocol'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { Cluster, NonRetriableError, oauthTokens } from '../src/index.ts'
 
 test('a client outlasts an outage of its OAuth provider, and may send extensions', async () => {
   using provider = await OAuthProvider.start({ app: 'a' })
-  await using servers = await TestCluster.start(1, [
+  await using servers = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,OAUTH://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,OAUTH:SASL_PLAINTEXT',
     'sasl.enabled.mechanisms=OAUTHBEARER',

@@ -9,7 +9,7 @@ import {
   decodeStored,
   describeProducers,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import {
   Cluster,
@@ -24,11 +24,11 @@ import {
   TransactionalProducer,
 } from '../src/index.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(2, [
+  servers = await InspectableCluster.start(2, [
     'default.replication.factor=2',
     'offsets.topic.replication.factor=2',
     'transaction.state.log.replication.factor=2',

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { Network } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import {
@@ -16,7 +16,7 @@ import {
 } from '../src/index.ts'
 
 test('after some seconds, an error names a partition that does not exist', async () => {
-  await using servers = await TestCluster.start(1)
+  await using servers = await InspectableCluster.start(1)
   let aheadMs = 0
   const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap, clock })
@@ -107,7 +107,7 @@ test('a reader continues with the new leader of a partition while the old one ha
 
 test('a consumer reads from the replica in its own rack, and from the leader when that replica is down', async () => {
   const selector = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
-  await using servers = await TestCluster.start(1, [
+  await using servers = await InspectableCluster.start(1, [
     selector,
     'broker.rack=west',
     'offsets.topic.replication.factor=1',

@@ -3,7 +3,7 @@ import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, before, beforeEach, test } from 'node:test'
 import { describeConfigs, metadata } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import {
   addPartitions,
   Cluster,
@@ -33,7 +33,7 @@ class DelayedCluster extends Cluster {
   }
 }
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: DelayedCluster
 let warnings: string[] = []
 
@@ -43,7 +43,7 @@ function onWarning(warning: unknown): void {
 }
 
 before(async () => {
-  servers = await TestCluster.start(2, [])
+  servers = await InspectableCluster.start(2, [])
   cluster = new DelayedCluster({ bootstrapServers: servers.bootstrap })
   await createTopics(cluster, [{ name: 'set', partitions: 1 }])
   subscribe('vivarium:kafka-client:warning', onWarning)

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { BatchCursor, fetch } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import {
   type Cluster,
@@ -14,11 +14,11 @@ import {
 } from '../src/index.ts'
 import { LossyCluster } from './lost-answers.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: LossyCluster
 
 before(async () => {
-  servers = await TestCluster.start(1, [
+  servers = await InspectableCluster.start(1, [
     'transaction.state.log.num.partitions=1',
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',

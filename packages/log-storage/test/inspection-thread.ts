@@ -1,5 +1,5 @@
 import { parentPort } from 'node:worker_threads'
 import { serveInspections } from '../src/index.ts'
 
-// Run in a thread by inspection.test.ts, as a broker runs its main file.
+// Run in a thread by inspection.unit.test.ts, as a broker runs its main file.
 serveInspections(parentPort!)

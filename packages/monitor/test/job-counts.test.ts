@@ -2,13 +2,13 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, createTopics, JobQueue, Producer } from '@vivarium/kafka-client'
 import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { GroupScraper } from '../src/collect/group-scraper.ts'
 import { jobCounts } from '../src/collect/job-counts.ts'
 
 test('the monitor knows how many jobs of a queue are in hand, and how often they were tried', async () => {
   await using parts = new AsyncDisposableStack()
-  const servers = parts.use(await TestCluster.start(1))
+  const servers = parts.use(await InspectableCluster.start(1))
   const pages = await serveOperatorPages(
     { host: '127.0.0.1', port: 0 },
     {

@@ -5,8 +5,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
 import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { BrokerScraper } from '../src/collect/broker-scraper.ts'
 
@@ -14,7 +14,7 @@ test('the monitor knows what a broker keeps in remote storage, and what it pays 
   await using parts = new AsyncDisposableStack()
   const root = await mkdtemp(join(tmpdir(), 'vivarium-segments-'))
   parts.defer(() => rm(root, { recursive: true }))
-  const servers = parts.use(await TestCluster.start(1, remoteStorageIn(root)))
+  const servers = parts.use(await InspectableCluster.start(1, remoteStorageIn(root)))
   const use = { idleRatio: () => 1, diskBytes: () => 0 }
   const pages = await serveOperatorPages(
     { host: '127.0.0.1', port: 0 },

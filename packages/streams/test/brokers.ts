@@ -1,4 +1,4 @@
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 /** Brokers of ours, or those named in KAFKA_BOOTSTRAP_SERVERS, so that the same tests run on Apache's. */
 export interface Brokers extends AsyncDisposable {
@@ -8,6 +8,9 @@ export interface Brokers extends AsyncDisposable {
 export async function startBrokers(): Promise<Brokers> {
   const given = process.env.KAFKA_BOOTSTRAP_SERVERS
   return given === undefined
-    ? TestCluster.start(1, ['transaction.state.log.replication.factor=1', 'transaction.state.log.min.isr=1'])
+    ? InspectableCluster.start(1, [
+        'transaction.state.log.replication.factor=1',
+        'transaction.state.log.min.isr=1',
+      ])
     : { bootstrap: given.split(','), [Symbol.asyncDispose]: async () => {} }
 }

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test'
 import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Connection, Network } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { int64, type StartOptions } from '../src/index.ts'
 import { counting } from './counting-app.ts'
@@ -11,11 +11,11 @@ import { counting } from './counting-app.ts'
 /** Kafka's number of the request that ends a transaction. */
 const endTxnKey = 26
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await TestCluster.start(1, [
+  servers = await InspectableCluster.start(1, [
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',
     'group.min.session.timeout.ms=500',

@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster } from '@vivarium/kafka-client'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { threaded } from './counting-app.ts'
 
@@ -10,7 +10,7 @@ const workers = { count: 2, module: new URL('./counting-app.ts', import.meta.url
 
 test('threads get their OAuth tokens from the function of the main thread', async () => {
   using provider = await OAuthProvider.start()
-  await using servers = await TestCluster.start(1, [
+  await using servers = await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,SASL_PLAINTEXT://127.0.0.1:0',
     'sasl.enabled.mechanisms=OAUTHBEARER',
     ...provider.brokerSettings,

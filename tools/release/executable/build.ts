@@ -75,7 +75,9 @@ async function bundle(input: string, output: string, plugin: Plugin): Promise<vo
     platform: 'node',
     resolve: { conditionNames: ['source'] },
     // Only stream applications need these databases, and they are programs of their own.
-    treeshake: { moduleSideEffects: [{ test: /\/(lmdb|@harperfast|packages\/streams)\//, sideEffects: false }] },
+    treeshake: {
+      moduleSideEffects: [{ test: /\/(lmdb|@harperfast|packages\/streams)\//, sideEffects: false }],
+    },
     plugins: [plugin],
     logLevel: 'silent',
   })

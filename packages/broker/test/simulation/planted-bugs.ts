@@ -119,8 +119,16 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     right: 'for (const files of this.files.all()) await files.pin()',
     wrong: '',
     also: [
-      { file: 'log-storage/src/log-copy.ts', right: 'return this.#copied.size === segments.length', wrong: 'return true' },
-      { file: 'log-storage/src/log-directory.ts', right: 'log === undefined || isDeviceError(error)', wrong: 'true' },
+      {
+        file: 'log-storage/src/log-copy.ts',
+        right: 'return this.#copied.size === segments.length',
+        wrong: 'return true',
+      },
+      {
+        file: 'log-storage/src/log-directory.ts',
+        right: 'log === undefined || isDeviceError(error)',
+        wrong: 'true',
+      },
     ],
   },
   'tells readers of no aborted transaction': {
@@ -153,10 +161,13 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(mistakes).map(([name, mistake]) => [name, () => {
- plant(mistake)
- requireFeatures(requirements[name] ?? [])
-}]),
+  Object.entries(mistakes).map(([name, mistake]) => [
+    name,
+    () => {
+      plant(mistake)
+      requireFeatures(requirements[name] ?? [])
+    },
+  ]),
 )
 
 /** Mistakes whose place in the code has changed since they were written down. */

@@ -40,19 +40,36 @@ const releases: Release[] = []
 
 before(async () => {
   if (skip) return
-  for (const peer of peers) releases.push(JSON.parse(linesOf(await java(peer, pathOf('Definitions.java'), ['kafka']))[0]!))
+  for (const peer of peers)
+    releases.push(JSON.parse(linesOf(await java(peer, pathOf('Definitions.java'), ['kafka']))[0]!))
 })
 
-test('every message has Kafka’s fields, types, nulls, tags and defaults, in the same order, in every version', { skip }, () => {
+test('every message has Kafka’s fields, types, nulls, tags and defaults, in the same order, in every version', {
+  skip,
+}, () => {
   for (const api of apis.values())
-    for (const [name, fields] of [[`${api.name}Request`, api.request], [`${api.name}Response`, api.response]] as const)
+    for (const [name, fields] of [
+      [`${api.name}Request`, api.request],
+      [`${api.name}Response`, api.response],
+    ] as const)
       for (let version = api.versions[0]; version <= api.versions[1]; version++) {
-        const ours = { isFlexible: version >= (api.flexibleFrom ?? Infinity), fields: declaredLines(fields, version) }
+        const ours = {
+          isFlexible: version >= (api.flexibleFrom ?? Infinity),
+          fields: declaredLines(fields, version),
+        }
         const theirs = releases
-          .flatMap(({ messages }) => messages.filter(one => one.name === name && isIn(one.validVersions, version)))
-          .map(one => ({ isFlexible: isIn(one.flexibleVersions, version), fields: definedLines(one, one.fields, version) }))
+          .flatMap(({ messages }) =>
+            messages.filter(one => one.name === name && isIn(one.validVersions, version)),
+          )
+          .map(one => ({
+            isFlexible: isIn(one.flexibleVersions, version),
+            fields: definedLines(one, one.fields, version),
+          }))
         // Releases differ in the names of a few fields.
-        assert.deepEqual({ name, version, ...ours }, { name, version, ...(theirs.find(one => isDeepStrictEqual(one, ours)) ?? theirs.at(-1)) })
+        assert.deepEqual(
+          { name, version, ...ours },
+          { name, version, ...(theirs.find(one => isDeepStrictEqual(one, ours)) ?? theirs.at(-1)) },
+        )
       }
 })
 
@@ -104,7 +121,12 @@ function declaredLines(fields: Fields, version: number, path = ''): string[] {
   })
 }
 
-function definedLines(message: Message, fields: readonly FieldDefinition[], version: number, path = ''): string[] {
+function definedLines(
+  message: Message,
+  fields: readonly FieldDefinition[],
+  version: number,
+  path = '',
+): string[] {
   return fields
     .filter(({ versions }) => isIn(versions, version))
     .flatMap(field => {

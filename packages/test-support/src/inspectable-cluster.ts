@@ -19,7 +19,7 @@ export function keepingOldRecords(settings: readonly string[]): readonly string[
  * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of `startCluster`, they have the defaults
  * of production, and tests can inspect their parts.
  */
-export class TestCluster implements AsyncDisposable {
+export class InspectableCluster implements AsyncDisposable {
   readonly folder: string
   readonly brokers = new Map<number, KafkaBroker>()
   readonly client: BrokerChannels
@@ -37,9 +37,9 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /** `settings`: further lines of every broker's server.properties. */
-  static async start(count: number, settings: readonly string[] = []): Promise<TestCluster> {
+  static async start(count: number, settings: readonly string[] = []): Promise<InspectableCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'broker-'))
-    const cluster = new TestCluster(folder, await startCluster({ brokers: 0 }), settings)
+    const cluster = new InspectableCluster(folder, await startCluster({ brokers: 0 }), settings)
     try {
       for (let id = 0; id < count; id++) await cluster.startBroker(id)
     } catch (error) {

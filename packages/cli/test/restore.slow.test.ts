@@ -5,10 +5,10 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { freePorts } from '../../test-support/src/free-ports.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { unpack } from '../../test-support/src/packed-folder.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
 import { ServerProcess } from '../../test-support/src/server-process.ts'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
@@ -88,7 +88,7 @@ test('a cluster whose bucket an earlier release wrote delivers every record', as
 test('vivarium restore brings the topics of such a bucket into a new cluster', async t => {
   const { bucket, records } = await unpackFixture(t)
   const before = await contentsOf(bucket)
-  await using servers = await TestCluster.start(1, remoteStorageIn(bucket))
+  await using servers = await InspectableCluster.start(1, remoteStorageIn(bucket))
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   const admin = new Admin(cluster)
   const restore = (...words: string[]) =>

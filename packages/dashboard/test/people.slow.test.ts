@@ -8,13 +8,13 @@ import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { AuditEntry } from '../src/api/people.ts'
 
 // Each test sends requests as one of these people.
 
-let brokers: TestCluster
+let brokers: InspectableCluster
 let client: Cluster
 let producer: Producer
 let dashboard: Dashboard
@@ -23,7 +23,7 @@ let origin: string
 
 before(async () => {
   folder = await mkdtemp(join(tmpdir(), 'people-'))
-  brokers = await TestCluster.start(1)
+  brokers = await InspectableCluster.start(1)
   client = new Cluster({ bootstrapServers: brokers.bootstrap })
   producer = new Producer(client)
   const names = ['shop-orders', 'shop-copies', 'customers']

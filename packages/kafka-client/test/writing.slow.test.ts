@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, before, test } from 'node:test'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import {
   type BatchOutcome,
   type Cluster,
@@ -13,11 +13,11 @@ import {
 } from '../src/index.ts'
 import { LossyCluster } from './lost-answers.ts'
 
-let servers: TestCluster
+let servers: InspectableCluster
 let cluster: LossyCluster
 
 before(async () => {
-  servers = await TestCluster.start(1)
+  servers = await InspectableCluster.start(1)
   cluster = new LossyCluster({ bootstrapServers: servers.bootstrap })
 })
 after(async () => {

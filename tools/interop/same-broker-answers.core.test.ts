@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { TestCluster } from '../../packages/test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { BrokerProcess } from './brokers.ts'
 import { without } from './peers.ts'
 import { TwinBrokers } from './twin-brokers.ts'
@@ -22,7 +22,7 @@ const settings = [
 ]
 
 test('a broker answers random requests as Apache’s does', { skip: without('apache-3.9') }, async () => {
-  await using cluster = await TestCluster.start(1, settings)
+  await using cluster = await InspectableCluster.start(1, settings)
   await using apache = await BrokerProcess.configure(0, `${cluster.zooKeeperConnect}/apache`, [
     ...settings,
     'offsets.topic.num.partitions=3',

@@ -7,7 +7,7 @@ import { rules } from '../src/rules/rules.ts'
 
 const path = fileURLToPath(new URL('../../../docs/alerts.md', import.meta.url))
 const begin =
-  '<!-- The rest is made from the rules: UPDATE=1 npm test -- packages/monitor/test/alerts-documentation.test.ts -->'
+  '<!-- The rest is made from the rules: UPDATE=1 npm test -- packages/monitor/test/alerts-documentation.unit.test.ts -->'
 
 function describe({ name, when, severity, forSeconds, keepSeconds, thresholds, advice }: Rule): string {
   const times = { forSeconds, ...(keepSeconds !== undefined && { keepSeconds }) }

@@ -6,7 +6,7 @@ import { connect } from 'node:tls'
 import { describeConfigs, errorCode, incrementalAlterConfigs } from '@vivarium/kafka-protocol'
 import type { TlsIdentity } from '@vivarium/platform'
 import { type Certified, makeCertificate } from '@vivarium/platform/certificates'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { replacementProblem } from '../src/security/replaced-identity.ts'
 
@@ -16,10 +16,10 @@ const lifetime = { from: new Date(Date.now() - 86_400_000), until: new Date(Date
 const authority = makeCertificate({ name: 'authority', ...lifetime })
 
 /** A broker with a listener `TLS`, whose certificate names `first`. */
-async function startCluster(settings: readonly string[]): Promise<TestCluster> {
+async function startCluster(settings: readonly string[]): Promise<InspectableCluster> {
   const first = makeCertificate({ name: 'first', ...lifetime })
   const pem = (first.key + first.certificate).replaceAll('\n', '\\n')
-  return await TestCluster.start(1, [
+  return await InspectableCluster.start(1, [
     'listeners=PLAINTEXT://127.0.0.1:0,TLS://127.0.0.1:0',
     'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,TLS:SSL',
     'ssl.keystore.type=PEM',
@@ -29,7 +29,7 @@ async function startCluster(settings: readonly string[]): Promise<TestCluster> {
 }
 
 async function alter(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   changes: Record<string, string>,
   { type = brokerResource, name = '0' } = {},
 ) {
@@ -42,7 +42,7 @@ async function alter(
 }
 
 /** The name in the certificate that the listener shows. */
-async function certificateName(cluster: TestCluster): Promise<string> {
+async function certificateName(cluster: InspectableCluster): Promise<string> {
   const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, 'TLS')!
   const socket = connect({ host, port, rejectUnauthorized: false })
   await new Promise((resolve, reject) => socket.once('secureConnect', resolve).once('error', reject))

@@ -1,4 +1,4 @@
-// Generates docs/settings.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.test.ts
+// Generates docs/settings.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -12,7 +12,7 @@ import { keys as serverKeys } from '../packages/zookeeper-server/src/settings-ke
 
 const path = fileURLToPath(new URL('../docs/settings.md', import.meta.url))
 const begin =
-  '<!-- The rest is made from the declarations: UPDATE=1 npm test -- tools/settings-documentation.test.ts -->'
+  '<!-- The rest is made from the declarations: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts -->'
 
 type Keys = Readonly<Record<string, ConfigKey<unknown>>>
 

@@ -9,7 +9,8 @@ const skip = without('apache-3.9')
 let apache: { records: Record<string, string[]> } & Record<string, Record<string, unknown>>
 
 before(async () => {
-  if (!skip) apache = JSON.parse(linesOf(await java('apache-3.9', pathOf('Definitions.java'), ['zookeeper']))[0]!)
+  if (!skip)
+    apache = JSON.parse(linesOf(await java('apache-3.9', pathOf('Definitions.java'), ['zookeeper']))[0]!)
 })
 
 /** Formats a type as Java does: `List<String>`, `Stat`. */
@@ -44,7 +45,8 @@ test('every record has Apache’s fields, in the same order', { skip }, () => {
     ZxidDigest: ['zxid long', 'digestVersion int', 'digest long'],
   }
   assert.notEqual(Object.keys(apache.records).length, 0)
-  for (const [name, fields] of Object.entries({ ...apache.records, ...handWritten })) assert.deepEqual(ours[name], fields, name)
+  for (const [name, fields] of Object.entries({ ...apache.records, ...handWritten }))
+    assert.deepEqual(ours[name], fields, name)
 })
 
 test('opcodes, errors and packet types are ZooKeeper’s', { skip }, () => {
@@ -55,8 +57,20 @@ test('opcodes, errors and packet types are ZooKeeper’s', { skip }, () => {
 })
 
 test('events, states, watcher types, create modes and permissions are ZooKeeper’s', { skip }, () => {
-  for (const table of ['eventType', 'keeperState', 'watcherType', 'addWatchMode', 'createMode', 'permission'] as const)
+  for (const table of [
+    'eventType',
+    'keeperState',
+    'watcherType',
+    'addWatchMode',
+    'createMode',
+    'permission',
+  ] as const)
     assert.deepEqual(protocol[table], apache[table], table)
   const { NOTIFICATION_XID, PING_XID, AUTHPACKET_XID, SET_WATCHES_XID } = apache.clientConstants!
-  assert.deepEqual(protocol.specialXid, { notification: NOTIFICATION_XID, ping: PING_XID, auth: AUTHPACKET_XID, setWatches: SET_WATCHES_XID })
+  assert.deepEqual(protocol.specialXid, {
+    notification: NOTIFICATION_XID,
+    ping: PING_XID,
+    auth: AUTHPACKET_XID,
+    setWatches: SET_WATCHES_XID,
+  })
 })

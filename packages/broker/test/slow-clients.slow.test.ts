@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { buildBatch, createTopics, encodeRequest, errorCode, fetch, produce } from '@vivarium/kafka-protocol'
 import type { Connection } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 30_000
@@ -21,7 +21,7 @@ function production(valueBytes: number) {
 }
 
 test('a thousand slow readers and a thousand slow writers hold bounded memory, and others are served', async () => {
-  await using cluster = await TestCluster.start(1, [
+  await using cluster = await InspectableCluster.start(1, [
     `queued.max.request.bytes=${requestLimitBytes}`,
     `socket.request.max.bytes=${requestLimitBytes}`,
   ])

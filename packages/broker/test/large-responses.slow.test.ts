@@ -11,7 +11,7 @@ import {
   produce,
 } from '@vivarium/kafka-protocol'
 import { nodeNetwork } from '@vivarium/platform/node'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
 const timeoutMs = 30_000
 const mb = 1024 * 1024
@@ -48,7 +48,7 @@ async function readLate(
 const topics = { films: [900_000, 100, 900_000, 900_000], books: [50_000, 700_000, 3_000] }
 
 test('a slow reader gets records of any size as they were written', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const address = cluster.address(0)
   const written = new Map<string, Buffer[]>()
   for (const [name, sizes] of Object.entries(topics)) {

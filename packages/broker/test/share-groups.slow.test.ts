@@ -12,7 +12,7 @@ import {
   errorCode,
   type Fields,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { offsetResetOf } from '../src/settings/group-settings.ts'
 import { registerApacheBroker } from './apache-broker.ts'
@@ -22,8 +22,8 @@ import { accept, configure, type Job, reject, release, renew, send, sendAt, Work
 
 // Share groups (KIP-932), as clients see them.
 
-async function start(partitionCount = 1, settings: readonly string[] = []): Promise<TestCluster> {
-  const cluster = await TestCluster.start(1, [
+async function start(partitionCount = 1, settings: readonly string[] = []): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1, [
     'offsets.topic.num.partitions=1',
     'share.coordinator.state.topic.num.partitions=1',
     ...settings,

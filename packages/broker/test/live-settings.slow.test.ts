@@ -6,7 +6,7 @@ import {
   incrementalAlterConfigs,
   listConfigResources,
 } from '@vivarium/kafka-protocol'
-import { TestCluster } from '../../test-support/src/test-cluster.ts'
+import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { coordinated, describe, Member, start } from './group-members.ts'
 
@@ -15,7 +15,7 @@ const [topic, broker, logger, group] = [2, 4, 8, 32]
 const [set, remove] = [0, 1]
 
 async function alter(
-  cluster: TestCluster,
+  cluster: InspectableCluster,
   resourceType: number,
   resourceName: string,
   changes: Record<string, string | null>,
@@ -39,7 +39,12 @@ async function alter(
 }
 
 /** Value and source of one key. */
-async function described(cluster: TestCluster, resourceType: number, resourceName: string, name: string) {
+async function described(
+  cluster: InspectableCluster,
+  resourceType: number,
+  resourceName: string,
+  name: string,
+) {
   const resources = [{ resourceType, resourceName, configurationKeys: [name] }]
   const { results } = await cluster.client.requestTo(
     cluster.address(0),
@@ -55,7 +60,7 @@ async function described(cluster: TestCluster, resourceType: number, resourceNam
 }
 
 test('settings change while a broker runs; its own override those for all, and both override server.properties', async () => {
-  await using cluster = await TestCluster.start(1, ['log.retention.ms=1000'])
+  await using cluster = await InspectableCluster.start(1, ['log.retention.ms=1000'])
   const { values } = cluster.brokers.get(0)!.settings
   const key = 'log.retention.ms'
   assert.deepEqual(await described(cluster, broker, '0', key), ['1000', 4])
@@ -82,7 +87,7 @@ test('settings of the authorizer and of single listeners are listed, as Apacheâ€
     'listener.name.plaintext.max.connections=50',
     'listener.name.plaintext.plain.sasl.jaas.config=secret',
   ]
-  await using cluster = await TestCluster.start(1, lines)
+  await using cluster = await InspectableCluster.start(1, lines)
   const body = { resources: [{ resourceType: broker, resourceName: '0', configurationKeys: null }] }
   const request = { ...body, includeSynonyms: true }
   const { results } = await cluster.client.requestTo(cluster.address(0), describeConfigs, 4, request, {
@@ -105,7 +110,7 @@ test('settings of the authorizer and of single listeners are listed, as Apacheâ€
 })
 
 test('a topic inherits a time in its own unit, and lists the brokerâ€™s settings in theirs', async () => {
-  await using cluster = await TestCluster.start(1, ['log.roll.hours=2'])
+  await using cluster = await InspectableCluster.start(1, ['log.roll.hours=2'])
   await cluster.createTopic('orders')
   const resources = [{ resourceType: topic, resourceName: 'orders', configurationKeys: ['segment.ms'] }]
   const request = { resources, includeSynonyms: true }
@@ -121,7 +126,7 @@ test('a topic inherits a time in its own unit, and lists the brokerâ€™s settings
 })
 
 test('a running broker refuses values out of range and settings that need a restart', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const refused = await alter(cluster, broker, '0', { 'log.segment.bytes': '3' })
   assert.equal(refused.errorCode, errorCode.INVALID_REQUEST)
   assert.match(refused.errorMessage!, /Invalid value 3 for configuration log\.segment\.bytes/)
@@ -132,7 +137,7 @@ test('a running broker refuses values out of range and settings that need a rest
 })
 
 test('a running broker refuses settings that would delete all records or lock out all users', async () => {
-  await using cluster = await TestCluster.start(1, ['log.retention.ms=1000'])
+  await using cluster = await InspectableCluster.start(1, ['log.retention.ms=1000'])
   const { values } = cluster.brokers.get(0)!.settings
   for (const entity of ['', '0']) {
     const emptying = await alter(cluster, broker, entity, { 'log.retention.ms': '0' })
@@ -150,7 +155,7 @@ test('a running broker refuses settings that would delete all records or lock ou
 })
 
 test('compaction, idle producers and the refresh of tokens follow their settings while a broker runs', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const { values } = cluster.brokers.get(0)!.settings
   const changes = { 'log.cleaner.threads': '2', 'producer.id.expiration.ms': '5000' }
   assert.equal((await alter(cluster, broker, '', changes)).errorCode, errorCode.NONE)
@@ -168,7 +173,7 @@ test('compaction, idle producers and the refresh of tokens follow their settings
 })
 
 test('log levels change while a broker runs, for one logger and for all below another', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const name = 'kafka.server.KafkaServer'
   const level = () => described(cluster, logger, '0', name)
   assert.deepEqual(await level(), ['INFO', 6])
@@ -185,7 +190,7 @@ test('log levels change while a broker runs, for one logger and for all below an
 })
 
 test('a topic without a setting of its own follows its broker', async () => {
-  await using cluster = await TestCluster.start(1)
+  await using cluster = await InspectableCluster.start(1)
   const { replicas } = cluster.brokers.get(0)!
   await cluster.createTopic('orders')
   const segmentBytes = () => replicas.partition('orders', 0)?.log.config.segmentBytes
@@ -236,7 +241,7 @@ test('a group of the new kind has timeouts of its own, within the bounds of its 
 })
 
 test('groups have no settings while the new protocol is off', async () => {
-  await using cluster = await TestCluster.start(1, ['group.coordinator.rebalance.protocols=classic'])
+  await using cluster = await InspectableCluster.start(1, ['group.coordinator.rebalance.protocols=classic'])
   const { errorMessage } = await alter(cluster, group, 'readers', { 'consumer.session.timeout.ms': '50000' })
   assert.match(errorMessage!, /Resource type 32 is not supported/)
   assert.equal(await described(cluster, group, 'readers', 'consumer.session.timeout.ms'), null)
