@@ -2,6 +2,11 @@ import * as $kafka_protocol from './kafka-protocol.js';
 import * as $log_storage from './log-storage.js';
 import * as $platform from './platform.js';
 import * as $zookeeper_client from './zookeeper-client.js';
+export interface Abilities {
+    readonly handlers: readonly Supported[];
+    readonly features: ClusterFeatures;
+    readonly settings: BrokerSettings;
+}
 export interface Acl {
     perms: number;
     id: {
@@ -66,6 +71,7 @@ export interface BrokerSettings {
     logDirs: readonly string[];
     loginFile: LoginFile;
     zooKeeperAccess: $zookeeper_client.ClientAccess;
+    embeddedZooKeeper?: string;
     remoteStore: RemoteStore | null;
     warnings: string[];
 }
@@ -168,7 +174,8 @@ export declare class KafkaBroker implements Broker {
 export interface Listed {
     readonly right: Right;
     readonly fields: readonly [request: string, response: string];
-    readonly nameOf: (item: never) => string | null;
+    readonly nameOf: (item: never) => string | undefined;
+    readonly typeOf?: (item: never) => ResourceType;
     readonly refuse: (item: never, code: number) => object;
 }
 export interface ListenerSettings {
@@ -279,6 +286,7 @@ export interface Supported {
     readonly api: $kafka_protocol.Api;
     readonly versions: readonly [number, number];
     readonly extension?: Extension | undefined;
+    readonly isAnnounced?: (abilities: Abilities) => boolean;
 }
 export interface Synonym {
     key: keyof typeof brokerKeys;
@@ -325,6 +333,7 @@ export declare const brokerKeys: {
     readonly 'rsm.config.storage.aws.secret.access.key': $platform.ConfigKey<string | null>;
     readonly 'rsm.config.storage.root': $platform.ConfigKey<string | null>;
     readonly 'rsm.config.key.prefix': $platform.ConfigKey<string>;
+    readonly 'rsm.config.encryption.enabled': $platform.ConfigKey<boolean>;
     readonly 'rsm.config.chunk.size': $platform.ConfigKey<number>;
     readonly 'rsm.config.fetch.chunk.cache.size': $platform.ConfigKey<number>;
     readonly 'rlmm.config.remote.log.metadata.topic.num.partitions': $platform.ConfigKey<number>;
@@ -343,7 +352,6 @@ export declare const brokerKeys: {
     readonly 'remote.log.storage.manager.impl.prefix': $platform.ConfigKey<string>;
     readonly 'remote.log.metadata.manager.impl.prefix': $platform.ConfigKey<string>;
     readonly 'rsm.config.compression.enabled': $platform.ConfigKey<boolean>;
-    readonly 'rsm.config.encryption.enabled': $platform.ConfigKey<boolean>;
     readonly 'remote.log.storage.manager.class.path': $platform.ConfigKey<string | null>;
     readonly 'remote.log.metadata.manager.class.path': $platform.ConfigKey<string | null>;
     readonly 'remote.log.metadata.custom.metadata.max.bytes': $platform.ConfigKey<number>;

@@ -56,6 +56,7 @@ export interface Snapshot extends Live {
     me: Me;
     nowMs: number;
     lastDataMs: number | null;
+    maxAgeMs?: number;
     trouble: string | null;
     samples: Sample[];
     throughput: ThroughputSample[];
@@ -67,6 +68,7 @@ export interface ThroughputSample {
 export interface Update extends Partial<Live> {
     nowMs: number;
     lastDataMs: number | null;
+    maxAgeMs?: number;
     trouble: string | null;
     samples?: Sample[];
     throughput?: ThroughputSample[];
@@ -79,6 +81,7 @@ export declare const schema: $zod.z.ZodObject<{
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
     client: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -110,6 +113,7 @@ export declare const schema: $zod.z.ZodObject<{
     }, $zod.z.core.$strict>>;
     host: $zod.z.ZodDefault<$zod.z.ZodString>;
     port: $zod.z.ZodDefault<$zod.z.ZodNumber>;
+    monitor: $zod.z.ZodOptional<$zod.z.ZodURL>;
     superUsers: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodString>>;
     readOnly: $zod.z.ZodDefault<$zod.z.ZodBoolean>;
     tls: $zod.z.ZodOptional<$zod.z.ZodObject<{

@@ -23,6 +23,83 @@ export interface Address {
     host: string;
     port: number;
 }
+export declare class Admin {
+    constructor(cluster: Cluster);
+    describeCluster(): Promise<ClusterInfo>;
+    describeFeatures(): Promise<Feature[]>;
+    updateFeatures(levels: Readonly<Record<string, number>>, options?: {
+        isDowngrade?: boolean;
+    }): Promise<void>;
+    listTopics({ listInternal }?: {
+        listInternal?: boolean | undefined;
+    }): Promise<string[]>;
+    describeTopics(names?: readonly string[] | null): Promise<TopicInfo[]>;
+    createTopics(newTopics: readonly NewTopic[], options?: CreateOptions): Promise<void>;
+    deleteTopics(names: readonly string[]): Promise<void>;
+    createPartitions(topic: string, totalCount: number, options?: {
+        replicas?: Replicas | null;
+    }): Promise<void>;
+    listOffsets(partitions: readonly TopicPartition[], at: OffsetSpec, options?: {
+        isReadCommitted?: boolean;
+    }): Promise<PartitionOffset[]>;
+    deleteRecords(before: readonly PartitionOffset[]): Promise<PartitionOffset[]>;
+    describeConfigs(resource: ConfigResource, names?: readonly string[] | null): Promise<ConfigEntry[]>;
+    describeTopicConfigs(topicNames: readonly string[], names?: readonly string[] | null): Promise<Map<string, ConfigEntry[]>>;
+    alterConfigs(resource: ConfigResource, changes: Readonly<Record<string, string | null>>, options?: {
+        awaitsBrokers?: boolean;
+    }): Promise<void>;
+    listConfigResources(type: ConfigResource['type']): Promise<string[]>;
+    listGroups(filter?: GroupFilter): Promise<ListedGroup[]>;
+    describeConsumerGroups<const Ids extends readonly string[]>(groupIds: Ids): Promise<OneEach<Ids, GroupInfo>>;
+    deleteConsumerGroups(groupIds: readonly string[]): Promise<void>;
+    removeMembersFromConsumerGroup(groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
+    listConsumerGroupOffsets(groupId: string, partitions?: readonly TopicPartition[] | null, { requireStable }?: {
+        requireStable?: boolean | undefined;
+    }): Promise<PartitionOffset[]>;
+    alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
+    deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void>;
+    describeShareGroups<const Ids extends readonly string[]>(groupIds: Ids): Promise<OneEach<Ids, ShareGroupInfo>>;
+    listShareGroupOffsets(groupId: string): Promise<ShareGroupProgress[]>;
+    alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
+    deleteShareGroupOffsets(groupId: string, topicNames: readonly string[]): Promise<void>;
+    alterPartitionReassignments(changes: readonly PartitionReassignment[]): Promise<void>;
+    listPartitionReassignments(): Promise<OngoingReassignment[]>;
+    electLeaders(partitions: readonly TopicPartition[] | null, options?: {
+        isUnclean?: boolean;
+    }): Promise<Election[]>;
+    describeLogDirs(brokerId: number, partitions?: readonly TopicPartition[] | null, options?: {
+        timeoutMs?: number;
+    }): Promise<LogDirectory[]>;
+    alterReplicaLogDirs(brokerId: number, path: string, partitions: readonly TopicPartition[]): Promise<void>;
+    createAcls(bindings: readonly Acl[]): Promise<void>;
+    describeAcls(filter?: AclFilter): Promise<Acl[]>;
+    deleteAcls(filter: AclFilter): Promise<Acl[]>;
+    describeClientQuotas(entity?: QuotaEntity): Promise<Quota[]>;
+    alterClientQuotas(entity: QuotaEntity, limits: Readonly<Record<string, number | null>>): Promise<void>;
+    describeUserScramCredentials(names?: readonly string[] | null): Promise<ScramUser[]>;
+    alterUserScramCredentials(user: string, password: string | null, options?: {
+        mechanism?: $kafka_protocol.ScramMechanism;
+        iterations?: number;
+    }): Promise<void>;
+    createDelegationToken(options?: {
+        owner?: string | null;
+        renewers?: readonly string[];
+        maxLifetimeMs?: number;
+    }): Promise<DelegationToken>;
+    describeDelegationToken(owners?: readonly string[] | null): Promise<DelegationToken[]>;
+    renewDelegationToken(hmac: Buffer, periodMs?: number): Promise<number>;
+    expireDelegationToken(hmac: Buffer, periodMs?: number): Promise<number>;
+    listTransactions(filter?: {
+        states?: readonly string[];
+        producerIds?: readonly number[];
+        olderThanMs?: number;
+    }): Promise<ListedTransaction[]>;
+    describeTransactions<const Ids extends readonly string[]>(transactionalIds: Ids): Promise<OneEach<Ids, TransactionInfo>>;
+    describeProducers(partitions: readonly TopicPartition[], options?: {
+        broker?: number | null;
+    }): Promise<ProducerInfo[]>;
+    abortTransaction(partition: TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
+}
 export interface Assignment {
     partitions: readonly TopicPartition[];
     userData: Buffer | null;
@@ -37,27 +114,25 @@ export interface Attempt {
     readonly signal: AbortSignal;
     readonly failures: number;
 }
-export type AvroFieldValue<F> = F extends {
-    type: infer Type;
-} ? AvroValue<Type> : unknown;
-export type AvroValue<S> = S extends keyof Primitives ? Primitives[S] : S extends readonly (infer Branch)[] ? AvroValue<Branch> : S extends {
+export type Attributes = Record<string, string | number | boolean | undefined>;
+export type AvroValue<S, Namespace extends string = ''> = string extends S ? unknown : S extends keyof Primitives ? Primitives[S] : S extends readonly unknown[] ? UnionValue<S, Namespace> : S extends {
     type: 'array';
     items: infer Item;
-} ? AvroValue<Item>[] : S extends {
+} ? AvroValue<Item, Namespace>[] : S extends {
     type: 'map';
     values: infer Value;
-} ? Record<string, AvroValue<Value>> : S extends {
+} ? Record<string, AvroValue<Value, Namespace>> : S extends {
     type: 'enum';
     symbols: readonly (infer Symbol)[];
 } ? Symbol : S extends {
     type: 'fixed';
 } ? Buffer : S extends {
-    type: 'record';
+    type: 'record' | 'error';
     fields: readonly (infer Field)[];
 } ? {
     [F in Field as F extends {
         name: infer Name extends string;
-    } ? Name : never]: AvroFieldValue<F>;
+    } ? Name : never]: FieldValue<F, NamespaceOf<S, Namespace>>;
 } : S extends {
     type: infer Inner extends string;
 } ? AvroValue<Inner> : unknown;
@@ -69,6 +144,9 @@ export interface BatchOutcome {
     bytes: number;
     error: Error | null;
 }
+export type BranchName<S, Namespace extends string> = S extends {
+    name: infer Name extends string;
+} ? FullName<Name, NamespaceOf<S, Namespace>> : TypeName<S> extends keyof Primitives | 'array' | 'map' ? TypeName<S> : FullName<TypeName<S> & string, Namespace>;
 export declare class BrokerConnection {
     readonly address: Address;
     readonly versions: Map<number, VersionRange>;
@@ -89,6 +167,10 @@ export declare class BrokerConnection {
 export interface BrokerInfo extends Address {
     rack: string | null;
 }
+export declare class BufferFullError extends KafkaError {
+    name: string;
+    constructor(message: string);
+}
 export interface Candidate extends Holding {
     topics: readonly string[];
 }
@@ -96,6 +178,9 @@ export interface ClientWarning {
     clientId: string;
     message: string;
     error: Error;
+}
+export interface CloseOptions {
+    timeoutMs?: number;
 }
 export declare class Cluster implements AsyncDisposable {
     readonly clientId: string;
@@ -117,11 +202,14 @@ export declare class Cluster implements AsyncDisposable {
     topics(names: readonly string[] | null): Promise<TopicInfo[]>;
     known(name: string): TopicInfo | undefined;
     isCurrent(name: string): boolean;
+    /** @deprecated */
     forget(names: readonly string[]): void;
     leaderOf(topic: string, partition: number): number | null;
     leaderEpochOf(topic: string, partition: number): number;
     any<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>): Promise<$kafka_protocol.Infer<R>>;
+    /** @deprecated */
     warn(error: Error): void;
+    /** @deprecated */
     suspect(id: number): void;
     broker<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(id: number, api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>, options?: RequestOptions): Promise<$kafka_protocol.Infer<R>>;
     connection(id: number, lane?: Lane): Promise<BrokerConnection>;
@@ -141,12 +229,31 @@ export interface ClusterFeatures {
     readonly epoch: number;
     readonly levels: ReadonlyMap<string, number>;
 }
-export interface ClusterOptions extends Partial<ConnectionSettings> {
+export interface ClusterInfo {
+    clusterId: string | null;
+    controllerId: number;
+    brokers: (BrokerInfo & {
+        id: number;
+    })[];
+}
+export interface ClusterOptions {
     bootstrapServers: string | readonly string[];
+    clientId?: string;
+    tls?: $node_tls.ConnectionOptions | boolean | undefined;
+    sasl?: $kafka_protocol.Sasl | undefined;
+    logger?: Logger | false | undefined;
+    connectTimeoutMs?: number;
     requestTimeoutMs?: number;
     retryForMs?: number;
     metadataMaxAgeMs?: number;
+    connectionsMaxIdleMs?: number;
+    network?: $platform.Network;
+    clock?: $platform.Clock;
     random?: $platform.Random;
+}
+export interface CommitOutcome extends GroupEvent {
+    offsets: readonly PartitionOffset[];
+    error: Error | null;
 }
 export interface ConfigEntry extends ConfigValue {
     value: string | null;
@@ -156,7 +263,7 @@ export interface ConfigEntry extends ConfigValue {
     about: string;
     synonyms: ConfigValue[];
 }
-export interface ConfigOwner {
+export interface ConfigResource {
     type: keyof typeof types;
     name: string;
 }
@@ -179,6 +286,7 @@ export declare class ConnectionError extends KafkaError {
 export interface ConnectionSettings {
     clientId: string;
     connectTimeoutMs: number;
+    maxIdleMs: number;
     tls?: $node_tls.ConnectionOptions | true | undefined;
     sasl?: $kafka_protocol.Sasl | undefined;
     network: $platform.Network;
@@ -198,6 +306,11 @@ export declare class DamagedRecordsError extends KafkaError {
         nextOffset: number;
     }, cause: Error);
 }
+export interface DeadLetter extends GroupEvent, TopicPartition {
+    offset: number;
+    deadLetterTopic: string;
+    error: Error;
+}
 export interface DelegationToken {
     tokenId: string;
     hmac: Buffer;
@@ -207,11 +320,6 @@ export interface DelegationToken {
     createdMs: number;
     expiresMs: number;
     maxMs: number;
-}
-export declare class Delivery {
-    readonly done: Promise<void>;
-    constructor(recordCount: number);
-    settle(count: number, error: Error | null): void;
 }
 export interface Election extends TopicPartition {
     error: ServerError | null;
@@ -229,6 +337,12 @@ export type FetchAnswer = {
 } | {
     readonly problem: string;
 };
+export interface FetchOptions {
+    fetchMinBytes?: number;
+    fetchMaxWaitMs?: number;
+    fetchMaxBytes?: number;
+    maxPartitionFetchBytes?: number;
+}
 export interface FetchRequest {
     readonly url: string;
     readonly method: 'GET' | 'POST';
@@ -239,27 +353,52 @@ export interface FetchRequest {
 export interface Fetched extends TopicPartition {
     records: RecordCursor;
     endOffset: number;
+    epochs?: LeaderEpochs;
+    isRewind?: boolean;
 }
+export type FieldValue<F, Namespace extends string> = F extends {
+    type: infer Type;
+} ? AvroValue<Type, Namespace> : unknown;
 export interface Format<T> extends WriteFormat<T> {
     readonly deserialize: (bytes: Buffer, start: number, end: number) => T;
+    readonly prepareDeserialize?: (bytes: Buffer, start: number, end: number) => Promise<void> | undefined;
+    readonly forState?: (applicationId: string) => Format<T>;
 }
-export declare class GroupConsumer implements AsyncDisposable {
-    constructor(cluster: Cluster, options: GroupConsumerOptions);
-    eachRecord(process: (record: ReceivedRecord, attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
-    eachBatch(process: Processor, options?: ProcessingOptions): Promise<void>;
-    poll(timeoutMs: number): Promise<ReceivedRecord[]>;
-    commit(): Promise<void>;
-    giveBack(records: readonly ReceivedRecord[]): void;
+export type FullName<Name extends string, Namespace extends string> = Name extends `${string}.${string}` ? Name : Namespace extends '' ? Name : `${Namespace}.${Name}`;
+export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
+    constructor(cluster: Cluster, options: GroupConsumerOptions | WithTopics<GroupConsumerOptions, K, V>);
+    eachRecord(process: (record: ReceivedRecord<K, V>, attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
+    eachBatch(process: (records: ReceivedRecord<K, V>[], attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
+    poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]>;
+    commit(offsets?: readonly PartitionOffset[]): Promise<void>;
+    get groupMetadata(): Membership | null;
+    get lag(): PartitionLag[];
+    giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void;
     get assignment(): TopicPartition[];
     pause(partitions?: readonly TopicPartition[]): void;
     resume(partitions?: readonly TopicPartition[]): void;
-    seek(place: PlacedPartition): void;
-    close(): Promise<void>;
+    seek(position: PartitionOffset): void;
+    close(options?: CloseOptions): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }
-export interface GroupConsumerOptions extends GroupReaderOptions {
+export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
+    topics: readonly (string | RegExp)[];
+    startAt?: 'earliest' | 'latest';
+    isReadCommitted?: boolean;
+    commits?: boolean;
+    commitIntervalMs?: number;
+    maxRecords?: number;
+    maxPollIntervalMs?: number;
+    rackId?: string;
     assignor?: AssignorName;
     protocol?: 'classic' | 'consumer';
+    onAssigned?: (partitions: readonly TopicPartition[]) => void;
+    onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>;
+    onLost?: (partitions: readonly TopicPartition[]) => void;
+}
+export interface GroupEvent {
+    clientId: string;
+    groupId: string;
 }
 export interface GroupFilter {
     states?: readonly string[];
@@ -271,8 +410,11 @@ export interface GroupInfo extends ListedGroup {
     members: GroupMemberInfo[];
 }
 export declare class GroupMember {
-    constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions);
+    constructor(cluster: Cluster, role: GroupRole, options: GroupMemberOptions & {
+        memberId?: string;
+    });
     get membership(): Membership | null;
+    get memberId(): string;
     run(): Promise<void>;
     rejoin(): void;
     close(): Promise<void>;
@@ -293,18 +435,6 @@ export interface GroupMemberOptions {
     heartbeatMs?: number;
     groupInstanceId?: string | null;
 }
-export interface GroupReaderOptions extends GroupMemberOptions {
-    topics: readonly (string | RegExp)[];
-    startAt?: 'earliest' | 'latest';
-    isReadCommitted?: boolean;
-    commits?: boolean;
-    commitIntervalMs?: number;
-    maxRecords?: number;
-    maxPollIntervalMs?: number;
-    rackId?: string;
-    onAssigned?: (partitions: readonly TopicPartition[]) => void;
-    onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>;
-}
 export interface GroupRole {
     readonly assignorName: string;
     subscription(): Subscription | Promise<Subscription>;
@@ -323,7 +453,9 @@ export interface Identity {
     readonly producerId: number;
     readonly producerEpoch: number;
 }
-export interface Job extends ReceivedRecord {
+export type IsAmbiguous<Branches, Seen = never> = Branches extends readonly [infer First, ...infer Rest] ? [Extract<JavaScriptKind<TypeName<First>>, Seen>] extends [never] ? IsAmbiguous<Rest, Seen | JavaScriptKind<TypeName<First>>> : true : false;
+export type JavaScriptKind<Name> = Name extends 'int' | 'long' | 'float' | 'double' ? 'number' : Name extends 'string' | 'enum' ? 'string' : Name extends 'bytes' | 'fixed' ? 'buffer' : Name extends 'record' | 'error' | 'map' ? 'object' : Name;
+export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
     readonly deliveries: number;
     readonly signal: AbortSignal;
     readonly accept: () => void;
@@ -343,14 +475,16 @@ export interface JobAttempt {
 }
 export interface JobOptions {
     concurrency?: number;
+    retryBackoffMs?: number;
+    /** @deprecated */
     retryPauseMs?: number;
     deadLetters?: string;
 }
-export declare class JobQueue implements AsyncDisposable {
-    constructor(cluster: Cluster, options: JobQueueOptions);
-    eachJob(process: (job: Job) => unknown, options?: JobOptions): Promise<void>;
-    [Symbol.asyncIterator](): AsyncGenerator<Job, void, void>;
-    close(): Promise<void>;
+export declare class JobQueue<K = Buffer, V = Buffer> implements AsyncDisposable {
+    constructor(cluster: Cluster, options: JobQueueOptions | WithTopics<JobQueueOptions, K, V>);
+    eachJob(process: (job: Job<K, V>) => unknown, options?: JobOptions): Promise<void>;
+    [Symbol.asyncIterator](): AsyncGenerator<Job<K, V>, void, void>;
+    close(options?: CloseOptions): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }
 export interface JobQueueOptions {
@@ -397,7 +531,18 @@ export interface KnownEnd {
     readonly offset: number;
     readonly atMs: number;
 }
-export type Lane = 'control' | 'fetch' | 'produce' | `join ${string}` | `jobs ${string}`;
+export type Labels = Record<string, string | number>;
+export interface LagReport extends GroupEvent {
+    partitions: readonly PartitionLag[];
+}
+export type Lane = 'control' | 'admin' | 'fetch' | 'produce' | `${'fetch' | 'join' | 'jobs'} ${string}`;
+export declare class LeaderEpochs {
+    static endingAt(offset: number, epoch: number): LeaderEpochs;
+    learn(batches: Buffer): void;
+    epochBefore(offset: number): number;
+    endOf(epoch: number): number;
+    before(offset: number): LeaderEpochs;
+}
 export interface ListedGroup {
     groupId: string;
     type: GroupType;
@@ -418,12 +563,28 @@ export interface LogDirectory {
     freeBytes: number | null;
     replicas: StoredReplica[];
 }
+export interface Logger {
+    warn(message: string): void;
+    info?(message: string): void;
+    debug?(message: string): void;
+}
 export interface Membership {
     groupId: string;
     generationId: number;
     memberId: string;
     groupInstanceId: string | null;
 }
+export type MetricClass<Metric> = new (config: {
+    name: string;
+    help: string;
+    labelNames: string[];
+    registers: never[];
+}) => Metric;
+export type NamespaceOf<S, Outer extends string> = S extends {
+    name: `${infer First}.${infer Rest}`;
+} ? Qualifier<First, Rest> : S extends {
+    namespace: infer Own extends string;
+} ? Own : Outer;
 export interface NewTopic {
     name: string;
     partitions: number;
@@ -431,11 +592,54 @@ export interface NewTopic {
     replicas?: Replicas;
     configs?: Readonly<Record<string, string>>;
 }
+export declare class NonRetriableError extends Error {
+    name: string;
+}
 export type ObjectValue<Properties, Required> = {
     [Name in keyof Properties as Name extends Required ? Name : never]: JsonSchemaValue<Properties[Name]>;
 } & {
     [Name in keyof Properties as Name extends Required ? never : Name]?: JsonSchemaValue<Properties[Name]>;
 };
+export type OffsetSpec = keyof typeof specialTimes | number;
+export type OneEach<Ids extends readonly string[], Result> = {
+    -readonly [I in keyof Ids]: Result;
+};
+export interface OngoingReassignment extends TopicPartition {
+    replicas: number[];
+    adding: number[];
+    removing: number[];
+}
+export interface OpenTelemetryApi {
+    readonly context: {
+        active(): object;
+        with(context: object, run: () => unknown): unknown;
+    };
+    readonly propagation: {
+        inject(context: object, carrier: Record<string, string>): void;
+        extract(context: object, carrier: Record<string, string>): object;
+    };
+    readonly trace: {
+        getTracer(name: string): {
+            startSpan(name: string, options: {
+                kind?: number;
+                attributes?: Attributes;
+                links?: {
+                    context: SpanContext;
+                }[];
+            }, context?: object): Span;
+        };
+        setSpan(context: object, span: Span): object;
+        getSpanContext(context: object): SpanContext | undefined;
+    };
+    readonly ROOT_CONTEXT: object;
+    readonly SpanKind: {
+        readonly PRODUCER: number;
+        readonly CONSUMER: number;
+    };
+    readonly SpanStatusCode: {
+        readonly ERROR: number;
+    };
+}
 export type OutgoingHeader = readonly [name: string, value: Content];
 export interface OutgoingRecord {
     topic: string;
@@ -451,9 +655,18 @@ export interface PartitionInfo {
     replicas: number[];
     isr: number[];
 }
+export interface PartitionLag extends TopicPartition {
+    offset: number;
+    endOffset: number;
+    lag: number;
+}
+export interface PartitionOffset extends TopicPartition {
+    offset: number;
+    metadata?: string;
+}
 export declare class PartitionReader {
     constructor(cluster: Cluster, options?: ReaderOptions);
-    add({ topic, partition }: TopicPartition, offset: number): void;
+    add({ topic, partition }: TopicPartition, offset: number, epochs?: LeaderEpochs): void;
     remove({ topic, partition }: TopicPartition): void;
     pause({ topic, partition }: TopicPartition, isPaused?: boolean): void;
     knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null;
@@ -464,14 +677,14 @@ export declare class PartitionReader {
     wake(): void;
     close(): void;
 }
+export interface PartitionReassignment extends TopicPartition {
+    replicas: readonly number[] | null;
+}
+export type Partitioner = (record: OutgoingRecord, partitions: readonly PartitionInfo[]) => number | undefined;
 export declare class PartitionsError extends ServerError {
     name: string;
     readonly refusals: readonly Refusal[];
     constructor(refusals: readonly Refusal[]);
-}
-export interface PlacedPartition extends TopicPartition {
-    offset: number;
-    metadata?: string;
 }
 export interface Primitives {
     null: null;
@@ -483,27 +696,35 @@ export interface Primitives {
     bytes: Buffer;
     string: string;
 }
+export interface ProcessTrace extends GroupEvent {
+    records: readonly ReceivedRecord[];
+    failures: number;
+    run: () => unknown;
+}
 export interface ProcessingOptions {
     concurrency?: number;
     retries?: number;
+    retryBackoffMs?: number;
+    /** @deprecated */
     retryPauseMs?: number;
     deadLetters?: string;
     exactlyOnce?: TransactionalProducer;
 }
-export type Processor = (records: ReceivedRecord[], attempt: Attempt) => unknown;
 export declare class Producer implements AsyncDisposable {
     protected readonly cluster: Cluster;
     protected readonly options: SenderOptions;
-    protected readonly sender: Sender;
     constructor(cluster: Cluster, options?: ProducerOptions, terms?: Terms);
     get bufferedBytes(): number;
+    ready(): Promise<void>;
     add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers?: readonly OutgoingHeader[]): void;
     protected accepted: number;
     send(records: readonly OutgoingRecord[]): Promise<void>;
+    send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
+    produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
     lastOffsetOf(topic: string, partition: number): number | null;
     flush(): Promise<void>;
     protected placed(): Promise<Error | null>;
-    close(): Promise<void>;
+    close(options?: CloseOptions): Promise<void>;
     stop(): void;
     [Symbol.asyncDispose](): Promise<void>;
 }
@@ -520,7 +741,25 @@ export interface ProducerOptions {
     acks?: 'all' | -1 | 1 | 0;
     isIdempotent?: boolean;
     deliveryTimeoutMs?: number;
+    lingerMs?: number;
+    maxBufferedBytes?: number;
+    maxRequestBytes?: number;
+    partitioner?: keyof typeof hashPartitioners | Partitioner;
 }
+export interface PromClient {
+    readonly register: Registry;
+    readonly Counter: MetricClass<{
+        inc(labels: Labels, value?: number): void;
+    }>;
+    readonly Gauge: MetricClass<{
+        set(labels: Labels, value: number): void;
+        remove(labels: Labels): void;
+    }>;
+    readonly Histogram: MetricClass<{
+        startTimer(labels: Labels): (labels?: Labels) => number;
+    }>;
+}
+export type Qualifier<Head extends string, Rest> = Rest extends `${infer Next}.${infer More}` ? Qualifier<`${Head}.${Next}`, More> : Head;
 export interface Quota {
     entity: QuotaEntity;
     limits: Record<string, number>;
@@ -528,30 +767,43 @@ export interface Quota {
 export type QuotaEntity = {
     readonly [type in 'user' | 'client-id' | 'ip']?: string | null;
 };
+export type ReadFormat<T> = Pick<Format<T>, 'name' | 'deserialize' | 'prepareDeserialize'>;
 export interface ReadFrom {
     topic: string;
     last?: number;
     offsets?: ReadonlyMap<number, number>;
 }
-export interface ReadOptions {
+export interface ReadOptions extends FetchOptions {
     isReadCommitted?: boolean;
     signal?: AbortSignal;
     untilEnd?: boolean;
 }
+export interface ReadableTopic<K, V> {
+    readonly name: string;
+    readonly key: ReadFormat<K>;
+    readonly value: ReadFormat<V>;
+    readonly startAt?: 'earliest' | 'latest' | undefined;
+}
 export interface ReaderOptions {
     isReadCommitted?: boolean;
-    maxWaitMs?: number;
-    maxPartitionBytes?: number;
-    outOfRange?: 'earliest' | 'latest' | undefined;
+    maxWaitMs?: number | undefined;
+    minBytes?: number | undefined;
+    maxBytes?: number | undefined;
+    maxPartitionBytes?: number | undefined;
+    outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined;
     rackId?: string | undefined;
     awaitsPartitions?: boolean;
 }
-export interface ReceivedRecord extends TopicPartition {
+export interface Rebalance extends GroupEvent {
+    type: 'assigned' | 'revoked' | 'lost';
+    partitions: readonly TopicPartition[];
+}
+export interface ReceivedRecord<K = Buffer, V = Buffer> extends TopicPartition {
     offset: number;
     timestampMs: number;
     timestampType: TimestampType;
-    key: Buffer | null;
-    value: Buffer | null;
+    key: K | null;
+    value: V | null;
     headers: readonly Header[];
 }
 export declare class RecordCursor {
@@ -572,6 +824,13 @@ export declare class RecordCursor {
     get value(): Buffer | null;
     get headers(): readonly Header[];
 }
+export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
+    offset: number;
+    timestampMs: number;
+}
+export interface RecordsConsumed extends GroupEvent, TopicPartition {
+    records: number;
+}
 export interface Refusal {
     readonly topic: string;
     readonly partition: number;
@@ -582,9 +841,12 @@ export interface RegisteredSchema {
     readonly schema: string;
     readonly version?: number;
 }
+export interface Registry {
+    removeSingleMetric(name: string): void;
+}
 export declare class RegistryClient {
     constructor(url: string, options?: RegistryOptions);
-    find(id: number): Promise<StoredSchema | null>;
+    find(id: number, subject?: string): Promise<StoredSchema | null>;
     version(subject: string, version: number | 'latest'): Promise<StoredSchema | null>;
     subjects(): Promise<readonly string[]>;
     versions(subject: string): Promise<readonly number[] | null>;
@@ -596,12 +858,9 @@ export interface RegistryOptions {
     readonly headers?: Readonly<Record<string, string>>;
     readonly ca?: string | undefined;
 }
-export interface RemotePlace extends TopicPartition {
+export interface RemoteOffsets extends TopicPartition {
     localStart: number;
     remoteEnd: number | null;
-}
-export interface ReplicaMove extends TopicPartition {
-    replicas: readonly number[] | null;
 }
 export type Replicas = readonly (readonly number[])[];
 export interface RequestOptions {
@@ -613,11 +872,6 @@ export interface RequestTrace {
     clientId: string;
     broker: string;
     api: string;
-}
-export interface RunningMove extends TopicPartition {
-    replicas: number[];
-    adding: number[];
-    removing: number[];
 }
 export interface Schema<T> {
     readonly '~standard': {
@@ -643,7 +897,7 @@ export interface SchemaReference {
     readonly version: number;
 }
 export interface SchemaRegistry {
-    find(id: number): string;
+    find(id: number, subject?: string): string;
     latest(subject: string): RegisteredSchema;
     register(subject: string, schema: string, more?: Omit<SchemaWithReferences, 'schema'>): number;
 }
@@ -661,28 +915,14 @@ export interface SendTrace {
     clientId: string;
     records: OutgoingRecord[];
 }
-export declare class Sender {
-    failure: Error | null;
-    constructor(cluster: Cluster, options: SenderOptions, terms: Terms);
-    get bufferedBytes(): number;
-    get identity(): Identity | null;
-    set identity(identity: Identity);
-    lastOffsetOf(topic: string, partition: number): number;
-    get round(): number;
-    checkOpen(round?: number): void;
-    refuse(error: Error, round?: number): void;
-    add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers: readonly OutgoingHeader[] | undefined, delivery: Delivery | null): void;
-    flush(turn?: number): Promise<Error | null>;
-    endTurn(end: () => Promise<void>): Promise<void>;
-    abandon(error: Error): Promise<void>;
-    resume(): void;
-    stop(error: Error): void;
-}
 export interface SenderOptions {
     compression: (typeof $kafka_protocol.compressionTypes)[number];
     acks: 'all' | 1 | 0;
     isIdempotent: boolean;
     deliveryTimeoutMs: number;
+    lingerMs: number;
+    maxBufferedBytes: number | null;
+    maxRequestBytes: number;
 }
 export declare class ServerError extends KafkaError {
     name: string;
@@ -708,6 +948,20 @@ export interface ShareGroupProgress extends TopicPartition {
     lag: number | null;
     leaderEpoch: number;
 }
+export interface Span {
+    recordException(error: Error): void;
+    setAttribute(name: string, value: string): unknown;
+    setStatus(status: {
+        code: number;
+        message: string;
+    }): unknown;
+    end(): void;
+}
+export interface SpanContext {
+    traceId: string;
+    spanId: string;
+    traceFlags: number;
+}
 export interface StoredReplica extends TopicPartition {
     sizeBytes: number;
     offsetLag: number;
@@ -729,14 +983,28 @@ export interface Terms {
     readonly versions: VersionRange | undefined;
     identify(): Promise<Identity>;
     isPrepared(place: TopicPartition): boolean;
-    prepare(places: readonly TopicPartition[], identity: Identity): Promise<void>;
+    prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>;
 }
+export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number;
 export type TimestampType = 'CreateTime' | 'LogAppendTime';
+export interface Topic<K, V> {
+    readonly name: string;
+    readonly key: Format<K>;
+    readonly value: Format<V>;
+    readonly timeOf?: TimeOf<K, V> | undefined;
+    readonly startAt?: 'earliest' | 'latest' | undefined;
+}
 export interface TopicInfo {
     name: string;
     topicId: string;
     isInternal: boolean;
     partitions: PartitionInfo[];
+}
+export interface TopicOptions<K, V> {
+    key?: Format<K>;
+    value: Format<V>;
+    timeOf?: TimeOf<K, V>;
+    startAt?: 'earliest' | 'latest';
 }
 export interface TopicPartition {
     topic: string;
@@ -751,6 +1019,7 @@ export declare class TopicWatch {
     assigned(counts: ReadonlyMap<string, number>): void;
     close(): void;
 }
+export type Transaction = Pick<TransactionalProducer, 'send' | 'produce' | 'sendOffsets'>;
 export interface TransactionInfo extends ListedTransaction {
     producerEpoch: number;
     timeoutMs: number;
@@ -764,42 +1033,68 @@ export interface TransactionOptions extends ProducerOptions {
 export declare class TransactionalProducer extends Producer {
     constructor(cluster: Cluster, options: TransactionOptions);
     start(): Promise<void>;
+    transaction<T>(work: (transaction: Transaction) => T | PromiseLike<T>): Promise<T>;
     send(records: readonly OutgoingRecord[]): Promise<void>;
-    sendOffsets(offsets: readonly PlacedPartition[], member: Membership): Promise<void>;
+    send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
+    produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
+    add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers?: readonly OutgoingHeader[]): void;
+    sendOffsets(offsets: readonly PartitionOffset[], member: Membership | {
+        groupId: string;
+    }): Promise<void>;
     commit(): Promise<void>;
     abort(): Promise<void>;
+    close(options?: CloseOptions): Promise<void>;
 }
+export type TypeName<S> = S extends {
+    type: infer Name;
+} ? Name : S;
+export interface TypedRecord<K, V> extends Omit<OutgoingRecord, 'topic' | 'key' | 'value'> {
+    topic: WritableTopic<K, V>;
+    key?: NoInfer<K> | null;
+    value: NoInfer<V> | null;
+}
+export type UnionValue<Branches extends readonly unknown[], Namespace extends string> = number extends Branches['length'] ? AvroValue<Branches[number], Namespace> : IsAmbiguous<Branches> extends true ? Wrapped<Branches[number], Namespace> : AvroValue<Branches[number], Namespace>;
 export type VersionRange = readonly [number, number];
+export type WithTopics<Options, K, V> = Omit<Options, 'topics'> & {
+    topics: readonly ReadableTopic<K, V>[];
+};
 export type Word<K extends Kind> = Exclude<keyof (typeof words)[K], 'ANY' | 'MATCH'>;
+export type Wrapped<Branch, Namespace extends string> = Branch extends unknown ? TypeName<Branch> extends 'null' ? null : {
+    [Name in BranchName<Branch, Namespace>]: AvroValue<Branch, Namespace>;
+} : never;
+export interface WritableTopic<K, V> {
+    readonly name: string;
+    readonly key: WriteFormat<K>;
+    readonly value: WriteFormat<V>;
+}
 export interface WriteFormat<T> {
     readonly name: string;
     readonly serialize: (value: T) => Uint8Array;
+    readonly prepareSerialize?: () => Promise<void> | undefined;
     readonly placedBy?: (key: T) => Uint8Array;
 }
 export declare function abortTransaction(cluster: Cluster, { topic, partition }: TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
 export declare function addPartitions(cluster: Cluster, topic: string, count: number, { replicas }?: {
     replicas?: Replicas | null | undefined;
 }): Promise<void>;
+export declare function alterConfigs(cluster: Cluster, owner: ConfigResource, changes: Readonly<Record<string, string | null>>, { awaitsBrokers }?: {
+    awaitsBrokers?: boolean | undefined;
+}): Promise<void>;
+export declare function alterQuotas(cluster: Cluster, entity: QuotaEntity, limits: Readonly<Record<string, number | null>>): Promise<void>;
 export declare function announceRegistry(url: string, answer: LocalAnswer): () => void;
 export declare const assignors: {
     readonly range: Assignor;
     readonly 'cooperative-sticky': Assignor;
+    readonly roundrobin: Assignor;
 };
 export declare function avro<T = never, const S extends $avsc.Schema | undefined = $avsc.Schema | undefined>(registry: SchemaRegistry, subject: string, schema?: S): Format<[T] extends [never] ? AvroValue<S> : T>;
 export declare const bytes: Format<Uint8Array>;
-export declare function changeConfigs(cluster: Cluster, owner: ConfigOwner, changes: Readonly<Record<string, string | null>>, { awaitsBrokers }?: {
-    awaitsBrokers?: boolean | undefined;
-}): Promise<void>;
-export declare function changeFeature(cluster: Cluster, name: string, level: number, { isDowngrade }?: {
-    isDowngrade?: boolean | undefined;
-}): Promise<void>;
-export declare function changeQuotas(cluster: Cluster, entity: QuotaEntity, limits: Readonly<Record<string, number | null>>): Promise<void>;
-export declare function commitOffsets(cluster: Cluster, offsets: readonly PlacedPartition[], member: Membership | {
+export declare function commitOffsets(cluster: Cluster, offsets: readonly PartitionOffset[], member: Membership | {
     groupId: string;
 }): Promise<void>;
 export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[] | null, { awaitsTransactions }?: {
     awaitsTransactions?: boolean | undefined;
-}): Promise<PlacedPartition[]>;
+}): Promise<PartitionOffset[]>;
 export declare function createAcls(cluster: Cluster, acls: readonly Acl[]): Promise<void>;
 export declare function createDelegationToken(cluster: Cluster, { owner, renewers, maxLifetimeMs }?: {
     maxLifetimeMs?: number | undefined;
@@ -813,10 +1108,10 @@ export declare function deleteAcls(cluster: Cluster, filter: AclFilter): Promise
 export declare function deleteGroup(cluster: Cluster, groupId: string): Promise<void>;
 export declare function deleteOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[]): Promise<void>;
 export declare function deletePassword(cluster: Cluster, name: string, mechanism: $kafka_protocol.ScramMechanism): Promise<void>;
-export declare function deleteRecordsBefore(cluster: Cluster, places: readonly PlacedPartition[]): Promise<PlacedPartition[]>;
+export declare function deleteRecordsBefore(cluster: Cluster, offsets: readonly PartitionOffset[]): Promise<PartitionOffset[]>;
 export declare function deleteShareGroupOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void>;
 export declare function deleteTopics(cluster: Cluster, names: readonly string[]): Promise<void>;
-export declare function describeConfigs(cluster: Cluster, owner: ConfigOwner, names?: readonly string[] | null): Promise<ConfigEntry[]>;
+export declare function describeConfigs(cluster: Cluster, owner: ConfigResource, names?: readonly string[] | null): Promise<ConfigEntry[]>;
 export declare function describeFeatures(cluster: Cluster): Promise<Feature[]>;
 export declare function describeGroup(cluster: Cluster, groupId: string): Promise<GroupInfo>;
 export declare function describeProducers(cluster: Cluster, partitions: readonly TopicPartition[], { broker }?: {
@@ -832,7 +1127,13 @@ export declare function electPreferredLeaders(cluster: Cluster, partitions: read
 export declare function expireDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
 export declare function findGroups(cluster: Cluster, { states, types, mayBePartial }?: GroupFilter): Promise<ListedGroup[]>;
 export declare const float64: Format<number>;
-export declare function groupProgress(cluster: Cluster, groupId: string): Promise<PlacedPartition[]>;
+export declare function groupProgress(cluster: Cluster, groupId: string): Promise<PartitionOffset[]>;
+export declare const hashPartitioners: {
+    readonly murmur2: typeof partitionOf;
+    readonly consistent_random: (key: Uint8Array, count: number) => number | null;
+};
+export declare function instrumentWithOpenTelemetry(api: OpenTelemetryApi): Disposable;
+export declare function instrumentWithPrometheus(prom: PromClient, registry?: Registry): Disposable;
 export declare const int32: Format<number>;
 export declare const int64: Format<number>;
 export declare function json<T>(schema?: Schema<T>): Format<T>;
@@ -841,8 +1142,11 @@ export declare function listAcls(cluster: Cluster, filter?: AclFilter): Promise<
 export declare function listConfiguredGroups(cluster: Cluster): Promise<string[]>;
 export declare function listDelegationTokens(cluster: Cluster, owners?: readonly string[] | null): Promise<DelegationToken[]>;
 export declare function listGroups(cluster: Cluster): Promise<string[]>;
-export declare function listOffsets(cluster: Cluster, partitions: readonly TopicPartition[], at: keyof typeof specialTimes | number): Promise<PlacedPartition[]>;
+export declare function listOffsets(cluster: Cluster, partitions: readonly TopicPartition[], at: OffsetSpec, { isReadCommitted }?: {
+    isReadCommitted?: boolean | undefined;
+}): Promise<PartitionOffset[]>;
 export declare function listQuotas(cluster: Cluster, entity?: QuotaEntity): Promise<Quota[]>;
+export declare function listReassignments(cluster: Cluster): Promise<OngoingReassignment[]>;
 export declare function listShareGroups(cluster: Cluster): Promise<string[]>;
 export declare function listTransactions(cluster: Cluster, filter?: {
     states?: readonly string[];
@@ -853,17 +1157,18 @@ export declare function listUsers(cluster: Cluster, names?: readonly string[] | 
 export declare function logDirectories(cluster: Cluster, broker: number, partitions?: readonly TopicPartition[] | null, { timeoutMs }?: {
     timeoutMs?: number | undefined;
 }): Promise<LogDirectory[]>;
-export declare function moveReplicas(cluster: Cluster, moves: readonly ReplicaMove[]): Promise<void>;
 export declare function moveToDirectory(cluster: Cluster, broker: number, path: string, partitions: readonly TopicPartition[]): Promise<void>;
-export declare function offsetsOf(cluster: Cluster, partitions: readonly TopicPartition[], at: 'earliest' | 'latest' | 'written' | number, isReadCommitted?: boolean): Promise<PlacedPartition[]>;
+export declare function offsetsOf(cluster: Cluster, partitions: readonly TopicPartition[], at: 'earliest' | 'latest' | 'written' | number, isReadCommitted?: boolean): Promise<PartitionOffset[]>;
 export declare function partitionOf(key: Uint8Array, partitionCount: number): number;
 export declare function protobuf<D extends $_bufbuild_protobuf.DescMessage>(registry: SchemaRegistry, subject: string, message: D): Format<$_bufbuild_protobuf.MessageShape<D>>;
-export declare function readTopics(cluster: Cluster, from: readonly ReadFrom[], options?: ReadOptions): AsyncGenerator<ReceivedRecord[]>;
-export declare function remotePlacesOf(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<RemotePlace[]>;
+export declare function readTopics<K = Buffer, V = Buffer>(cluster: Cluster, from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & {
+    topic: ReadableTopic<K, V>;
+})[], options?: ReadOptions): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]>;
+export declare function reassignPartitions(cluster: Cluster, moves: readonly PartitionReassignment[]): Promise<void>;
+export declare function remoteOffsets(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<RemoteOffsets[]>;
 export declare function removeMembers(cluster: Cluster, groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
 export declare function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
-export declare function resetShareGroup(cluster: Cluster, groupId: string, places: readonly PlacedPartition[]): Promise<void>;
-export declare function runningMoves(cluster: Cluster): Promise<RunningMove[]>;
+export declare function resetShareGroup(cluster: Cluster, groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
 export declare function schemaRegistry(url: string, options?: RegistryOptions): SchemaRegistry;
 export declare function schemasInMemory(): SchemaRegistry;
 export declare function setPassword(cluster: Cluster, name: string, password: string, { mechanism, iterations }?: {
@@ -880,12 +1185,21 @@ export declare const specialTimes: {
     readonly latestTiered: -5;
 };
 export declare const text: Format<string>;
+export declare function topic<V>(name: string, options: TopicOptions<string, V> & {
+    key?: never;
+}): Topic<string, V>;
+export declare function topic<K, V>(name: string, options: TopicOptions<K, V> & {
+    key: Format<K>;
+}): Topic<K, V>;
 export declare const types: {
     readonly topic: 2;
     readonly broker: 4;
     readonly 'broker-logger': 8;
     readonly group: 32;
 };
+export declare function updateFeature(cluster: Cluster, name: string, level: number, { isDowngrade }?: {
+    isDowngrade?: boolean | undefined;
+}): Promise<void>;
 export declare const words: {
     readonly resourceType: {
         readonly ANY: 1;

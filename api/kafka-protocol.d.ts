@@ -224,6 +224,8 @@ export interface OAuthPatience {
     readonly retryBackoffMaxMs: number;
     readonly answerTimeoutMs: number;
 }
+export declare class OAuthRefusal extends Error {
+}
 export type OffsetCommitKey = Infer<typeof offsetCommitKey.fields>;
 export type OffsetCommitRequest = Infer<typeof offsetCommit.request>;
 export type OffsetCommitResponse = Infer<typeof offsetCommit.response>;
@@ -263,6 +265,7 @@ export type Sasl = {
 } | {
     mechanism: 'OAUTHBEARER';
     token: () => string | Promise<string>;
+    extensions?: Readonly<Record<string, string>>;
 };
 export type SaslAuthenticateRequest = Infer<typeof saslAuthenticate.request>;
 export type SaslAuthenticateResponse = Infer<typeof saslAuthenticate.response>;
@@ -1200,6 +1203,36 @@ export declare const describeProducers: Api<{
         }[];
     }[]>;
 }>;
+export declare const describeRemoteLogs: Api<{
+    readonly topic: Field<string>;
+    readonly topicId: Field<string>;
+    readonly partition: Field<number>;
+}, {
+    readonly throttleTimeMs: Field<number>;
+    readonly errorCode: Field<number>;
+    readonly errorMessage: Field<string | null>;
+    readonly logs: Field<{
+        topicId: string;
+        partition: number;
+        unreadable: string[];
+        lineages: {
+            leaderEpoch: number;
+            startOffset: number;
+            endOffset: number;
+            segmentCount: number;
+            sizeBytes: number;
+            maxTimestampMs: number;
+            gaps: {
+                startOffset: number;
+                endOffset: number;
+            }[];
+            openTransactions: {
+                producerId: number;
+                firstOffset: number;
+            }[];
+        }[];
+    }[]>;
+}>;
 export declare const describeShareGroupOffsets: Api<{
     readonly groups: Field<{
         groupId: string;
@@ -1464,6 +1497,21 @@ export declare const expireDelegationToken: Api<{
     readonly errorCode: Field<number>;
     readonly expiryTimestampMs: Field<number>;
     readonly throttleTimeMs: Field<number>;
+}>;
+export declare const extendedRemoteLogSegmentUpdate: TypedRecord<{
+    readonly remoteLogSegmentId: Field<{
+        topicIdPartition: {
+            name: string;
+            id: string;
+            partition: number;
+        };
+        id: string;
+    }>;
+    readonly brokerId: Field<number>;
+    readonly eventTimestampMs: Field<number>;
+    readonly customMetadata: Field<Buffer<ArrayBufferLike> | null>;
+    readonly remoteLogSegmentState: Field<number>;
+    readonly isOrphaned: Field<boolean>;
 }>;
 export declare const fetch: Api<{
     readonly clusterId: Field<string | null>;
@@ -2148,6 +2196,21 @@ export declare const renewDelegationToken: Api<{
     readonly errorCode: Field<number>;
     readonly expiryTimestampMs: Field<number>;
     readonly throttleTimeMs: Field<number>;
+}>;
+export declare const restoreRemoteLog: Api<{
+    readonly topic: Field<string>;
+    readonly partition: Field<number>;
+    readonly sourceTopic: Field<string>;
+    readonly sourceTopicId: Field<string>;
+    readonly leaderEpoch: Field<number>;
+    readonly endOffset: Field<number>;
+    readonly timeoutMs: Field<number>;
+}, {
+    readonly throttleTimeMs: Field<number>;
+    readonly errorCode: Field<number>;
+    readonly errorMessage: Field<string | null>;
+    readonly copiedBytes: Field<number>;
+    readonly logEndOffset: Field<number>;
 }>;
 export declare const retriableErrors: ReadonlySet<number>;
 export declare const saslAuthenticate: Api<{

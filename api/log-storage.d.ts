@@ -7,6 +7,15 @@ export interface AbortedTransaction {
     lastOffset: number;
     lastStableOffset: number;
 }
+export interface ActiveProducer {
+    id: number;
+    epoch: number;
+    lastOffset: number;
+    lastSequence: number;
+    lastTimestampMs: number;
+    coordinatorEpoch: number;
+    transactionStart: number;
+}
 export interface AppendResult {
     baseOffset: number;
     lastOffset: number;
@@ -66,6 +75,8 @@ export interface CleanerSettings {
 export type Compact = (job: CompactionJob, replace: (group: CompactedGroup) => Promise<void>, signal: AbortSignal) => Promise<number>;
 export interface CompactedGroup {
     baseOffsets: readonly number[];
+    isUnchanged?: boolean;
+    deleteHorizonMs?: number;
 }
 export interface CompactionBudget {
     mapBytes: number;
@@ -96,7 +107,9 @@ export interface CompactionJob extends CompactionBudget {
 }
 export declare class DirectoryStore implements ObjectStore {
     readonly address: string;
-    constructor(disk: $platform.Disk, path: string);
+    constructor(disk: $platform.FileAccess, path: string, { mustExist }?: {
+        mustExist?: boolean;
+    });
     put(name: string, content: ObjectContent): Promise<void>;
     get(name: string, position: number, length: number): Promise<Buffer>;
     remove(names: readonly string[]): Promise<void>;
@@ -168,7 +181,10 @@ export interface LogContext extends LogWorld {
     saveRecoveryPoints(): Promise<void>;
     saveStartOffsets(): Promise<void>;
     saveCleanedOffsets(): Promise<void>;
-    onFailure(error: Error): void;
+    onFailure(error: Error, log?: {
+        readonly topic: string;
+        readonly partition: number;
+    }): void;
 }
 export declare class LogCopy {
 }
@@ -187,11 +203,13 @@ export declare class LogDirectory {
         partition: number;
     }[];
     get size(): number;
+    get damaged(): string[];
+    isDamaged(topic: string, partition: number): boolean;
     get(topic: string, partition: number): PartitionLog | null;
     create(topic: string, partition: number): Promise<PartitionLog>;
     delete(topic: string, partition: number, uniqueName: string): Promise<void>;
     setAside(topic: string, partition: number, uniqueName: string): Promise<string | null>;
-    receive(log: PartitionLog, from: LogDirectory, uniqueName: string, copy: (context: LogContext, folder: string, enter: () => Promise<string>) => Promise<void>): Promise<void>;
+    receive(log: PartitionLog, from: LogDirectory, uniqueName: string, copy: (context: LogContext, folder: string, enter: (onEntered?: () => void) => Promise<string>) => Promise<void>): Promise<void>;
     checkpoint(): Promise<void>;
     checkpointStartOffsets(): Promise<void>;
     checkpointHighWatermarks(): Promise<void>;
@@ -207,6 +225,7 @@ export interface LogDirectoryOptions {
     clusterId: string;
     configOf(topic: string): TopicLogConfig;
     onFailure(error: Error): void;
+    onLogFailure?(log: PartitionLog, error: Error): void;
 }
 export declare class LogError extends Error {
     name: string;
@@ -243,6 +262,7 @@ export interface LogManagerOptions {
     configOf(topic: string): TopicLogConfig;
     compact?: Compact | undefined;
     onOffline(directory: LogDirectory, error: Error): void;
+    onLogOffline?(log: PartitionLog, error: Error): void;
 }
 export interface LogManagerSettings {
     initialTaskDelayMs: number;
@@ -291,6 +311,7 @@ export declare class MissingObjectError extends Error {
 export interface ObjectContent {
     readonly sizeBytes: number;
     pieces(): AsyncIterable<Buffer>;
+    md5?(): Promise<Buffer>;
 }
 export interface ObjectStore {
     readonly address: string;
@@ -319,9 +340,10 @@ export declare class PartitionLog extends AppendableLog {
     deleteRecordsBefore(offset: number): Promise<void>;
     retain(): void;
     prepareCompaction(): Promise<void>;
+    learnDeleteHorizons(maxBytes: number): Promise<number>;
     dirtiness(): Dirtiness;
     compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void>;
-    moveTo(context: LogContext, copy: LogCopy, enter: () => Promise<string>): Promise<void>;
+    moveTo(context: LogContext, copy: LogCopy, enter: (onEntered: () => void) => Promise<string>): Promise<void>;
     flush(): Promise<void>;
     close(): Promise<void>;
     abandon(): Promise<void>;
@@ -380,6 +402,7 @@ export interface RemotePart {
     epochs: readonly EpochStart[];
     producers: Buffer | null;
 }
+export type RemotePartition = Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>;
 export declare class RemoteReader {
     readonly counts: ReadCounts;
     constructor(store: ObjectStore, clock: $platform.Clock, settings: RemoteReaderSettings);
@@ -419,12 +442,13 @@ export interface S3Settings {
         readonly id: string;
         readonly secret: string;
     } | null;
+    readonly timeoutMs?: number;
 }
 export declare class S3Store implements ObjectStore {
     readonly address: string;
     private constructor();
     static open(settings: S3Settings): Promise<S3Store>;
-    put(name: string, { sizeBytes, pieces }: ObjectContent): Promise<void>;
+    put(name: string, content: ObjectContent): Promise<void>;
     get(name: string, position: number, length: number): Promise<Buffer>;
     remove(names: readonly string[]): Promise<void>;
     list(prefix: string): Promise<string[]>;
@@ -436,12 +460,14 @@ export interface SegmentContent {
 export declare class SegmentFiles {
 }
 export declare class SegmentIndexes {
+    readonly parts: Readonly<Record<IndexName, Buffer>>;
     constructor(baseOffset: number, parts: Readonly<Record<IndexName, Buffer>>);
     get sizeBytes(): number;
     positionOf(offset: number): number;
     offsetBefore(timestampMs: number): number;
     get aborted(): AbortedTransaction[];
     get firstOpenOffset(): number | null;
+    get openTransactions(): readonly ActiveProducer[];
     get producers(): Buffer;
     get epochs(): EpochStart[];
 }
@@ -457,12 +483,14 @@ export declare class SegmentInfo {
     offsetOfLargestTimestamp: number;
     indexEntries: number;
     unindexedBytes: number;
+    deleteHorizonMs: number | null;
     isSettled: boolean;
     constructor(baseOffset: number, createdMs: number);
     note(batch: AppendedBatch): void;
     get newestMs(): number;
     get oldestMs(): number;
 }
+export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>;
 export declare class Throttle {
     constructor(clock: $platform.Clock, bytesPerSecond: () => number);
     take(bytes: number): Promise<void>;
@@ -503,15 +531,28 @@ export declare class Turns {
 }
 export declare class WorkQueue {
 }
+export declare function abortingContent(open: readonly ActiveProducer[], { startOffset, epochs, timestampMs, }: {
+    startOffset: number;
+    epochs: readonly EpochStart[];
+    timestampMs: number;
+}): SegmentContent;
 export declare function compactInThreads(program: URL): Compact;
+export declare function copiedContent(store: ObjectStore, source: RemoteSegment, { epoch, isLast }: {
+    epoch: EpochStart;
+    isLast: boolean;
+}): Promise<SegmentContent>;
 export declare function counting(store: ObjectStore, onRequests: (count: number) => void): ObjectStore;
 export declare function findRemoteTimestamp(reader: RemoteReader, segment: RemoteSegment, timestampMs: number, fromOffset: number): Promise<TimestampedOffset | null>;
-export declare function folderOf({ topic, topicId, partition, }: Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>): string;
+export declare function folderOf({ topic, topicId, partition }: RemotePartition): string;
+export declare function hasSegment(store: ObjectStore, segment: SegmentName): Promise<boolean>;
 export declare const indexNames: readonly ['offset', 'timestamp', 'producerSnapshot', 'leaderEpoch', 'transaction'];
 export declare function inspectInThread(program: URL): Inspect;
 export declare const inspectionRole = "inspection";
-export declare function openSegment(disk: $platform.Disk, log: PartitionLog, { baseOffset, nextOffset }: SegmentInfo): Promise<LocalSegment | null>;
+export declare function listSegments(store: ObjectStore, prefix: string): Promise<SegmentName[]>;
+export declare function openSegment(disk: $platform.Disk, log: PartitionLog, info: SegmentInfo): Promise<LocalSegment | null>;
+export declare function paced(content: ObjectContent, beforePiece: (sizeBytes: number) => Promise<void>): ObjectContent;
 export declare function persistent(store: ObjectStore, clock: $platform.Clock): ObjectStore;
+export declare function readSegment(store: ObjectStore, name: SegmentName): Promise<RemoteSegment>;
 export declare function removeSegments(store: ObjectStore, segments: readonly RemoteSegment[]): Promise<void>;
 export declare function segmentIdOf(object: string): string | null;
 export declare function serveCompactions(port: $node_worker_threads.MessagePort, disk: $platform.Disk, clock: $platform.Clock): void;

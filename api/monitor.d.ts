@@ -11,7 +11,9 @@ export interface AlertRecord {
         summary: string;
         advice: string;
         runbook: string;
+        consequences?: string;
     };
+    incident?: string;
     value: number | null;
     ts: number;
     startsAt: number;
@@ -46,6 +48,7 @@ export interface BrokerStatus {
     id: number;
     address: string | null;
     isUp: boolean;
+    error?: string;
     isController: boolean;
     leads: number;
     holds: number;
@@ -59,6 +62,12 @@ export interface BrokerStatus {
     certificateEndsMs?: number;
     lostLogs: number;
     remoteStalledSeconds?: number;
+    remoteReadFailingSeconds?: number;
+    orphanedSegments?: {
+        topic: string;
+        count: number;
+    }[];
+    failingTopics?: string[];
     remote?: RemoteStorage;
     offlineLogDirs: number;
     counters?: BrokerCounters;
@@ -73,6 +82,8 @@ export interface BrokersRecord {
     offline: Trouble;
     underReplicated: Trouble;
     underMinIsr: Trouble;
+    stalled?: Trouble;
+    error?: string;
     notPreferred: number;
     singleCopy?: Trouble;
     needAll?: Trouble;
@@ -91,6 +102,15 @@ export interface DeadLetter {
         offset: number;
     };
 }
+export interface Endpoint {
+    url: string;
+    basicAuth?: {
+        username: string;
+        password: string;
+    } | undefined;
+    bearerToken?: string | undefined;
+    proxy?: string | undefined;
+}
 export interface GroupRecord {
     ts: number;
     cluster: string;
@@ -102,6 +122,11 @@ export interface GroupRecord {
     written?: number;
     rebalances?: number;
     verdict: GroupVerdict;
+    stuck?: {
+        topic: string;
+        partition: number;
+        offset: number;
+    }[];
     attempts?: readonly Attempts[];
 }
 export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' | 'new';
@@ -114,6 +139,11 @@ export interface LogFile {
 export interface LogFiles {
     open(path: string): Promise<LogFile | null>;
     rotated(path: string): Promise<string[]>;
+    stat?(path: string): {
+        inode: string;
+        sizeBytes: number;
+        modifiedMs: number;
+    } | null;
     disk(path: string): Promise<{
         totalBytes: number;
         freeBytes: number;
@@ -139,12 +169,22 @@ export interface LogRecord {
     };
     truncated?: true;
 }
+export interface Mail {
+    from: string;
+    to: readonly string[];
+    subject: string;
+    text: string;
+}
 export interface MetricsRecord {
     ts: number;
     server: string;
     cluster: string;
     role: ServerRole;
     values: Record<string, number>;
+    disk?: {
+        totalBytes: number;
+        freeBytes: number;
+    };
     version?: string;
     settings?: ServerSettings;
     scrapeMs: number;
@@ -154,16 +194,35 @@ export declare class Monitor {
     constructor(config: MonitorConfig, world: MonitorWorld, fail: (error: Error) => void);
     start(): Promise<void>;
     stop(): Promise<void>;
+    status(known?: string | null): MonitorStatus | null;
 }
 export type MonitorConfig = $zod.z.infer<typeof schema>;
+export interface MonitorStatus {
+    cluster: string;
+    ageMs: number;
+    servers: MetricsRecord[];
+    brokers: BrokersRecord | null;
+    version: string;
+    alerts?: AlertRecord[];
+    history?: AlertRecord[];
+}
 export interface MonitorWorld {
     clock: $platform.Clock;
     disk: $platform.Disk;
     network: $platform.Network;
     log: $platform.Log;
     files: LogFiles;
+    random?: $platform.Random;
+    transport?: Transport;
+    readPage?: ReadPage;
 }
 export type Named = Pick<AlertRecord, 'rule' | 'fingerprint' | 'labels'>;
+export interface PageTls {
+    ca?: string | undefined;
+    cert?: string | undefined;
+    key?: string | undefined;
+}
+export type ReadPage = typeof readPage;
 export interface RemoteStorage {
     storedBytes: number;
     waitingBytes: number;
@@ -179,6 +238,25 @@ export interface Silence {
     until: number;
     note: string;
 }
+export interface Transport {
+    post(request: {
+        url: string;
+        proxy: string | undefined;
+        headers: Record<string, string>;
+        body: string;
+        signal: AbortSignal;
+    }): Promise<{
+        status: number;
+        text: string;
+    }>;
+    mail(request: Endpoint & {
+        mail: Mail;
+        signal: AbortSignal;
+    }): Promise<{
+        status: number;
+        text: string;
+    }>;
+}
 export interface Trouble {
     count: number;
     names: string[];
@@ -190,6 +268,7 @@ export declare const clusterSettings: {
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
     client: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -225,6 +304,7 @@ export declare function followsFrom(failed: string, alert: Named): boolean;
 export declare function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean;
 export declare function maintenanceKey(name: string): string;
 export declare function parseSettings<T>(schema: $zod.z.ZodType<T>, text: string, path: string, page: string): T;
+export declare function readPage(url: string, tls: PageTls, timeoutMs: number): Promise<string>;
 export declare function readSettings<T>(disk: $platform.Disk, path: string, schema: $zod.z.ZodType<T>, page: string): Promise<T>;
 export declare const schema: $zod.z.ZodObject<{
     cluster: $zod.z.ZodDefault<$zod.z.ZodString>;
@@ -233,6 +313,7 @@ export declare const schema: $zod.z.ZodObject<{
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
     client: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -265,19 +346,63 @@ export declare const schema: $zod.z.ZodObject<{
     brokers: $zod.z.ZodDefault<$zod.z.ZodArray<$zod.z.ZodObject<{
         name: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
         metrics: $zod.z.ZodOptional<$zod.z.ZodURL>;
     }, $zod.z.core.$strict>>>;
     stateDirectory: $zod.z.ZodString;
     scrapeIntervalMs: $zod.z.ZodDefault<$zod.z.ZodNumber>;
+    restartSeconds: $zod.z.ZodOptional<$zod.z.ZodNumber>;
+    http: $zod.z.ZodOptional<$zod.z.ZodObject<{
+        host: $zod.z.ZodDefault<$zod.z.ZodString>;
+        port: $zod.z.ZodNumber;
+        tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            certificate: $zod.z.ZodString;
+            key: $zod.z.ZodString;
+            ca: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
+    }, $zod.z.core.$strict>>;
     receivers: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodObject<{
-        url: $zod.z.ZodURL;
+        url: $zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>;
+        basicAuth: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+                file: string;
+            } | {
+                env: string;
+            }, unknown>>;
+        }, $zod.z.core.$strict>>;
+        bearerToken: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        proxy: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
         form: $zod.z.ZodDefault<$zod.z.ZodEnum<{
             alertmanager: "alertmanager";
+            email: "email";
             pagerduty: "pagerduty";
             slack: "slack";
         }>>;
-        secret: $zod.z.ZodOptional<$zod.z.ZodString>;
-        routingKey: $zod.z.ZodOptional<$zod.z.ZodString>;
+        secret: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        routingKey: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        from: $zod.z.ZodOptional<$zod.z.ZodString>;
+        to: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodString>>;
         minimum: $zod.z.ZodDefault<$zod.z.ZodEnum<{
             critical: "critical";
             info: "info";
@@ -285,14 +410,47 @@ export declare const schema: $zod.z.ZodObject<{
         }>>;
     }, $zod.z.core.$strict>>>;
     webhook: $zod.z.ZodOptional<$zod.z.ZodObject<{
-        url: $zod.z.ZodURL;
+        url: $zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>;
+        basicAuth: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            username: $zod.z.ZodString;
+            password: $zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+                file: string;
+            } | {
+                env: string;
+            }, unknown>>;
+        }, $zod.z.core.$strict>>;
+        bearerToken: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        proxy: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
         form: $zod.z.ZodDefault<$zod.z.ZodEnum<{
             alertmanager: "alertmanager";
+            email: "email";
             pagerduty: "pagerduty";
             slack: "slack";
         }>>;
-        secret: $zod.z.ZodOptional<$zod.z.ZodString>;
-        routingKey: $zod.z.ZodOptional<$zod.z.ZodString>;
+        secret: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        routingKey: $zod.z.ZodOptional<$zod.z.ZodPipe<$zod.z.ZodUnknown, $zod.z.ZodTransform<string | {
+            file: string;
+        } | {
+            env: string;
+        }, unknown>>>;
+        from: $zod.z.ZodOptional<$zod.z.ZodString>;
+        to: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodString>>;
         minimum: $zod.z.ZodDefault<$zod.z.ZodEnum<{
             critical: "critical";
             info: "info";
@@ -301,6 +459,7 @@ export declare const schema: $zod.z.ZodObject<{
     }, $zod.z.core.$strict>>;
     alertsFile: $zod.z.ZodOptional<$zod.z.ZodString>;
 }, $zod.z.core.$strict>;
+export declare const timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
 export declare const topics: {
     readonly logs: 'zookeeper-logs';
     readonly brokerLogs: 'kafka-logs';

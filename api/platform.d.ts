@@ -8,6 +8,10 @@ export interface Address {
 export declare class AssertionError extends Error {
     name: string;
 }
+export interface BackoffPolicy {
+    readonly initialMs: number;
+    readonly maxMs: number;
+}
 export interface CertificateOptions {
     readonly name: string;
     readonly hosts?: readonly string[];
@@ -97,6 +101,7 @@ export interface Disk {
         usableBytes: number;
     }>;
     lock(path: string): Promise<FileLock>;
+    isolated?(timeoutMs: number): FileAccess;
 }
 export interface DiskFile {
     write(buffers: readonly Uint8Array[], position: number): Promise<void>;
@@ -124,6 +129,7 @@ export declare class Fifo<T> implements Iterable<T> {
     takeAll(): T[];
     [Symbol.iterator](): Generator<T>;
 }
+export type FileAccess = Pick<Disk, 'open' | 'rename' | 'remove' | 'makeDirectory' | 'list' | 'stat' | 'syncDirectory'>;
 export interface FileLock {
     release(): void;
 }
@@ -240,11 +246,13 @@ export interface ReadConfig<K extends ConfigKeys> {
     given: ReadonlyMap<string, Property>;
     warnings: string[];
 }
+export type ReadFile = (path: string) => Promise<Buffer>;
 export interface Receiver {
     room(): Buffer;
     received(byteCount: number): void;
 }
 export type Sample = readonly [labels: Labels, value: number];
+export type Sections = ReadonlyMap<string, readonly JaasEntry[]>;
 export interface SslValues {
     get(name: string): string | null;
     explain(name: string): {
@@ -276,6 +284,7 @@ export interface TlsServer extends TlsIdentity {
 }
 export declare function assert(condition: unknown, reason: string): asserts condition;
 export declare function background(task: Promise<unknown>, onError: (error: Error) => void): void;
+export declare function backoff({ initialMs, maxMs }: BackoffPolicy, retries: number, random?: Pick<Random, 'below'>): number;
 export declare function boolean(extra: Extra<boolean>): ConfigKey<boolean>;
 export declare function checked<T>(key: ConfigKey<T>, problem: (value: T) => string | null): ConfigKey<T>;
 export declare function connectionOver(socket: $node_net.Socket): Connection;
@@ -320,7 +329,9 @@ export declare function long<D extends number | null>(extra: Extra<D> & {
 }): ConfigKey<number | D>;
 export declare function makeCertificate({ name, hosts, authority, from, until }: CertificateOptions): Certified;
 export declare function missingKey(key: string, example: string, file: string, given: ReadonlyMap<string, Property>): ConfigError;
-export declare function nearest(name: string, known: readonly string[]): string | null;
+/** @deprecated */
+export declare const nearest: typeof nearest$nearest;
+export declare function nearest$nearest(name: string, known: readonly string[]): string | null;
 export declare const nodeClock: Clock;
 export declare const nodeCrypto: () => typeof import('node:crypto');
 export declare const nodeDisk: Disk;
@@ -339,7 +350,9 @@ export declare function readConfig<K extends ConfigKeys>(keys: K, properties: Re
     isKnownOtherwise?: (key: string) => boolean;
 }): ReadConfig<K>;
 export declare function readJvmFlags(environment: Readonly<Record<string, string | undefined>>, names: readonly string[]): JvmFlags;
-export declare function readLoginFile(properties: ReadonlyMap<string, Property>, readFile: (path: string) => Promise<Buffer>): Promise<ReadonlyMap<string, readonly JaasEntry[]>>;
+export declare function readLoginFile(properties: ReadonlyMap<string, Property>, readFile: ReadFile): Promise<Sections>;
+/** @deprecated */
+export declare function readLoginFile(named: Property | undefined, readFile: ReadFile): Promise<Sections>;
 export declare function readTlsIdentity(values: SslValues, readFile: (path: string) => Promise<Buffer>): Promise<TlsIdentity>;
 export declare function readZooKeeperIdentity(values: SslValues, readFile: (path: string) => Promise<Buffer>): Promise<TlsIdentity>;
 export declare function receiveInto(connection: Connection, receiver: Receiver): void;
@@ -351,6 +364,7 @@ export declare function serveOperatorPages(address: Address, pages: OperatorPage
     close(): void;
 }>;
 export declare const silentLog: Log;
+export declare function sleep(clock: Pick<Clock, 'after'>, delayMs: number, signal?: AbortSignal): Promise<void>;
 export declare function splitLines(text: string): string[];
 export declare function stopOnSignal(stop: (signal: StopSignal) => Promise<void>, die: (error: Error) => void): void;
 export declare function string<D extends string | null>(extra: Extra<D> & {

@@ -1,28 +1,28 @@
 import * as $kafka_client from './kafka-client.js';
-import * as $platform from './platform.js';
+import * as $node_tls from 'node:tls';
 export interface Aggregation<K, V, R> {
     start: () => R;
     add: (result: R, value: V, key: K) => R;
     value?: $kafka_client.Format<R>;
 }
 export type AnyStores = Readonly<Record<string, StoreFormats<any, any> | WindowStoreFormats<any, any>>>;
-export type AnyTimeOf = TimeOf<any, any>;
+export type AnyTimeOf = $kafka_client.TimeOf<any, any>;
 export declare class App {
     readonly id: string;
     constructor(id: string);
-    stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V>;
-    streamMatching<V>(pattern: RegExp, options: TopicOptions<string, V>): Stream<string, V>;
-    streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V> & {
+    stream<K, V>(topic: $kafka_client.Topic<K, V>, ...more: readonly $kafka_client.Topic<K, V>[]): Stream<K, V>;
+    streamMatching<V>(pattern: RegExp, options: $kafka_client.TopicOptions<string, V>): Stream<string, V>;
+    streamMatching<K, V>(pattern: RegExp, options: $kafka_client.TopicOptions<K, V> & {
         key: $kafka_client.Format<K>;
     }): Stream<K, V>;
-    table<K, V>(topic: Topic<K, V>, { history }?: TableOptions): Table<K, V>;
-    globalTable<K, V>(topic: Topic<K, V>): GlobalTable<K, V>;
+    table<K, V>(topic: $kafka_client.Topic<K, V>, { history }?: TableOptions): Table<K, V>;
+    globalTable<K, V>(topic: $kafka_client.Topic<K, V>): GlobalTable<K, V>;
     store<F extends AnyStores[string]>(name: string, formats: F): F & {
         readonly spec: StoreSpec;
     };
     get topology(): Topology;
     start(options: StartOptions): Promise<Running>;
-    connect(options: $kafka_client.ClusterOptions): Promise<Reading>;
+    connect(options: ConnectOptions): Promise<Reading>;
 }
 export interface ApplicationDetails extends ApplicationState {
     readonly tasks: readonly ApplicationTask[];
@@ -33,6 +33,7 @@ export interface ApplicationInstance {
     readonly clientId: string;
     readonly host: string;
     readonly address: string | null;
+    readonly usesTls?: boolean;
     readonly active: readonly string[];
     readonly standby: readonly string[];
 }
@@ -47,12 +48,16 @@ export interface ApplicationTask {
     readonly id: string;
     readonly lag: number;
     readonly restoring: number;
+    readonly dropped?: Readonly<Record<DropReason, number>>;
+}
+export interface BreakerLimits {
+    readonly maxPauseMs: number;
+    readonly isOutage: (error: unknown) => boolean;
 }
 export declare class Builder {
     readonly applicationId: string;
     readonly nodes: Node[];
     readonly sharedStores: Set<StoreSpec>;
-    constructor(applicationId: string);
     add(operator: Operator, inputs: readonly Node[], options?: {
         name?: string;
         source?: SourceTopics;
@@ -62,30 +67,42 @@ export declare class Builder {
     store(name: string, kind: StoreSpec['kind'], key: $kafka_client.Format<unknown>, value: $kafka_client.Format<unknown>, more?: Partial<StoreSpec>): StoreSpec;
     internalTopic(name: string, suffix?: string): string;
 }
-export interface CallHost {
-    wake(): void;
-    pause(ms: number, task: () => void): $platform.Timer;
-    timeLimit(ms: number, task: () => void): $platform.Timer;
-}
 export interface CallLimits {
-    readonly atOnce: number;
-    readonly tries: number;
+    readonly concurrency: number;
+    readonly retries: number;
+    readonly retryBackoffMs: number;
     readonly timeoutMs: number;
+    readonly breaker: BreakerLimits | null;
+    /** @deprecated */
+    readonly atOnce: number;
+    /** @deprecated */
+    readonly tries: number;
 }
 export interface CallOptions {
-    atOnce?: number;
-    tries?: number;
+    concurrency?: number;
+    retries?: number;
+    retryBackoffMs?: number;
     timeout?: Duration;
+    circuitBreaker?: boolean | {
+        maxPause?: Duration;
+        isOutage?: (error: unknown) => boolean;
+    };
+    /** @deprecated */
+    atOnce?: number;
+    /** @deprecated */
+    tries?: number;
 }
 export interface CalledRecord extends RecordInfo {
     readonly signal: AbortSignal;
 }
 export declare class Calls {
-    constructor(limits: CallLimits, host: CallHost);
     get count(): number;
     get isFull(): boolean;
+    get isPaused(): boolean;
+    get wantsProbe(): boolean;
     get isReady(): boolean;
     get next(): Promise<void>;
+    noInput(): void;
     begin(key: unknown, record: KeptRecord, ask: (record: CalledRecord) => unknown, handOn: (answer: unknown) => void): void;
     handOn(look: (record: KeptRecord) => void): void;
     stop(): void;
@@ -107,15 +124,13 @@ export interface CogroupedSessions<K, R> {
 export interface CogroupedWindows<K, R> {
     aggregate(name: string): Table<Windowed<K>, R, never>;
 }
-export interface Commit {
-    readonly changes: ReadonlyMap<string, Changes>;
-    readonly expired: ReadonlyMap<string, Id>;
-    readonly marks: ReadonlyMap<string, Mark>;
-}
 export interface CommitReport {
     applicationId: string;
     ms: number;
     tasks: TaskProgress[];
+}
+export interface ConnectOptions extends $kafka_client.ClusterOptions {
+    queries?: QueryClientOptions;
 }
 export interface DescribedStep {
     readonly name: string;
@@ -138,18 +153,8 @@ export interface DrivenRecord<K, V> {
     readonly timestampMs: number;
     readonly headers: readonly $kafka_client.Header[];
 }
+export type DropReason = (typeof dropReasons)[number];
 export type Duration = number | `${number}${'ms' | 's' | 'm' | 'h' | 'd'}`;
-export interface Engine {
-    get(store: string, id: Id): Buffer | null;
-    range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>;
-    commit(commit: Commit): void;
-    load(store: string, entries: Changes, mark: Mark): void;
-    markOf(changelog: string): Mark;
-    originOf(changelog: string): string | null;
-    setOrigin(changelog: string, origin: string): void;
-    clear(store: string, changelog: string): void;
-    close(): Promise<void>;
-}
 export interface Entry<K, V> {
     readonly key: K;
     readonly value: V;
@@ -216,12 +221,6 @@ export interface KeyValueStore<K, V> {
     delete(key: K): void;
     entries(from?: K, to?: K): Iterable<readonly [K, V]>;
 }
-export interface Mark {
-    readonly changelog: string;
-    readonly offset: number;
-    readonly epoch: number;
-    readonly atMs: number;
-}
 export interface MutableRecordInfo extends RecordInfo {
     topic: string;
     partition: number;
@@ -260,8 +259,8 @@ export interface Part {
     readonly reads: readonly string[];
     readonly keeps: readonly string[];
 }
+export type Partitioning = number | Uint8Array | ((partitionCount: number) => number) | null;
 export type Passing<T, V> = T extends (value: any, ...rest: any[]) => value is infer W ? W : V;
-export type Place = number | Uint8Array | ((partitionCount: number) => number) | null;
 export type PlainKey<K> = K extends Windowed<infer P> ? P : K;
 export interface ProcessorContext<S extends AnyStores> {
     readonly stores: OpenStores<S>;
@@ -278,13 +277,28 @@ export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
     }[];
     key?: $kafka_client.Format<K2>;
 }
+export interface QueryClientOptions {
+    token?: string;
+    tls?: Pick<$node_tls.SecureContextOptions, 'ca'> & {
+        servername?: string;
+    };
+}
+export interface QueryOptions extends QueryClientOptions {
+    host?: string;
+    port?: number;
+    advertisedHost?: string;
+    advertisedPort?: number;
+    tls?: $node_tls.SecureContextOptions & {
+        servername?: string;
+    };
+    allowedOrigins?: readonly string[];
+}
 export interface ReadRange {
     fromMs?: number;
     toMs?: number;
     limit?: number;
 }
 export declare class Reading implements AsyncDisposable {
-    constructor(application: App, options: $kafka_client.ClusterOptions);
     table<K, V>(table: Table<K, V>): RemoteTable<K, V>;
     close(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
@@ -357,6 +371,8 @@ export interface StartOptions extends $kafka_client.ClusterOptions {
     state?: 'memory' | {
         folder: string;
     };
+    maxCacheBytes?: number;
+    maxTimestampAhead?: Duration;
     commitEvery?: Duration;
     standbys?: number;
     rackId?: string;
@@ -364,10 +380,7 @@ export interface StartOptions extends $kafka_client.ClusterOptions {
     instanceId?: string;
     replicationFactor?: number;
     onError?: ErrorAction | ((error: RecordError) => ErrorAction);
-    queries?: {
-        host?: string;
-        port?: number;
-    };
+    queries?: QueryOptions;
     workers?: {
         count: number;
         module: string;
@@ -376,7 +389,7 @@ export interface StartOptions extends $kafka_client.ClusterOptions {
 }
 export declare class StateStore {
     readonly spec: StoreSpec;
-    constructor(spec: StoreSpec, engine: Engine);
+    exceedsCache(count: number): boolean;
     get(id: Id): Buffer | null;
     put(id: Id, value: Buffer | null): void;
     range(from: Id, to: Id): (readonly [Id, Buffer])[];
@@ -431,7 +444,7 @@ export declare class Stream<K, V> {
     branch<N extends string>(tests: Readonly<Record<N, Test<K, V>>>): {
         readonly [B in N]: Stream<K, V>;
     };
-    to(topic: WritableTopic<K, Exclude<V, null>>, options?: SinkOptions<K, V>): void;
+    to(topic: $kafka_client.WritableTopic<K, Exclude<V, null>>, options?: SinkOptions<K, V>): void;
     toChosen(choose: (value: V, key: K, record: RecordInfo) => string, formats: {
         key: $kafka_client.WriteFormat<K>;
         value: $kafka_client.WriteFormat<Exclude<V, null>>;
@@ -528,12 +541,13 @@ export interface TaskContext {
     readonly readUntilMs: number;
     readonly partition: number;
     readonly isStrict: boolean;
-    readonly mostCachedItems: number;
+    /** @deprecated */
+    readonly mostCachedItems?: number;
     store(spec: StoreSpec): StateStore;
     view(node: Node): View;
-    send(topic: string, key: Uint8Array | null, value: Uint8Array | null, place?: Place, timestampMs?: number, headers?: readonly $kafka_client.Header[]): void;
+    send(topic: string, key: Uint8Array | null, value: Uint8Array | null, partitioning?: Partitioning, timestampMs?: number, headers?: readonly $kafka_client.Header[]): void;
     keep(): KeptRecord;
-    calls(limits: CallLimits): Calls;
+    calls(limits: CallLimits, step: string): Calls;
     drop(reason: 'late' | 'no-key' | 'no-value'): void;
     fail(error: unknown): void;
     addTimer(timer: Timer): void;
@@ -559,10 +573,10 @@ export declare class TestDriver {
     constructor(application: App, options?: {
         startMs?: number;
     });
-    reads(topic: Topic<never, never> | Topic<string, string>): boolean;
-    send<K, V>(topic: Topic<K, V>, key: K | null, value: V | null, atMs?: number, headers?: readonly $kafka_client.Header[]): void;
+    reads(topic: $kafka_client.Topic<never, never> | $kafka_client.Topic<string, string>): boolean;
+    send<K, V>(topic: $kafka_client.Topic<K, V>, key: K | null, value: V | null, atMs?: number, headers?: readonly $kafka_client.Header[]): void;
     settle(): Promise<void>;
-    read<K, V>(topic: Topic<K, V>): DrivenRecord<K, V>[];
+    read<K, V>(topic: $kafka_client.Topic<K, V>): DrivenRecord<K, V>[];
     get writtenTopics(): string[];
     advance(duration: Duration): void;
     restart(): void;
@@ -573,24 +587,10 @@ export declare class TestDriver {
         'no-value': number;
     };
 }
-export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number;
 export interface Timer {
     everyMs: number;
     by: 'stream-time' | 'wall-clock';
     run(nowMs: number): void;
-}
-export interface Topic<K, V> {
-    readonly name: string;
-    readonly key: $kafka_client.Format<K>;
-    readonly value: $kafka_client.Format<V>;
-    readonly timeOf?: TimeOf<K, V> | undefined;
-    readonly startAt?: 'earliest' | 'latest' | undefined;
-}
-export interface TopicOptions<K, V> {
-    key?: $kafka_client.Format<K>;
-    value: $kafka_client.Format<V>;
-    timeOf?: TimeOf<K, V>;
-    startAt?: 'earliest' | 'latest';
 }
 export declare class Topology {
     readonly applicationId: string;
@@ -653,19 +653,16 @@ export interface Work {
     readonly owners: Readonly<Record<string, string | null>>;
     readonly producers?: readonly string[];
     readonly matches?: readonly (readonly string[])[];
-}
-export interface WritableTopic<K, V> {
-    readonly name: string;
-    readonly key: $kafka_client.WriteFormat<K>;
-    readonly value: $kafka_client.WriteFormat<V>;
+    readonly inputs?: readonly (readonly string[])[];
 }
 export declare function app(id: string): App;
 export declare function asMermaid({ subTopologies }: DescribedTopology): string;
 export declare function asText({ application, subTopologies }: DescribedTopology): string;
 export declare function describe(topology: Topology): DescribedTopology;
 export declare function describeApplication(cluster: $kafka_client.Cluster, id: string): Promise<ApplicationState | null>;
+export declare const dropReasons: readonly ['late', 'future', 'no-key', 'no-value'];
 export declare function hopping(size: Duration, advance: Duration, options?: WindowOptions): FixedWindowSpec;
-export declare function inspectApplication(cluster: $kafka_client.Cluster, id: string): Promise<ApplicationDetails | null>;
+export declare function inspectApplication(cluster: $kafka_client.Cluster, id: string, queries?: QueryClientOptions): Promise<ApplicationDetails | null>;
 export declare function session(gap: Duration, options?: WindowOptions): SessionSpec;
 export declare function sessionKey<K>(key: $kafka_client.Format<K>): $kafka_client.Format<Windowed<K>>;
 export declare function sliding(difference: Duration, options?: WindowOptions): FixedWindowSpec;
@@ -673,17 +670,11 @@ export declare function store<K, V>(key: $kafka_client.Format<K>, value: $kafka_
 export declare function testDriver(application: App, options?: {
     startMs?: number;
 }): TestDriver;
-export declare function topic<V>(name: string, options: TopicOptions<string, V> & {
-    key?: never;
-}): Topic<string, V>;
-export declare function topic<K, V>(name: string, options: TopicOptions<K, V> & {
-    key: $kafka_client.Format<K>;
-}): Topic<K, V>;
 export declare function tumbling(size: Duration, options?: WindowOptions): FixedWindowSpec;
 export declare function windowStore<K, V>(key: $kafka_client.Format<K>, value: $kafka_client.Format<V>, { keep }: {
     keep: Duration;
 }): WindowStoreFormats<K, V>;
-export declare function windowed<K>(key: $kafka_client.Format<K>, sizeMs: number): $kafka_client.Format<Windowed<K>>;
+export declare function windowed<K>(key: $kafka_client.Format<K>, size: Duration): $kafka_client.Format<Windowed<K>>;
 export declare function within(difference: Duration, options?: {
     before?: Duration;
     after?: Duration;

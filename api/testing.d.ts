@@ -135,6 +135,8 @@ export declare class MovableClock implements $platform.Clock {
 export interface NewTopic {
     partitions?: number;
     replicationFactor?: number;
+    configs?: Readonly<Record<string, string>>;
+    /** @deprecated */
     settings?: Readonly<Record<string, string>>;
 }
 export declare class ProcessLife {
@@ -194,6 +196,8 @@ export declare class TestCluster implements AsyncDisposable {
     groups(): Promise<GroupState[]>;
     znodes(path?: string): Promise<Record<string, string>>;
     untilCaughtUp(group: string, options?: {
+        timeoutMs?: number;
+        /** @deprecated */
         withinMs?: number;
     }): Promise<void>;
     moveLeader(topic: string, partition?: number): Promise<number>;

@@ -139,6 +139,8 @@ export interface TlsOptions {
     key?: string | undefined;
 }
 export interface WaitOptions {
+    timeoutMs?: number;
+    /** @deprecated */
     withinMs?: number;
     signal?: AbortSignal;
     owner?: string;
@@ -166,6 +168,8 @@ export declare class WatchRegistry {
 export type WatcherKind = 'children' | 'data' | 'any' | 'persistent' | 'persistent-recursive';
 export declare class ZooKeeper extends SessionClient {
     static connect(connect: string, options?: Omit<ZooKeeperOptions, 'connect'> & {
+        timeoutMs?: number;
+        /** @deprecated */
         withinMs?: number;
     }): Promise<ZooKeeper>;
     create(path: string, data?: Data, options?: CreateOptions): Promise<{
@@ -237,7 +241,7 @@ export interface ZooKeeperOptions {
         auth: string | Buffer;
     }[];
     sasl?: $zookeeper_protocol.Credentials | null | undefined;
-    tls?: ClientTls | undefined;
+    tls?: ClientTls | boolean | undefined;
     session?: SessionSecret;
     renewsSession?: boolean;
     hasExtensions?: boolean;
@@ -252,6 +256,9 @@ export declare function awaitBarrier(zk: ZooKeeper, path: string, options?: {
     signal?: AbortSignal;
 }): Promise<void>;
 export declare function candidatesOf(zk: ZooKeeper, path: string): Promise<string[]>;
+export declare function enterDoubleBarrier(zk: ZooKeeper, path: string, name: string, count: number, options?: {
+    signal?: AbortSignal;
+}): Promise<void>;
 export declare function fourLetterWord(address: $platform.Address, word: string, options: {
     network: $platform.Network;
     clock: $platform.Clock;
@@ -265,9 +272,6 @@ export declare function leadershipOf(zk: ZooKeeper, path: string, candidate: str
     signal?: AbortSignal;
 }): AsyncGenerator<Term, void, void>;
 export declare function lowerBarrier(zk: ZooKeeper, path: string): Promise<void>;
-export declare function meetOthers(zk: ZooKeeper, path: string, name: string, count: number, options?: {
-    signal?: AbortSignal;
-}): Promise<void>;
 export declare function membersOf(zk: ZooKeeper, path: string, options?: {
     signal?: AbortSignal;
 }): AsyncGenerator<ReadonlyMap<string, string>, void, void>;

@@ -141,6 +141,7 @@ export declare class ZooKeeperServer {
     get view(): ServerView;
 }
 export declare function adler32(bytes: Uint8Array, seed?: number): number;
+export declare function findSetting(name: string): string | null;
 export declare const keys: {
     readonly dataDir: $platform.ConfigKey<string | null>;
     readonly dataLogDir: $platform.ConfigKey<string | null>;

@@ -17,7 +17,6 @@ import {
 import { tmpdir } from 'node:os'
 import { basename, dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { setTimeout as delay } from 'node:timers/promises'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
 import { freePorts } from '../packages/test-support/src/free-ports.ts'

@@ -57,15 +57,16 @@ test('opcodes, errors and packet types are ZooKeeper’s', { skip }, () => {
 })
 
 test('events, states, watcher types, create modes and permissions are ZooKeeper’s', { skip }, () => {
-  for (const table of [
-    'eventType',
-    'keeperState',
-    'watcherType',
-    'addWatchMode',
-    'createMode',
-    'permission',
-  ] as const)
-    assert.deepEqual(protocol[table], apache[table], table)
+  const { eventType, keeperState, watcherType, addWatchMode, createMode, permission } = protocol
+  for (const [name, table] of Object.entries({
+    eventType,
+    keeperState,
+    watcherType,
+    addWatchMode,
+    createMode,
+    permission,
+  }))
+    assert.deepEqual(table, apache[name], name)
   const { NOTIFICATION_XID, PING_XID, AUTHPACKET_XID, SET_WATCHES_XID } = apache.clientConstants!
   assert.deepEqual(protocol.specialXid, {
     notification: NOTIFICATION_XID,

@@ -158,7 +158,7 @@ test(
     const consumer = consumerOf(scene.cluster)
     await consumer.poll(10_000)
     scene.brokers[0]!.kill()
-    assert.equal(Math.round(await scene.timeOf(() => consumer.close({ timeoutMs: 500 }))), 2_500)
+    assert.equal(await scene.timeOf(() => consumer.close({ timeoutMs: 500 })), 2_500)
     assert.ok(scene.hasWarned(/timed out before the commit was confirmed/))
   }),
 )

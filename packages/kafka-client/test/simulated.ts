@@ -48,7 +48,7 @@ export class Scene {
   async timeOf(work: () => Promise<unknown>): Promise<number> {
     const startMs = this.world.nowMs
     await work()
-    return this.world.nowMs - startMs
+    return Math.round(this.world.nowMs - startMs)
   }
 
   /** Creates a topic with one partition and the values 0, 1, 2 and so on. */
