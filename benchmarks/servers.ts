@@ -42,13 +42,13 @@ export class Servers implements AsyncDisposable {
   readonly #heapMb: number
   readonly #children: ChildProcess[] = []
 
-  /** `heapMb`: heap limit of Apache's coordination servers. */
+  /** `heapMb`: heap limit of Apache's ZooKeeper servers. */
   constructor(kind: Kind, { heapMb = 512 } = {}) {
     this.kind = kind
     this.#heapMb = heapMb
   }
 
-  /** Starts one coordination server or an ensemble of three, and waits until all accept clients. */
+  /** Starts one ZooKeeper server or an ensemble of three, and waits until all accept clients. */
   async startZooKeeper(count: 1 | 3): Promise<{ ports: number[]; startMs: number }> {
     const ports = await freePorts(count * 3)
     const members = Array.from(
@@ -79,7 +79,7 @@ export class Servers implements AsyncDisposable {
     return { ports: clientPorts, startMs: performance.now() - startedMs }
   }
 
-  /** Kills and restarts the single coordination server. Resolves with the time until it accepts clients, in ms. */
+  /** Kills and restarts the single ZooKeeper server. Resolves with the time until it accepts clients, in ms. */
   async restartZooKeeper(): Promise<number> {
     const child = this.#children.pop()!
     const exited = new Promise(resolve => child.once('exit', resolve))

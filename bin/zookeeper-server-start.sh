@@ -1,5 +1,5 @@
 #!/bin/sh
-# Starts a coordination server.
+# Starts a ZooKeeper server.
 self=$(readlink -f "$0")
 . "${self%/*}/runtime.sh"
 start_server zookeeper-server "zoo.cfg" "$@"

@@ -32,7 +32,7 @@ test('under systemd, each broker of a machine has its own settings, and runs as 
   assert.equal(instance, expected)
 })
 
-test('under systemd, a coordination server can write changed members beside its zoo.cfg', () => {
+test('under systemd, a ZooKeeper server can write changed members beside its zoo.cfg', () => {
   const unit = read('systemd/vivarium-zookeeper-server.service')
   const [, config] = /^ExecStart=.* (\S+)\/zoo\.cfg$/m.exec(unit)!
   assert.match(unit, new RegExp(`^ReadWritePaths=-?${config}$`, 'm'))

@@ -1,4 +1,4 @@
-// `npm run fuzz`: feeds malformed bytes to every port and file of a coordination server, and to the network port of a broker.
+// `npm run fuzz`: feeds malformed bytes to every port and file of a ZooKeeper server, and to the network port of a broker.
 // See `npm run fuzz -- --help`.
 import { availableParallelism } from 'node:os'
 import { isMainThread, parentPort, Worker, workerData } from 'node:worker_threads'
@@ -40,7 +40,7 @@ async function work(tasks: readonly Task[]): Promise<void> {
 async function command(): Promise<void> {
   const { inputs, from, jobs, target } = new Command('npm run fuzz --')
     .description(
-      'Sends mutated bytes to the client, quorum and election ports of real coordination servers on simulated machines, starts ' +
+      'Sends mutated bytes to the client, quorum and election ports of real ZooKeeper servers on simulated machines, starts ' +
         'them on mutated files, and sends mutated logins, requests and TLS records to brokers. Fails if a server exits, loses data, blocks for 50 ms, or allocates more than 8 times the size of its input.',
     )
     .option('--inputs <count>', 'minimum number of inputs', whole, 1_000_000)

@@ -166,7 +166,7 @@ test('the start commands of the image and of the systemd units run the installed
   await untilStarted('the monitor of the image knows its receivers', started, () =>
     started.some(({ output }) => /alerts\.json is in force/.test(output())),
   )
-  // The processes get SIGTERM directly, and stop one after another, because the broker needs its coordination server for that.
+  // The processes get SIGTERM directly, and stop one after another, because the broker needs its ZooKeeper server for that.
   for (const { process, output } of started.reverse()) {
     process.kill('SIGTERM')
     if (process.exitCode === null) await once(process, 'exit')

@@ -19,7 +19,7 @@ type Keys = Readonly<Record<string, ConfigKey<unknown>>>
 test('docs/settings.md describes every setting as declared', () => {
   const [head] = readFileSync(path, 'utf8').split(begin)
   const parts = [
-    section('Coordination servers', 'zoo.cfg', serverKeys),
+    section('ZooKeeper servers', 'zoo.cfg', serverKeys),
     section('Brokers', 'server.properties', brokerKeys),
     section('Schema registry', 'schema-registry.properties', registryKeys),
     `## Topics\n\nA topic without a value of its own has that of the broker’s key.\n\n${topicTable()}`,

@@ -1,4 +1,4 @@
-// `npm run sim`: runs coordination servers, brokers, programs with the Kafka client, or stream applications on simulated machines
+// `npm run sim`: runs ZooKeeper servers, brokers, programs with the Kafka client, or stream applications on simulated machines
 // and injects random faults. See `npm run sim -- --help`.
 import { readFileSync, writeFileSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
@@ -82,7 +82,7 @@ async function work({ system, first, step, count, untilMs, bug }: Share): Promis
 async function command(): Promise<void> {
   const program = new Command('npm run sim --')
     .description(
-      'Runs real coordination servers, brokers, programs that use the Kafka client, or stream applications, on simulated machines, with kills, power losses, network partitions and failing disks. Each seed gives another history, and the same one each time. For a seed that fails, prints the command that repeats it.',
+      'Runs real ZooKeeper servers, brokers, programs that use the Kafka client, or stream applications, on simulated machines, with kills, power losses, network partitions and failing disks. Each seed gives another history, and the same one each time. For a seed that fails, prints the command that repeats it.',
     )
     .addArgument(
       new Argument('[system]', 'what to run')

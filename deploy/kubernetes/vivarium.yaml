@@ -1,4 +1,4 @@
-# Three coordination servers, three brokers, two schema registries, the monitor and the dashboard. Build the image, push it to where
+# Three ZooKeeper servers, three brokers, two schema registries, the monitor and the dashboard. Build the image, push it to where
 # your cluster fetches images, and set its name below. Then:
 #   kubectl apply --filename deploy/kubernetes/vivarium.yaml
 # Name the receivers of alerts in the ConfigMap `alerts`; docs/alerts.md describes them.

@@ -131,7 +131,7 @@ test('zkCli creates, reads and deletes znodes', { skip }, async () => {
   assert.doesNotMatch(await shell('ls', '/'), /from-java/)
 })
 
-test('TxnLogToolkit and SnapshotFormatter read the files of a coordination server', { skip }, async () => {
+test('TxnLogToolkit and SnapshotFormatter read the files of a ZooKeeper server', { skip }, async () => {
   assert.equal(await cluster.stop(), 0)
   const folder = join(cluster.folder, 'server-1', 'version-2')
   const newest = (prefix: string) =>

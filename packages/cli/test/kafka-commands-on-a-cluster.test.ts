@@ -10,7 +10,7 @@ import { freePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
-// Runs the tools against one coordination server and one broker, each in its own process.
+// Runs the tools against one ZooKeeper server and one broker, each in its own process.
 
 const folder = mkdtempSync(join(tmpdir(), 'vivarium-kafka-tools-'))
 const children: ChildProcess[] = []

@@ -15,7 +15,7 @@ function lines(layout: LogLayout, write: (log: ReturnType<typeof createLog>) => 
   return text
 }
 
-test('a coordination server logs in the layout that ZooKeeper’s operators parse', () => {
+test('a ZooKeeper server logs in the layout that ZooKeeper’s operators parse', () => {
   const text = lines(
     zookeeperLayout(() => '3'),
     log => log.info('LOOKING'),

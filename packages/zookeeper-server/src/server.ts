@@ -24,7 +24,7 @@ import type { DataTree } from './tree/data-tree.ts'
 import type { ServerWorld } from './world.ts'
 
 /**
- * A coordination server: standalone, or a member of an ensemble if its settings name others. Builds the parts, starts and stops
+ * A ZooKeeper server: standalone, or a member of an ensemble if its settings name others. Builds the parts, starts and stops
  * them. Holds no state outside itself, so that one process can run several servers.
  */
 export class ZooKeeperServer {

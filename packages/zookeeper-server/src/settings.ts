@@ -32,7 +32,7 @@ import { ConfigurationFiles, versionInName } from './members/configuration-files
 import { keys } from './settings-keys.ts'
 import { isTlsKey, readTls, type TlsSettings } from './tls-settings.ts'
 
-/** The settings of a coordination server, read and checked. */
+/** The settings of a ZooKeeper server, read and checked. */
 export interface ServerSettings {
   /** The name of the file, for messages. */
   file: string

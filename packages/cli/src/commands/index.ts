@@ -58,8 +58,8 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     })),
   },
   'One server, with your own settings': {
-    'zookeeper-server-start': entry('Start a coordination server.', () => server('startZooKeeper')),
-    'zookeeper-server-stop': entry('Stop the coordination servers.', () => server('stopZooKeeper')),
+    'zookeeper-server-start': entry('Start a ZooKeeper server.', () => server('startZooKeeper')),
+    'zookeeper-server-stop': entry('Stop the ZooKeeper servers.', () => server('stopZooKeeper')),
     'kafka-server-start': entry('Start a broker.', () => server('startKafka')),
     'kafka-server-stop': entry('Stop the brokers.', () => server('stopKafka')),
     'monitor-start': entry('Start the monitor.', () => server('startMonitor')),

@@ -19,7 +19,7 @@ export interface ServerView {
   metrics: MetricsRecord | null
 }
 
-/** One point of the charts: the work of a coordination server since the previous sample. */
+/** One point of the charts: the work of a ZooKeeper server since the previous sample. */
 export interface Sample {
   ts: number
   server: string

@@ -9,7 +9,7 @@ import {
 } from '@vivarium/platform'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
-/** The JAAS file with the users and passwords of a coordination server, in the format of Apache's. */
+/** The JAAS file with the users and passwords of a ZooKeeper server, in the format of Apache's. */
 export class LoginFile {
   readonly #path: string
   readonly #where: string

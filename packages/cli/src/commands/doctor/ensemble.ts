@@ -1,6 +1,6 @@
 import { type Finding, ok, problem, warning } from './finding.ts'
 
-/** The answer of a coordination server to `srvr`. */
+/** The answer of a ZooKeeper server to `srvr`. */
 export interface ServerFacts {
   address: string
   /** `leader`, `follower`, `observer` or `standalone`; null while it has no quorum. */
