@@ -25,7 +25,7 @@ import {
   startAfterExpiry,
 } from './remote-retention.ts'
 
-/** An earlier leader may store objects for so many intervals after it began a copy, even if another one has given the copy up. */
+/** An earlier leader may store objects for this many intervals after another one has given its copy up. */
 const lateIntervals = 20
 
 /** The parts of its broker that this uses. */
@@ -64,6 +64,8 @@ export class SegmentUpkeep {
   readonly #throttle: Throttle
   /** The segments that are being copied, by id. */
   readonly #copying = new Map<string, LocalSegment>()
+  /** When this broker first saw each abandoned copy. The segment's own time is from another broker's clock, which may differ. */
+  readonly #abandonedMs = new WeakMap<RemoteSegment, number>()
 
   constructor(host: UpkeepHost, store: ObjectStore, topic: MetadataTopic, inventory: Inventory) {
     this.#inventory = inventory
@@ -154,10 +156,12 @@ export class SegmentUpkeep {
   /** Removes the objects of abandoned copies once more, when nobody can be storing them any more. */
   async removeLateObjects(remote: RemoteLog): Promise<void> {
     const { clock, settings } = this.#host
-    const nowMs = clock.wallMs()
+    const nowMs = clock.monotonicMs()
     const lateMs = lateIntervals * settings.values['remote.log.manager.task.interval.ms']
     for (const segment of remote.abandoned) {
-      if (nowMs - segment.createdMs < lateMs) continue
+      const sinceMs = this.#abandonedMs.get(segment) ?? nowMs
+      this.#abandonedMs.set(segment, sinceMs)
+      if (nowMs - sinceMs < lateMs) continue
       await removeSegments(this.#store, [segment])
       remote.forgetAbandoned(segment)
     }
