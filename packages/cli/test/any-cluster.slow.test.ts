@@ -88,7 +88,7 @@ test('work on a broker is announced to the monitor, and ended', async () => {
     '--note',
     'new disk',
   ])
-  assert.match(stdout, /^Until \d\d:\d\d, nobody is told that broker-1 is away\.\n$/)
+  assert.match(stdout, /^Until \d\d:\d\d, nobody is told that broker-1 is down\.\n$/)
   assert.equal(
     await output('maintenance', 'broker-1', ...server, '--done'),
     'Alerts about broker-1 are sent again.\n',

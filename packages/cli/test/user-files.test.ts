@@ -30,7 +30,7 @@ test('JSON files are read in every encoding that editors save', async () => {
     await writeFile(file, `\uFEFF${JSON.stringify({ partitions })}\r\n`, encoding)
     assert.deepEqual(await partitionsIn(file, ''), partitions)
     await writeFile(file, `\uFEFF${JSON.stringify({ shop })}\r\n`, encoding)
-    assert.deepEqual(readProfiles(), { shop })
+    assert.deepEqual({ ...readProfiles() }, { shop })
   }
 })
 

@@ -270,10 +270,10 @@ export interface AlertRecord {
     advice: string
     runbook: string
     /** Only in notifications: the other alerts of the incident, one on each line. */
-    consequences?: string
+    consequences?: string | undefined
   }
   /** Only in notifications about an incident: the fingerprint of its first alert. Alerts of one incident are sent together. */
-  incident?: string
+  incident?: string | undefined
   /** The measured value; null for rules that measure nothing. */
   value: number | null
   /** When this transition happened: milliseconds since the Unix epoch. */

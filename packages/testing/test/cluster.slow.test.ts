@@ -147,7 +147,7 @@ test('a warning names a cluster that was not stopped, with the line that started
   t.mock.timers.reset()
   assert.match(
     ((await warned) as [Error])[0].message,
-    /the cluster started at .*cluster\.test\.ts:\d+:\d+.* has had no request for 30 s/,
+    /the cluster started at .*cluster\.slow\.test\.ts:\d+:\d+.* has had no request for 30 s/,
   )
   assert.equal(cluster.leader.id, 1)
 })

@@ -255,13 +255,14 @@ export class Operator extends Administrator {
     this.#events.add('move between disks')
   }
 
+  /** Returns whether the broker has answered. */
   async #moveTo(
     broker: number,
     path: string,
     replicas: readonly { topic: string; partition: number }[],
-  ): Promise<void> {
+  ): Promise<boolean> {
     const topics = replicas.map(({ topic, partition }) => ({ name: topic, partitions: [partition] }))
-    await this.ask(broker, alterReplicaLogDirs, 2, { dirs: [{ path, topics }] })
+    return (await this.ask(broker, alterReplicaLogDirs, 2, { dirs: [{ path, topics }] })) !== null
   }
 
   /** Moves all replicas of a broker to one disk, including one that has never had a record. */
@@ -271,7 +272,10 @@ export class Operator extends Administrator {
     const { id, broker } = world.chance.pick(cluster.brokers)
     const [from] = disks as [string]
     const replicas = [...broker!.replicas.partitions()]
-    await during(world, 'the moves have begun', this.#moveTo(id, disks[1]!, replicas))
+    // The first request may go into a connection that a fault has broken.
+    const move = async () =>
+      (await this.#moveTo(id, disks[1]!, replicas)) || this.#moveTo(id, disks[1]!, replicas)
+    await during(world, 'the moves have begun', move())
     await world.until(`broker ${id} has no replica in ${from}`, 60_000, () =>
       replicas.every(({ log }) => !log.isOpen || !log.folder.startsWith(from)),
     )

@@ -143,7 +143,7 @@ function statusOf(alert: AlertRecord): 'firing' | 'resolved' {
   return alert.state === 'firing' ? 'firing' : 'resolved'
 }
 
-function common(all: readonly Record<string, string>[]): Record<string, string> {
+function common<T>(all: readonly Record<string, T>[]): Record<string, T> {
   const [first = {}, ...others] = all
   return Object.fromEntries(
     Object.entries(first).filter(([key, value]) => others.every(one => one[key] === value)),
