@@ -188,6 +188,16 @@ test('a group continues after its last printed record, shows its lag, and can be
   assert.deepEqual([gone.exitCode, gone.stdout], [1, "\nError: Consumer group 'g' does not exist.\n"])
 })
 
+test('a misspelt topic in a file of offsets is named, and no offset is reset', async () => {
+  await kafka('topics', '--create --topic orders --partitions 1 --replication-factor 1')
+  const file = join(folder, 'offsets.csv')
+  writeFileSync(file, 'orders,0,0\nordres,0,0\n')
+  const reset = await kafka('consumer-groups', `--reset-offsets --group typo --from-file ${file} --execute`)
+  assert.equal(reset.exitCode, 1)
+  assert.match(reset.stdout + reset.stderr, /Topic 'ordres' does not exist/)
+  assert.match((await kafka('consumer-groups', '--describe --group typo')).stdout, /does not exist/)
+})
+
 test('a stream application with members begins anew only if that is forced', async () => {
   await kafka('topics', '--create --topic clicks --partitions 1 --replication-factor 1')
   await using client = new Cluster({ bootstrapServers: bootstrap })

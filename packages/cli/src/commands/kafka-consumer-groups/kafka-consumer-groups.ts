@@ -205,6 +205,12 @@ const handlers: Record<
     const groups = await groupIds(cluster, options)
     const file = options.value('from-file')
     const fromFile = file === null ? null : parseCsv(await textOf(file), groups)
+    // Fails for a topic or partition that does not exist, before any group is changed.
+    const byTopic = Map.groupBy([...(fromFile?.values() ?? [])].flat(), ({ topic }) => topic)
+    await namedPartitions(
+      cluster,
+      [...byTopic].map(([topic, all]) => `${topic}:${all.map(({ partition }) => partition)}`),
+    )
     let exitCode = 0
     const results: (CommittedOffset & { group: string })[] = []
     for (const group of groups) {
