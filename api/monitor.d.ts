@@ -11,9 +11,9 @@ export interface AlertRecord {
         summary: string;
         advice: string;
         runbook: string;
-        consequences?: string;
+        consequences?: string | undefined;
     };
-    incident?: string;
+    incident?: string | undefined;
     value: number | null;
     ts: number;
     startsAt: number;
