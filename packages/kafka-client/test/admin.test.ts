@@ -162,7 +162,8 @@ test('transactions are listed and described, with the producers of each partitio
   const [active] = await describeProducers(cluster, [place])
   assert.deepEqual([active!.producerId, active!.openSince], [described.producerId, 0])
   await producer.commit()
-  assert.equal((await describeProducers(cluster, [place]))[0]!.openSince, null)
+  // The coordinator confirms a commit before it writes the markers.
+  await until(async () => (await describeProducers(cluster, [place]))[0]!.openSince === null)
   await assert.rejects(describeTransaction(cluster, 'none'), /TRANSACTIONAL_ID_NOT_FOUND/)
 })
 
