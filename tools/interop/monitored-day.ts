@@ -129,6 +129,8 @@ export class MonitoredDay {
 
   async #look(): Promise<void> {
     this.#readLogs()
+    // The real monitor evaluates log entries as they come, without waiting for the next scrape.
+    this.alerts.push(...(this.#engine.evaluate() ?? []))
     // A killed server refuses the connection at once, and a busy machine may answer late.
     const world = { cluster: 'c', network: nodeNetwork, clock: this.#clock, timeoutMs: 20_000 }
     const looks = this.#cluster.servers.map(({ id, address }) =>
