@@ -28,6 +28,7 @@ import {
   writeMultiRequest,
 } from '@vivarium/zookeeper-protocol'
 import { startServer } from '../../test-support/src/embedded-server.ts'
+import { until } from '../../test-support/src/until.ts'
 import { WireClient } from '../../test-support/src/wire-client.ts'
 
 const createBody = (path: string, flags = 0, data: Buffer | null = Buffer.alloc(0)) =>
@@ -343,6 +344,11 @@ test('large requests share a memory limit, from their first bytes to their repli
   const config = { largeRequestThreshold: 1_000, largeRequestMaxBytes: 10_000 }
   await using zookeeper = await startServer({ config })
   const { largeRequests } = zookeeper.server.clients
+  const holdsMemory = () => {
+    const isFree = largeRequests.take(10_000)
+    if (isFree) largeRequests.release(10_000)
+    return !isFree
+  }
   await using patient = await WireClient.connect(zookeeper.port)
   await using hasty = await WireClient.connect(zookeeper.port)
   await using small = await WireClient.connect(zookeeper.port)
@@ -353,7 +359,7 @@ test('large requests share a memory limit, from their first bytes to their repli
   frame.writeInt32BE(7, 4)
   frame.writeInt32BE(opCode.create, 8)
   patient.sendBytes(frame)
-  await small.call(opCode.ping)
+  await until(holdsMemory)
   hasty.send(opCode.create, createBody('/hasty', 0, Buffer.alloc(6_000)))
   await hasty.closed()
   assert.equal((await small.call(opCode.create, createBody('/small', 0, Buffer.alloc(500)))).err, 0)
@@ -373,10 +379,9 @@ test('large requests share a memory limit, from their first bytes to their repli
   largeRequests.release(10_000)
   // An abandoned request releases it, too.
   patient.sendBytes(frame)
-  await small.call(opCode.ping)
+  await until(holdsMemory)
   patient.socket.destroy()
-  while (!largeRequests.take(10_000)) await small.call(opCode.ping)
-  largeRequests.release(10_000)
+  await until(() => !holdsMemory())
   await using next = await WireClient.connect(zookeeper.port)
   assert.equal((await next.call(opCode.create, createBody('/next', 0, Buffer.alloc(9_000)))).err, 0)
   assert.equal((await next.exists('/next')).err, 0)
