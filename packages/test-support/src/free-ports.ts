@@ -1,12 +1,13 @@
 // Ports for servers that must know their port before they start, such as the members of an ensemble. All others bind port 0.
 //
-// Nobody can take such a port between its choice and its use. It is below the range that the system gives to outgoing connections
-// and to port 0. And this process leases it until it exits, by binding the UDP port of the same number, which other tests respect.
+// Nobody can take such a port between its choice and its use. It is above the ports of `startCluster`, and below those that the
+// system gives to outgoing connections and to port 0.
+// And this process leases it until it exits, by binding the UDP port of the same number, which other tests respect.
 import { createSocket, type Socket } from 'node:dgram'
 import { createServer } from 'node:net'
 
 const singlePorts = { first: 25_100, count: 7_600 }
-const basePorts = { first: 10_000, count: 13_000 }
+const basePorts = { first: 25_100, count: 5_900 }
 /** The ports of a cluster of `vivarium up`, relative to its `--base-port`. */
 const clusterOffsets = [
   0, 1, 2, 10, 11, 12, 20, 100, 101, 102, 707, 708, 709, 1000, 1001, 1002, 1010, 1011, 1012, 1707, 1708, 1709,
