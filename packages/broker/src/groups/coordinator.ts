@@ -80,6 +80,7 @@ export class GroupCoordinator {
   readonly #timers: Timer[] = []
   /** Finds groups for requests of the classic and the new protocol. */
   readonly kinds: GroupKinds
+  #isExpiring = false
 
   constructor(broker: CoordinatorHost) {
     this.#broker = broker
@@ -467,12 +468,19 @@ export class GroupCoordinator {
     const { clock, metrics, settings } = this.#broker
     const retentionMs = settings.values['offsets.retention.minutes'] * 60_000
     const nowMs = clock.wallMs()
-    for (const { state } of [...this.#runtime.loaded()]) {
-      for (const { groupId, partitions, isLast } of state.expired(nowMs, retentionMs)) {
-        if (!isLast) await this.deleteOffsets(groupId, partitions, 'offsetExpirations')
-        else if ((await this.deleteGroup(groupId)) === errorCode.NONE)
-          metrics.offsetExpirations += partitions.length
+    // A second pass would delete and count the offsets again whose deletion is not yet committed.
+    if (this.#isExpiring) return
+    this.#isExpiring = true
+    try {
+      for (const { state } of [...this.#runtime.loaded()]) {
+        for (const { groupId, partitions, isLast } of state.expired(nowMs, retentionMs)) {
+          if (!isLast) await this.deleteOffsets(groupId, partitions, 'offsetExpirations')
+          else if ((await this.deleteGroup(groupId)) === errorCode.NONE)
+            metrics.offsetExpirations += partitions.length
+        }
       }
+    } finally {
+      this.#isExpiring = false
     }
   }
 }
