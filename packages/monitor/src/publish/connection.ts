@@ -6,6 +6,7 @@ import {
   readTopics,
 } from '@vivarium/kafka-client'
 import { backoff, type Clock, type Log, sleep } from '@vivarium/platform'
+import { untilReplicated } from './replicated.ts'
 import { MonitorTopics } from './topics.ts'
 
 export interface Outgoing {
@@ -98,6 +99,11 @@ export class Connection {
       this.#producers.delete(lane)
       throw error
     }
+  }
+
+  /** Resolves when `tail` sees all records that the brokers have of this topic, also those that were never acknowledged. */
+  untilReplicated(topic: string): Promise<void> {
+    return untilReplicated(this.#cluster, topic, this.signal)
   }
 
   /** The newest records of a topic, oldest first: up to `last` of each partition. */

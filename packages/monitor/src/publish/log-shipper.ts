@@ -14,7 +14,8 @@ const idleMs = 3_000
 
 /**
  * Publishes one log file. The file is its buffer, and the topic shows how far it has got: each record contains its position in the
- * file. So no entry is lost or published twice, whenever the monitor or the brokers fail.
+ * file. So no entry is lost when the monitor or the brokers fail. One is published twice only if a request of a crashed monitor
+ * reaches the broker after the next monitor has read the topic.
  */
 export class LogShipper {
   readonly #source: LogSource & { topic: string }
@@ -91,6 +92,8 @@ export class LogShipper {
     deepest: number,
   ): Promise<{ position: Position; timestampMs: number } | null> {
     const key = Buffer.from(this.#source.name)
+    // The last batch before a crash may be stored, but not readable yet.
+    await this.#connection.untilReplicated(topic)
     for (let last = firstTail; last <= deepest; last *= 10) {
       let count = 0
       let newest = null

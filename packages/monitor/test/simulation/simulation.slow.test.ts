@@ -13,6 +13,10 @@ test('the monitor reports every outage once and within 30 seconds, and the same 
   assert.deepEqual(await live(26), outcome)
 })
 
+test('a monitor that restarts while its last batch waits for a follower publishes no log entry twice', async () => {
+  await live(216_068_895)
+})
+
 test('every planted bug still has its place in the code', () => {
   assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
 })
