@@ -186,7 +186,8 @@ export class Operator extends Administrator {
         timeoutMs,
       })
       code = answer?.responses[0]?.errorCode
-      if (this.#topicId() !== topicId) break
+      // The answer to an earlier request was lost. The brokers' metadata proves nothing: one that has just started has none.
+      if (code === errorCode.UNKNOWN_TOPIC_ID) break
     }
     await this.#createLedger(topicId)
     this.#events.add('topic recreated')
