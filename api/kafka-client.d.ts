@@ -240,7 +240,7 @@ export interface ClusterOptions {
     bootstrapServers: string | readonly string[];
     clientId?: string;
     tls?: $node_tls.ConnectionOptions | boolean | undefined;
-    sasl?: $kafka_protocol.Sasl | undefined;
+    sasl?: $kafka_protocol.Sasl | SaslMechanism | undefined;
     logger?: Logger | false | undefined;
     connectTimeoutMs?: number;
     requestTimeoutMs?: number;
@@ -288,7 +288,7 @@ export interface ConnectionSettings {
     connectTimeoutMs: number;
     maxIdleMs: number;
     tls?: $node_tls.ConnectionOptions | true | undefined;
-    sasl?: $kafka_protocol.Sasl | undefined;
+    sasl?: $kafka_protocol.Sasl | SaslMechanism | undefined;
     network: $platform.Network;
     clock: $platform.Clock;
 }
@@ -872,6 +872,13 @@ export interface RequestTrace {
     clientId: string;
     broker: string;
     api: string;
+}
+export interface SaslMechanism {
+    mechanism: string;
+    authenticate(exchange: (message: Buffer) => Promise<Buffer>, broker: {
+        host: string;
+        port: number;
+    }): Promise<void>;
 }
 export interface Schema<T> {
     readonly '~standard': {

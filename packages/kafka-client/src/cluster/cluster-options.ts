@@ -1,10 +1,11 @@
 import type { ConnectionOptions as TlsOptions } from 'node:tls'
 import type { Sasl } from '@vivarium/kafka-protocol'
 import type { Clock, Network, Random } from '@vivarium/platform'
-import { checkChoice, checkNumbers, describe } from '../common/checks.ts'
+import { checkNumbers, describe } from '../common/checks.ts'
 import type { Logger } from '../common/client-log.ts'
 import { KafkaError } from '../common/errors.ts'
 import { type OptionNames, protectionsAskedBy, protectionsOfProtocol } from '../common/options.ts'
+import { checkSasl, type SaslMechanism } from './authentication.ts'
 
 export interface ClusterOptions {
   /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
@@ -12,7 +13,8 @@ export interface ClusterOptions {
   clientId?: string
   /** `true` for TLS with Node's defaults, or the options of `tls.connect`. */
   tls?: TlsOptions | boolean | undefined
-  sasl?: Sasl | undefined
+  /** Credentials for a built-in mechanism, or a mechanism of your own. */
+  sasl?: Sasl | SaslMechanism | undefined
   /** Gets warnings, and rebalances as `info`. By default, warnings go to stderr; `false` drops them. */
   logger?: Logger | false | undefined
   /** Default: 5 seconds. */
@@ -45,8 +47,6 @@ export const clusterOptionNames: OptionNames<ClusterOptions> = {
 
 export type Protections = Readonly<Record<'tls' | 'sasl', boolean>>
 
-const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
-
 /** Throws a KafkaError if an option is invalid. Returns the protections that connections will have. */
 export function checkClusterOptions(options: ClusterOptions): Protections {
   checkNumbers(options, {
@@ -70,16 +70,6 @@ export function checkClusterOptions(options: ClusterOptions): Protections {
   for (const [, protocol] of `${options.bootstrapServers}`.matchAll(/(\w+):\/\//g))
     refuseWeaker(`${protocol}:// in bootstrapServers`, protectionsOfProtocol(protocol!), protections)
   return protections
-}
-
-function checkSasl(sasl: Sasl): void {
-  checkChoice('sasl.mechanism', sasl.mechanism ?? null, mechanisms)
-  // The values are secret, so the errors do not repeat them.
-  if (sasl.mechanism === 'OAUTHBEARER') {
-    if (typeof sasl.token !== 'function')
-      throw new KafkaError('the option sasl.token takes a function that returns a token')
-  } else if (typeof sasl.username !== 'string' || typeof sasl.password !== 'string')
-    throw new KafkaError(`${sasl.mechanism} needs the strings sasl.username and sasl.password`)
 }
 
 /** Throws if an unknown option asks for TLS or authentication that the connections lack. */

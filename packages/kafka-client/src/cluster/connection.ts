@@ -10,26 +10,15 @@ import {
   type Fields,
   type Infer,
   MissingFieldError,
-  OAuthRefusal,
   produce,
   type Sasl,
-  SaslError,
   saslAuthenticate,
   saslHandshake,
-  saslLogin,
 } from '@vivarium/kafka-protocol'
 import { type Clock, type Connection, type Network, receiveInto, type Timer } from '@vivarium/platform'
 import { diagnostics } from '../common/diagnostics.ts'
-import {
-  asError,
-  ConnectionError,
-  check,
-  KafkaError,
-  NonRetriableError,
-  ServerError,
-  TokenError,
-} from '../common/errors.ts'
-import { settlesWithin } from '../common/timeouts.ts'
+import { ConnectionError, check, KafkaError, ServerError } from '../common/errors.ts'
+import { authenticate, mechanismOf, type SaslMechanism } from './authentication.ts'
 import { Frames } from './frames.ts'
 import { connectTls } from './machine.ts'
 
@@ -44,7 +33,7 @@ export interface ConnectionSettings {
   maxIdleMs: number
   /** `true` for TLS with Node's defaults. */
   tls?: TlsOptions | true | undefined
-  sasl?: Sasl | undefined
+  sasl?: Sasl | SaslMechanism | undefined
   network: Network
   clock: Clock
 }
@@ -55,7 +44,6 @@ const firstQuietProduce = 6
 const longestQuietMs = 60_000
 /** Part of a SASL session's lifetime in which its connection is used (KIP-368). */
 const usableShare = 0.85
-const tokenTimeoutMs = 30_000
 
 /**
  * Highest versions this package uses, unless a caller asks for others. Later ones name topics by id (Fetch 13, OffsetCommit
@@ -155,7 +143,7 @@ export class BrokerConnection {
   }
 
   static async open(address: Address, settings: ConnectionSettings): Promise<BrokerConnection> {
-    const sasl = await withToken(settings)
+    const sasl = settings.sasl && (await mechanismOf(settings.sasl, settings.clock))
     const broker = new BrokerConnection(address, await connect(address, settings), settings)
     try {
       await broker.#learnVersions(settings.connectTimeoutMs)
@@ -301,21 +289,19 @@ export class BrokerConnection {
     this.features = { epoch: answer.finalizedFeaturesEpoch, levels: new Map(levels) }
   }
 
-  async #authenticate(sasl: Sasl, timeoutMs: number): Promise<void> {
+  async #authenticate(sasl: SaslMechanism, timeoutMs: number): Promise<void> {
     const offer = await this.request(saslHandshake, { mechanism: sasl.mechanism }, timeoutMs)
     check(offer.errorCode, `SASL handshake with ${this.#name}`, `it offers ${offer.mechanisms.join(', ')}`)
-    const user = 'username' in sasl ? ` as ${sasl.username}` : ''
-    try {
-      await saslLogin(sasl, async message => {
-        const reply = await this.request(saslAuthenticate, { authBytes: message }, timeoutMs)
-        check(reply.errorCode, `authentication at ${this.#name}${user}`, reply.errorMessage)
-        if (reply.sessionLifetimeMs > 0)
-          this.#replaceAfterMs = this.#clock.monotonicMs() + reply.sessionLifetimeMs * usableShare
-        return reply.authBytes
-      })
-    } catch (error) {
-      throw error instanceof SaslError ? new KafkaError(`${this.#name}: ${error.message}`) : error
+    const credentials = this.#settings.sasl!
+    const user = 'username' in credentials ? ` as ${credentials.username}` : ''
+    const exchange = async (message: Buffer) => {
+      const reply = await this.request(saslAuthenticate, { authBytes: message }, timeoutMs)
+      check(reply.errorCode, `authentication at ${this.#name}${user}`, reply.errorMessage)
+      if (reply.sessionLifetimeMs > 0)
+        this.#replaceAfterMs = this.#clock.monotonicMs() + reply.sessionLifetimeMs * usableShare
+      return reply.authBytes
     }
+    await authenticate(sasl, exchange, this.address)
   }
 
   #exchange<Q extends Fields, R extends Fields>(
@@ -365,23 +351,6 @@ export class BrokerConnection {
     }
     this.#waiting.clear()
     for (const end of this.#quiet) end()
-  }
-}
-
-/** Gets the OAuth token before connecting, so that a slow provider does not keep the broker waiting. */
-async function withToken({ sasl, clock }: ConnectionSettings): Promise<Sasl | undefined> {
-  if (sasl?.mechanism !== 'OAUTHBEARER') return sasl
-  const asking = (async () => sasl.token())()
-  if (!(await settlesWithin(clock, asking, tokenTimeoutMs)))
-    throw new TokenError(`no OAuth token within ${tokenTimeoutMs} ms`)
-  try {
-    const token = await asking
-    return { ...sasl, token: () => token }
-  } catch (thrown) {
-    const error = asError(thrown)
-    const message = `no OAuth token: ${error.message}`
-    const isFinal = error instanceof OAuthRefusal || error instanceof NonRetriableError
-    throw isFinal ? new KafkaError(message, { cause: error }) : new TokenError(message, error)
   }
 }
 

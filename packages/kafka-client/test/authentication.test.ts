@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { OAuthRefusal, saslLogin } from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { Cluster, NonRetriableError, oauthTokens } from '../src/index.ts'
+import { Cluster, NonRetriableError, oauthTokens, type SaslMechanism } from '../src/index.ts'
 
 test('a client outlasts an outage of its OAuth provider, and may send extensions', async () => {
   using provider = await OAuthProvider.start({ app: 'a' })
@@ -63,4 +63,23 @@ test('extensions follow the token, and cannot add pairs of their own', async () 
   await assert.rejects(authenticate({ auth: 'x' }), /not a valid name/)
   await assert.rejects(authenticate({ a: 'x\x01b=y' }), /printable ASCII/)
   assert.deepEqual(sent, ['n,,\x01auth=Bearer t\x01logicalCluster=lkc-1\x01identityPoolId=pool-2\x01\x01'])
+})
+
+test('a custom SASL mechanism exchanges its own messages, and its errors are final', async () => {
+  await using servers = await InspectableCluster.start(1, [
+    'listeners=PLAINTEXT://127.0.0.1:0,SASL://127.0.0.1:0',
+    'listener.security.protocol.map=PLAINTEXT:PLAINTEXT,SASL:SASL_PLAINTEXT',
+    'sasl.enabled.mechanisms=PLAIN',
+    'listener.name.sasl.plain.sasl.jaas.config=org.apache.kafka.common.security.plain.PlainLoginModule required user_anna="a";',
+  ])
+  const { host, port } = servers.brokers.get(0)!.metadata.broker(0, 'SASL')!
+  const connect = (authenticate: SaslMechanism['authenticate']) =>
+    new Cluster({ bootstrapServers: `${host}:${port}`, sasl: { mechanism: 'PLAIN', authenticate } })
+  await using accepted = connect(async (exchange, broker) => {
+    assert.deepEqual(broker, { host, port })
+    await exchange(Buffer.from('\0anna\0a'))
+  })
+  assert.deepEqual(await accepted.refresh([]), [])
+  await using failing = connect(() => Promise.reject(new Error('no ticket')))
+  await assert.rejects(failing.refresh([]), { message: `${host}:${port}: no ticket`, isRetriable: false })
 })
