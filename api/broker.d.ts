@@ -286,7 +286,7 @@ export interface Supported {
     readonly api: $kafka_protocol.Api;
     readonly versions: readonly [number, number];
     readonly extension?: Extension | undefined;
-    readonly isAnnounced?: (abilities: Abilities) => boolean;
+    readonly isAnnounced?: (abilities: Abilities, software?: string) => boolean;
 }
 export interface Synonym {
     key: keyof typeof brokerKeys;

@@ -1179,6 +1179,24 @@ export declare const describeLogDirs: Api<{
         isCordoned: boolean;
     }[]>;
 }>;
+export declare const describeProducerTraffic: Api<{
+    readonly topics: Field<string[] | null>;
+}, {
+    readonly throttleTimeMs: Field<number>;
+    readonly errorCode: Field<number>;
+    readonly completeForMs: Field<number>;
+    readonly producers: Field<{
+        topic: string;
+        clientId: string;
+        principal: string;
+        host: string;
+        records: number;
+        bytes: number;
+        recordsPerSecond: number;
+        bytesPerSecond: number;
+        idleMs: number;
+    }[]>;
+}>;
 export declare const describeProducers: Api<{
     readonly topics: Field<{
         name: string;

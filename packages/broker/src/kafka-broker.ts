@@ -116,7 +116,10 @@ export class KafkaBroker implements Broker {
     this.inspect = world.inspect
     this.#id = settings.values['broker.id']
     const { values } = settings
-    this.metrics = new BrokerMetrics(values['metrics.num.samples'] * values['metrics.sample.window.ms'])
+    this.metrics = new BrokerMetrics(
+      values['metrics.num.samples'] * values['metrics.sample.window.ms'],
+      this.clock.monotonicMs(),
+    )
     const sessionTimeoutMs = values['zookeeper.session.timeout.ms']
     this.zookeeper = new ZooKeeperSession({
       connect: values['zookeeper.connect']!,

@@ -1,6 +1,15 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { buildBatch, describeLogDirs, errorCode, fetch, metadata, produce } from '@vivarium/kafka-protocol'
+import {
+  apiVersions,
+  buildBatch,
+  describeLogDirs,
+  describeProducerTraffic,
+  errorCode,
+  fetch,
+  metadata,
+  produce,
+} from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { KafkaBroker } from '../src/index.ts'
@@ -73,6 +82,47 @@ test('records, bytes and requests are counted by topic and in total', async () =
   assert.equal(read(refused), 0)
   assert.equal(await send('orders', ['x'.repeat(2 ** 21)]), errorCode.MESSAGE_TOO_LARGE)
   assert.ok(read(refused) > 2 ** 21)
+})
+
+test('the broker tells who has written to a topic, and counts only acknowledged records', async () => {
+  await cluster.createTopic('refunds')
+  await send('refunds')
+  await send('refunds', ['x'.repeat(2 ** 21)])
+  const request = { topics: ['refunds', 'refunds', 'absent'] }
+  const answer = await cluster.client.requestTo(cluster.address(0), describeProducerTraffic, 0, request, {
+    timeoutMs,
+  })
+  assert.deepEqual(
+    answer.producers.map(({ topic, principal, host, records, bytes }) => [
+      topic,
+      principal,
+      host,
+      records,
+      bytes,
+    ]),
+    [
+      [
+        'refunds',
+        'User:ANONYMOUS',
+        '127.0.0.1',
+        3,
+        metricOf(broker, 'kafka_server_brokertopicmetrics_bytesin_total{topic="refunds"}'),
+      ],
+    ],
+  )
+  assert.equal(metricOf(broker, 'vivarium_topic_acknowledged_batches_total{topic="refunds"}'), 1)
+  assert.ok(metricOf(broker, 'vivarium_topic_acknowledge_seconds_total{topic="refunds"}') > 0)
+})
+
+test('only Vivarium’s client is told of DescribeProducerTraffic', async () => {
+  const isTold = async (clientSoftwareName: string) => {
+    const request = { clientSoftwareName, clientSoftwareVersion: '1' }
+    const { apiKeys } = await cluster.client.requestTo(cluster.address(0), apiVersions, 3, request, {
+      timeoutMs,
+    })
+    return apiKeys.some(({ apiKey }) => apiKey === describeProducerTraffic.key)
+  }
+  assert.deepEqual([await isTold('vivarium'), await isTold('apache-kafka-java')], [true, false])
 })
 
 test('a read that waits for new records is no work', async () => {

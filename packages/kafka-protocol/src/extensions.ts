@@ -1,4 +1,4 @@
-import { api, array, int16, int32, int64, string, uuid } from './schema.ts'
+import { api, array, float64, int16, int32, int64, string, uuid } from './schema.ts'
 
 // Requests that only Vivarium's brokers serve. Their keys are far above Apache's, and those of other vendors.
 
@@ -55,5 +55,34 @@ export const restoreRemoteLog = api(
     copiedBytes: int64(),
     /** End of the restored log, with the markers of aborted transactions. */
     logEndOffset: int64({ default: -1 }),
+  },
+)
+
+/** Lists the clients that have written to topics through one broker since its start. */
+export const describeProducerTraffic = api(
+  { key: 20_002, name: 'DescribeProducerTraffic', versions: [0, 0], flexibleFrom: 0 },
+  {
+    /** Null asks for all topics. */
+    topics: array(string(), { nullableSince: 0 }),
+  },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    /** The list has every producer that has written within this time. */
+    completeForMs: int64(),
+    producers: array({
+      topic: string(),
+      clientId: string(),
+      principal: string(),
+      host: string(),
+      /** Acknowledged records, and the size of their batches. */
+      records: int64(),
+      bytes: int64(),
+      /** Means of the last 15 to 30 seconds. */
+      recordsPerSecond: float64(),
+      bytesPerSecond: float64(),
+      /** Time since the last write. */
+      idleMs: int64(),
+    }),
   },
 )

@@ -2,7 +2,7 @@ export { apiByKey, apis } from './apis.ts'
 export { MissingFieldError } from './codec.ts'
 export { compress, decompress } from './compression/compression.ts'
 export { type ErrorName, errorCode, errorName, retriableErrors } from './errors.ts'
-export { describeRemoteLogs, restoreRemoteLog } from './extensions.ts'
+export { describeProducerTraffic, describeRemoteLogs, restoreRemoteLog } from './extensions.ts'
 export {
   type DecodedRequest,
   decodeRequest,

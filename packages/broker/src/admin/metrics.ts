@@ -52,6 +52,8 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   traffic('failedFetchRequests', 'Partitions that a fetch could not read.'),
   traffic('produceMessageConversions', 'Batches of old producers that had to be converted.'),
   traffic('fetchMessageConversions', 'Fetches of old consumers for which records had to be converted.'),
+  counter('vivarium_topic_acknowledged_batches_total', 'Batches that were acknowledged to producers. Not a metric of Apache’s.', m => byTopic(m, 'acknowledgedBatches')),
+  counter('vivarium_topic_acknowledge_seconds_total', 'Sum of the times from the start of an append to its acknowledgement. Not a metric of Apache’s.', m => byTopic(m, 'acknowledgeTimeMs', 0.001)),
 
   // ---- Partitions and replicas ----
   count('kafka_server_replicamanager_partitioncount', 'Partitions with a replica on this broker.', () => true),
@@ -181,6 +183,10 @@ function traffic(field: TrafficField, about: string): BrokerMetric {
     yield [{}, broker.metrics.traffic.total(field)]
     for (const [topic, value] of broker.metrics.traffic.byTopic(field)) yield [{ topic }, value]
   })
+}
+
+function byTopic({ broker }: Metered, field: TrafficField, factor = 1): Sample[] {
+  return Array.from(broker.metrics.traffic.byTopic(field), ([topic, value]) => [{ topic }, value * factor])
 }
 
 function count(

@@ -40,6 +40,7 @@ const magicAt = 16
 /** Position of the byte with a batch's flags, and the flag of transactions. */
 const attributesAt = 22
 const transactional = 0x10
+const recordCountAt = 57
 
 /**
  * Appends one batch to each partition. Responds when as many replicas have them as `acks` demands, and processes the client's next
@@ -84,6 +85,7 @@ class ProducedRequest {
   #unwritten = 1
   #unsettled = 1
   #hasFailed = false
+  readonly #startedMs: number
   #writtenMs: number | null = null
 
   constructor(
@@ -96,6 +98,7 @@ class ProducedRequest {
     this.#context = context
     this.#acks = acks
     this.#reply = reply
+    this.#startedMs = broker.clock.monotonicMs()
   }
 
   /** Counts a batch that will be appended. */
@@ -125,6 +128,7 @@ class ProducedRequest {
     // A follower may acknowledge a batch before it is written here.
     const nowMs = this.broker.clock.monotonicMs()
     this.#context.waitedMs = nowMs - (this.#writtenMs ?? nowMs)
+    this.broker.metrics.traffic.acknowledged(this.#context, this.responses, this.#startedMs, nowMs)
     if (this.#acks !== 0) return this.#reply.send({ responses: this.responses })
     // With acks=0 the client reads no response. Closing the connection tells it to look for the new leader.
     const failed = this.responses
@@ -147,6 +151,8 @@ class ProducedBatch implements Appender {
   logAppendTimeMs = -1
   logStartOffset = -1
   currentLeader: { leaderId: number; leaderEpoch: number } = unknownLeader
+  recordCount = 0
+  sizeBytes = 0
   readonly topic: string
   readonly request: ProducedRequest
 
@@ -167,6 +173,8 @@ class ProducedBatch implements Appender {
 
   /** Returns false if the batch is refused; the reason is in the fields then. */
   append(request: AppendRequest): boolean {
+    this.recordCount = request.records.readInt32BE(recordCountAt)
+    this.sizeBytes = request.records.length
     const outcome = this.request.broker.replicas.appends.begin(request, this)
     if (outcome.errorCode !== errorCode.NONE) {
       this.refuse(outcome.errorCode, outcome.errorMessage)

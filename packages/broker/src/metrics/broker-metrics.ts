@@ -13,6 +13,8 @@ export interface ConnectionCounts {
 
 /** Counts the events of a broker. Values that can be read from its state on request are not kept here. */
 export class BrokerMetrics {
+  /** On the monotonic clock. */
+  readonly startedMs: number
   readonly traffic: TrafficByTopic = new TrafficByTopic()
   readonly requests: RequestsByKind = new RequestsByKind()
   /** Connections of clients and other brokers, by name of the listener. */
@@ -46,7 +48,8 @@ export class BrokerMetrics {
   zookeeperAuthFailures = 0
 
   /** `windowMs`: how long an event counts for averages and maxima. */
-  constructor(windowMs: number) {
+  constructor(windowMs: number, startedMs: number) {
+    this.startedMs = startedMs
     this.groupLoads = new RecentTimes(windowMs)
     this.transactionLoads = new RecentTimes(windowMs)
     this.shareStateLoads = new RecentTimes(windowMs)

@@ -21,8 +21,8 @@ export interface Supported {
   /** Oldest and newest supported version. */
   readonly versions: readonly [number, number]
   readonly extension?: Extension | undefined
-  /** Whether ApiVersions lists it; by default it does. */
-  readonly isAnnounced?: (abilities: Abilities) => boolean
+  /** Whether ApiVersions lists it for a client with this software name; by default it does. */
+  readonly isAnnounced?: (abilities: Abilities, software?: string) => boolean
 }
 
 /** The parts of a broker that ApiVersions reports. */
@@ -44,7 +44,7 @@ export function answerVersions(
   const { features } = abilities
   const inForce = features.inForce()
   return {
-    apiKeys: versionsToTell(abilities),
+    apiKeys: versionsToTell(abilities, clientSoftwareName),
     supportedFeatures: inForce.map(({ name, newest }) => ({
       name,
       minVersion: apiVersion >= 4 ? 0 : 1,
@@ -59,10 +59,10 @@ export function answerVersions(
   }
 }
 
-export function versionsToTell(abilities: Abilities): ApiVersionsResponse['apiKeys'] {
+export function versionsToTell(abilities: Abilities, software = ''): ApiVersionsResponse['apiKeys'] {
   const { handlers, features } = abilities
   return handlers
-    .filter(({ isAnnounced }) => isAnnounced?.(abilities) ?? true)
+    .filter(({ isAnnounced }) => isAnnounced?.(abilities, software) ?? true)
     .map(({ api, versions, extension }) => {
       const isExtended = extension === undefined || features.level(extension.feature) > 0
       const [minVersion, maxVersion] = isExtended ? versions : extension.otherwise

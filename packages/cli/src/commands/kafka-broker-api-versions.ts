@@ -1,4 +1,4 @@
-import { apis } from '@vivarium/kafka-protocol'
+import { apis, describeProducerTraffic } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { tool } from '../tool/tool.ts'
 
@@ -20,7 +20,9 @@ export const run = tool(spec, async (options, io, out) => {
   return withCluster(options, io, async cluster => {
     const { brokers } = await cluster.metadata([])
     for (const { nodeId, host, port, rack } of brokers.sort((a, b) => a.nodeId - b.nodeId)) {
-      const versions = await cluster.versionsOf(nodeId)
+      const versions = new Map(await cluster.versionsOf(nodeId))
+      // Brokers do not announce it to Apache's tool.
+      versions.delete(describeProducerTraffic.key)
       const keys = new Set([...apis.keys(), ...versions.keys()])
       const lines = [...keys].sort((a, b) => a - b).map(key => `\t${line(key, versions.get(key))}`)
       const requests = Object.fromEntries(
