@@ -16,6 +16,7 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   isReadCommitted?: boolean
   /** Whether to commit offsets automatically. If false, only `commit` does. Default: true. */
   commits?: boolean
+  /** Interval of automatic commits. Default: 5 seconds, and as soon as the consumer is idle. */
   commitIntervalMs?: number
   /** Most records to return at once. Default: all that have been fetched. */
   maxRecords?: number

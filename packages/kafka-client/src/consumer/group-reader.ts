@@ -89,9 +89,8 @@ export class GroupReader {
       this.#progressed()
     })
     this.watch.limit(options.maxPollIntervalMs)
-    const intervalMs = options.commits === false ? null : (options.commitIntervalMs ?? 5_000)
     const membership = () => this.membership
-    this.#commits = new OffsetCommits(cluster, this.positions, this.events, membership, intervalMs, error =>
+    this.#commits = new OffsetCommits(cluster, this.positions, this.events, membership, options, error =>
       this.fail(error),
     )
     this.#lagTimer = this.events.watchLag(() => this.lag)
@@ -174,7 +173,7 @@ export class GroupReader {
 
   /** The program has processed everything that it received. */
   finishAll(): void {
-    this.positions.finishAll()
+    if (this.positions.finishAll()) this.#commits.progressed()
     this.#progressed()
   }
 
@@ -182,6 +181,7 @@ export class GroupReader {
   finish(position: Position, offset: number): void {
     position.done = offset
     if (position.done !== position.next || position.state === 'gone') return
+    this.#commits.progressed()
     this.#progressed()
     this.#updatePause(position)
     this.#reader.wake()

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import { backoff, type Timer } from '@vivarium/platform'
+import { backoff } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import { commitOnce } from '../../cluster/group-offsets.ts'
 import { logOf } from '../../cluster/internals.ts'
@@ -7,6 +7,7 @@ import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
 import type { Membership, PartitionOffset } from '../../common/records.ts'
 import { settlesWithin } from '../../common/timeouts.ts'
 import type { GroupEvents } from '../group-events.ts'
+import { CommitSchedule } from './commit-schedule.ts'
 import type { Positions } from './positions.ts'
 
 /** Old brokers delete the offset of a partition without new records after some days, even if its consumer is connected. */
@@ -24,14 +25,14 @@ const outdated: ReadonlySet<number> = new Set([
   errorCode.FENCED_MEMBER_EPOCH,
 ])
 
-/** Commits the offsets of a group's member: at intervals, before partitions are given up, and on request. */
+/** Commits the offsets of a group's member: on a schedule, before partitions are given up, and on request. */
 export class OffsetCommits {
   readonly #cluster: Cluster
   readonly #positions: Positions
   readonly #events: GroupEvents
   readonly #membership: () => Membership | null
   readonly #onFailure: (error: Error) => void
-  readonly #timer: Timer | null
+  readonly #schedule: CommitSchedule | null
   /** Settles when the last commit has ended. Commits run one after another, so that a slow one never overwrites a later one. */
   #last: Promise<unknown> = Promise.resolve()
   #repeatedAllAtMs: number
@@ -44,7 +45,7 @@ export class OffsetCommits {
     positions: Positions,
     events: GroupEvents,
     membership: () => Membership | null,
-    intervalMs: number | null,
+    { commits = true, commitIntervalMs }: { commits?: boolean; commitIntervalMs?: number },
     onFailure: (error: Error) => void,
   ) {
     this.#cluster = cluster
@@ -53,7 +54,14 @@ export class OffsetCommits {
     this.#membership = membership
     this.#onFailure = onFailure
     this.#repeatedAllAtMs = cluster.clock.monotonicMs()
-    this.#timer = intervalMs === null ? null : cluster.clock.every(intervalMs, () => this.inBackground())
+    this.#schedule = commits
+      ? new CommitSchedule(cluster.clock, commitIntervalMs, () => this.inBackground())
+      : null
+  }
+
+  /** The program has finished the records that it had received. */
+  progressed(): void {
+    if (this.#transact === null) this.#schedule?.progressed()
   }
 
   /**
@@ -133,7 +141,7 @@ export class OffsetCommits {
 
   stop(): void {
     this.#isStopped = true
-    this.#timer?.cancel()
+    this.#schedule?.stop()
   }
 
   /** Progress to commit. Omits deleted topics, because their offsets would apply to new ones with the same names. */

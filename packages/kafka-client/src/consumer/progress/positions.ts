@@ -99,9 +99,14 @@ export class Positions {
     return position
   }
 
-  /** The program asks for more records, so it has processed all that it received. */
-  finishAll(): void {
-    for (const position of this.#positions.values()) position.done = position.next
+  /** The program asks for more records, so it has processed all that it received. Returns whether that was anything. */
+  finishAll(): boolean {
+    let hasProgressed = false
+    for (const position of this.#positions.values()) {
+      hasProgressed ||= position.done !== position.next
+      position.done = position.next
+    }
+    return hasProgressed
   }
 
   /** Partitions that are being given up, and from which the program still has records to process. */
