@@ -18,6 +18,7 @@ import { type GroupState, KafkaState, type NewTopic, type TopicState } from './k
 import type { Member, Surroundings } from './member.ts'
 import { MovableClock } from './movable-clock.ts'
 import { Activity } from './process-life.ts'
+import type { ConsumeOptions, NewRecord, StoredRecord } from './records.ts'
 import { Wiring } from './wiring.ts'
 import { ZooKeeperState } from './zookeeper-state.ts'
 
@@ -28,7 +29,7 @@ export interface ClusterOptions {
   servers?: number
   /** Use this ZooKeeper ensemble instead of starting one: `host:port,host:port/chroot`. */
   zookeeper?: string
-  /** Protect the brokers with TLS, logins and ACLs. Clients need the login and certificate in `access`. */
+  /** Protect the brokers with TLS, authentication and ACLs. Clients need the credentials and certificate in `access`. */
   secure?: boolean
   /** Start a schema registry, too. Its address is in `schemaRegistry`. */
   schemaRegistry?: boolean
@@ -36,7 +37,7 @@ export interface ClusterOptions {
   brokerSettings?: Settings
   /** More settings for every ZooKeeper server, as in `zoo.cfg`. */
   serverSettings?: Settings
-  /** The variable KAFKA_OPTS of every broker, which can name a login for ZooKeeper. This object logs in with it, too. */
+  /** The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. This object uses them, too. */
   kafkaOpts?: string
 }
 
@@ -210,13 +211,13 @@ export class TestCluster implements AsyncDisposable {
     return this.brokers.map(({ address }) => address)
   }
 
-  /** Address of the schema registry. In a `secure` cluster, clients need the login and certificate in `access`. */
+  /** Address of the schema registry. In a `secure` cluster, clients need the credentials and certificate in `access`. */
   get schemaRegistry(): string {
     if (this.#registry === null) throw new Error('start the cluster with { schemaRegistry: true } to get one')
     return this.#registry.url
   }
 
-  /** The login of a user with all permissions, and the certificate authority to trust; null unless the cluster is `secure`. */
+  /** The credentials of a user with all permissions, and the certificate authority to trust; null unless the cluster is `secure`. */
   get access(): { username: string; password: string; ca: string } | null {
     if (this.#protection === null) return null
     const { adminPassword: password, authority: ca } = this.#protection
@@ -271,6 +272,26 @@ export class TestCluster implements AsyncDisposable {
     return this.#kafka.createTopic(name, options)
   }
 
+  /**
+   * Writes records, and creates the topic if it does not exist. A string or a buffer is a record's value.
+   *
+   *     await cluster.produce('orders', ['a', { key: 'anna', value: 'b', headers: { source: 'shop' } }])
+   */
+  produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void> {
+    return this.#kafka.produce(topic, records)
+  }
+
+  /**
+   * Returns all committed records of a topic, ordered by partition and offset. It joins no group.
+   *
+   *     const [invoice] = await cluster.consume('invoices', { count: 1 })
+   */
+  consume(topic: string, options?: ConsumeOptions & { raw?: false }): Promise<StoredRecord[]>
+  consume(topic: string, options: ConsumeOptions & { raw: true }): Promise<StoredRecord<Buffer>[]>
+  consume(topic: string, options: ConsumeOptions = {}): Promise<StoredRecord<string | Buffer>[]> {
+    return this.#kafka.consume(topic, options)
+  }
+
   /** All topics except Kafka's own, and that of the schema registry. */
   async topics(): Promise<TopicState[]> {
     const topics = await this.#kafka.topics()
@@ -286,7 +307,7 @@ export class TestCluster implements AsyncDisposable {
     return this.#znodes.read(path)
   }
 
-  /** Waits until a consumer group has committed all records of its topics, or a share group has done all jobs. Rejects if that takes longer than `withinMs`. */
+  /** Waits until a consumer group has committed all records of its topics, or a share group has done all jobs. Rejects after `timeoutMs`. */
   untilCaughtUp(
     group: string,
     options: {

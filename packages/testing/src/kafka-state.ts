@@ -23,6 +23,7 @@ import { sleep } from '@vivarium/platform'
 import { nodeClock } from '@vivarium/platform/node'
 import type { CoordinatedKind } from './embedded-broker.ts'
 import { moveLeader } from './leader-moves.ts'
+import { type ConsumeOptions, consume, type NewRecord, produce, type StoredRecord } from './records.ts'
 
 export interface NewTopic {
   /** Default: 1. */
@@ -58,6 +59,9 @@ export interface GroupState {
   lag: number
 }
 
+/** A group cannot be deleted, because it has members. */
+export class GroupInUseError extends Error {}
+
 const pauseMs = 5
 const agreeWithinMs = 10_000
 
@@ -79,6 +83,15 @@ export class KafkaState {
     // The client warns of options that it does not know.
     await createTopics(this.#cluster, [{ ...unknown, name, partitions, replicationFactor, configs }])
     await this.#untilAllBrokersAgree(topics => topics.has(name))
+  }
+
+  async produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void> {
+    await this.createTopic(topic, {})
+    await produce(this.#cluster, topic, records)
+  }
+
+  consume(topic: string, options: ConsumeOptions): Promise<StoredRecord<string | Buffer>[]> {
+    return consume(this.#cluster, topic, options)
   }
 
   /** Brokers learn of new and deleted topics one after another, and clients may query any of them. */
@@ -200,7 +213,8 @@ export class KafkaState {
   /** Deletes all groups and these topics. */
   async clear(topics: readonly string[]): Promise<void> {
     const groups = await listGroups(this.#cluster)
-    await Promise.all([deleteTopics(this.#cluster, topics), ...groups.map(id => this.#deleteGroup(id))])
+    await Promise.all(groups.map(id => this.#deleteGroup(id)))
+    await deleteTopics(this.#cluster, topics)
     await this.#untilAllBrokersAgree(left => left.size === 0)
   }
 
@@ -215,7 +229,7 @@ export class KafkaState {
     if (results[0]?.errorCode !== errorCode.NON_EMPTY_GROUP) return
     const { members } = await describeGroup(this.#cluster, id)
     const names = members.map(({ clientId }) => clientId).join(', ')
-    throw new Error(
+    throw new GroupInUseError(
       `group ${id} cannot be deleted, because it still has members: ${names}. Close these consumers first.`,
     )
   }

@@ -1,6 +1,6 @@
 import { after, beforeEach } from 'node:test'
 import type { ClusterOptions, TestCluster } from './cluster.ts'
-import { shareCluster } from './shared-cluster.ts'
+import { type Hooks, shareCluster } from './shared-cluster.ts'
 
 /**
  * Shares one cluster between all tests of a file or of a `describe`. It is reset before each test.
@@ -11,5 +11,9 @@ import { shareCluster } from './shared-cluster.ts'
  *     })
  */
 export function useCluster(options: ClusterOptions = {}): () => TestCluster {
-  return shareCluster({ beforeEach, afterAll: after }, options)
+  const hooks: Hooks = {
+    beforeEach: (hook, timeout) => beforeEach(hook, { timeout }),
+    afterAll: (hook, timeout) => after(hook, { timeout }),
+  }
+  return shareCluster(hooks, options)
 }

@@ -1,24 +1,42 @@
 import { type ClusterOptions, startCluster, type TestCluster } from './cluster.ts'
+import { GroupInUseError } from './kafka-state.ts'
 
 /** The hooks of a test runner. */
-interface Hooks {
-  beforeEach(hook: () => Promise<void>): void
-  afterAll(hook: () => Promise<void>): void
+export interface Hooks {
+  beforeEach(hook: () => Promise<void>, timeoutMs: number): void
+  afterAll(hook: () => Promise<void>, timeoutMs: number): void
 }
+
+/** Jest allows a hook only five seconds by default, which a busy machine can exceed. */
+const hookTimeoutMs = 60_000
 
 /** Starts a cluster before the first test, resets it before each further one, and stops it after the last. */
 export function shareCluster(hooks: Hooks, options: ClusterOptions): () => TestCluster {
-  let cluster: TestCluster | null = null
+  /** The last one is in use. The others keep serving the consumers that failed tests have left behind. */
+  const clusters: TestCluster[] = []
   hooks.beforeEach(async () => {
-    if (cluster === null) cluster = await startCluster(options)
-    else await cluster.reset()
-  })
+    const current = clusters.at(-1)
+    if (current === undefined || !(await tryReset(current))) clusters.push(await startCluster(options))
+  }, hookTimeoutMs)
   hooks.afterAll(async () => {
-    await cluster?.stop()
-  })
+    await Promise.all(clusters.map(cluster => cluster.stop()))
+  }, hookTimeoutMs)
   return () => {
-    if (cluster === null)
+    const current = clusters.at(-1)
+    if (current === undefined)
       throw new Error('the cluster starts with the first test: call this function in a test')
-    return cluster
+    return current
+  }
+}
+
+/** A test that has timed out cannot close its consumers. The following tests must not fail because of that. */
+async function tryReset(cluster: TestCluster): Promise<boolean> {
+  try {
+    await cluster.reset()
+    return true
+  } catch (error) {
+    if (!(error instanceof GroupInUseError)) throw error
+    process.emitWarning(`${error.message} The next test gets a new cluster.`, 'OpenClientWarning')
+    return false
   }
 }

@@ -1,0 +1,98 @@
+import { type Cluster, Producer, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
+
+type Content = string | Uint8Array | null
+
+/** A record to write. Strings are encoded as UTF-8. */
+export interface NewRecord {
+  key?: Content
+  value: Content
+  headers?: Readonly<Record<string, Content>>
+  /** Default: by the key, as Java's producer chooses it. */
+  partition?: number
+  timestampMs?: number
+}
+
+/** A record that was read. Of headers with the same name, it has the last. */
+export interface StoredRecord<T = string> {
+  partition: number
+  offset: number
+  timestampMs: number
+  key: T | null
+  value: T | null
+  headers: Record<string, T | null>
+}
+
+export interface ConsumeOptions {
+  /** Wait until the topic has at least this many records. Default: do not wait. */
+  count?: number
+  /** Default: 4 seconds, which is less than the test timeout of Jest and Vitest. */
+  timeoutMs?: number
+  /** Return keys, values and headers as bytes instead of strings. */
+  raw?: boolean
+}
+
+export async function produce(
+  cluster: Cluster,
+  topic: string,
+  records: readonly (NewRecord | string | Uint8Array)[],
+): Promise<void> {
+  await using producer = new Producer(cluster)
+  await producer.send(
+    records.map(record => {
+      if (typeof record === 'string' || ArrayBuffer.isView(record)) return { topic, value: record }
+      return { ...record, topic, headers: Object.entries(record.headers ?? {}) }
+    }),
+  )
+}
+
+export async function consume(
+  cluster: Cluster,
+  topic: string,
+  { count = 0, timeoutMs = 4_000, raw = false }: ConsumeOptions,
+): Promise<StoredRecord<string | Buffer>[]> {
+  const deadlineMs = performance.now() + timeoutMs
+  const records: ReceivedRecord[] = []
+  const offsets = new Map<number, number>()
+  for (;;) {
+    // The program under test may create the topic with its first record.
+    const exists = (await cluster.refresh(null)).some(({ name }) => name === topic)
+    const options = { untilEnd: true, isReadCommitted: true }
+    if (exists)
+      for await (const batch of readTopics(cluster, [{ topic, last: Infinity, offsets }], options))
+        for (const record of batch) {
+          records.push(record)
+          offsets.set(record.partition, record.offset + 1)
+        }
+    if (exists && records.length >= count) break
+    if (count === 0) throw new Error(`topic ${topic} does not exist; pass a count to wait for its records`)
+    if (performance.now() > deadlineMs) {
+      const found = exists ? `it has ${records.length}` : 'it does not exist'
+      throw new Error(
+        `timed out after ${timeoutMs} ms waiting for ${count} records in topic ${topic}: ${found}`,
+      )
+    }
+    await cluster.pause(5)
+  }
+  return records
+    .sort((a, b) => a.partition - b.partition || a.offset - b.offset)
+    .map(record => storedRecord(record, raw))
+}
+
+const utf8 = new TextDecoder('utf-8', { fatal: true, ignoreBOM: true })
+
+function storedRecord(record: ReceivedRecord, raw: boolean): StoredRecord<string | Buffer> {
+  const { topic, partition, offset, timestampMs, key, value, headers } = record
+  const decode = (bytes: Buffer | null) => {
+    try {
+      return raw || bytes === null ? bytes : utf8.decode(bytes)
+    } catch {
+      throw new Error(
+        `the record at offset ${offset} of ${topic}-${partition} is not UTF-8; pass { raw: true }`,
+      )
+    }
+  }
+  return {
+    ...{ partition, offset, timestampMs, key: decode(key), value: decode(value) },
+    headers: Object.fromEntries(headers.map(([name, bytes]) => [name, decode(bytes)])),
+  }
+}
