@@ -1,9 +1,12 @@
 // `npm run build`: compiles every published package to JavaScript with type declarations, and packs each into a tarball in
 // `dist/`. `npm install /path/to/vivarium/dist/*.tgz` then works in any project.
 import { execFileSync } from 'node:child_process'
-import { cpSync, globSync, mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { cpSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { publishedPackages, root } from './release/published.ts'
+import { addCommonJs, dualManifest } from './release/commonjs.ts'
+import { type Manifest, type Published, publishedPackages, root } from './release/published.ts'
+import { pack } from './release/tarball.ts'
 
 /** Compiles one package against the type declarations of the packages it imports, as a user's compiler will. */
 function compile(folder: string): void {
@@ -34,15 +37,34 @@ function compile(folder: string): void {
   if (folder === 'cli') cpSync(join(root, 'config'), join(output, 'config'), { recursive: true })
 }
 
+/** Packs a copy of a compiled package, with CommonJS twins of its libraries. Returns the path of the tarball. */
+async function packCopy({ folder, manifest, entries }: Published, into: string): Promise<string> {
+  const copy = mkdtempSync(join(tmpdir(), 'vivarium-build-'))
+  try {
+    for (const name of manifest.files!)
+      cpSync(join(root, 'packages', folder, name), join(copy, name), { recursive: true })
+    const libraries = entries
+      .filter(({ hasTypes }) => hasTypes)
+      .map(({ name, source }) => [name, source.replace(/^.*?\bsrc.(.*)\.ts$/, './dist/$1')] as const)
+    await addCommonJs(
+      copy,
+      libraries.map(([, file]) => file),
+    )
+    const { exports, typesVersions } = dualManifest(libraries)
+    const packed = { ...manifest, exports: { ...manifest.exports, ...exports }, typesVersions } as Manifest
+    return pack(copy, packed, join('packages', folder, 'README.md'), into)
+  } finally {
+    rmSync(copy, { recursive: true })
+  }
+}
+
 /** Compiles and packs every published package. Returns the paths of the tarballs in `into`. */
-export function build(into: string): string[] {
-  const folders = publishedPackages().map(({ folder }) => folder)
-  for (const folder of folders) compile(folder)
+export async function build(into: string): Promise<string[]> {
+  const packages = publishedPackages()
+  for (const { folder } of packages) compile(folder)
   rmSync(into, { recursive: true, force: true })
   mkdirSync(into, { recursive: true })
-  const workspaces = folders.map(folder => `--workspace=packages/${folder}`)
-  run('npm', ['pack', '--silent', '--ignore-scripts', `--pack-destination=${into}`, ...workspaces])
-  return readdirSync(into).map(name => join(into, name))
+  return Promise.all(packages.map(one => packCopy(one, into)))
 }
 
 function run(command: string, args: readonly string[]): void {
@@ -55,7 +77,7 @@ function run(command: string, args: readonly string[]): void {
 }
 
 if (import.meta.main) {
-  const tarballs = build(join(root, 'dist'))
+  const tarballs = await build(join(root, 'dist'))
   console.log(
     `${tarballs.length} packages are in dist/. In a project of yours: npm install ${root}dist/*.tgz`,
   )

@@ -35,8 +35,8 @@ const image = join(project, 'start.mjs')
 let tarballs: string[] = []
 let cluster: ChildProcess | null = null
 
-before(() => {
-  tarballs = build(join(folder, 'tarballs'))
+before(async () => {
+  tarballs = await build(join(folder, 'tarballs'))
   const packages = tarballs.map(path => {
     const folder = basename(path).replace(/^vivarium-|-[\d.]+\.tgz$/g, '')
     return [readManifest(join('packages', folder)).name, `file:${path}`]

@@ -54,6 +54,15 @@ test('one tarball has the command and all libraries, and all examples of docs/ r
   assert.match(output, /^read 3; hello was said 3 times$/m)
 })
 
+test('the clients and the test kit load where ES modules cannot be required, as in Jest', () => {
+  const code = ['kafka', 'zookeeper', 'streams', 'testing/jest'].map(name => `require('vivarium/${name}')`)
+  const flags = ['--no-experimental-require-module', '--input-type=commonjs']
+  const { status, stderr } = spawnSync(process.execPath, [...flags, '--eval', code.join(';')], {
+    cwd: project,
+  })
+  assert.equal(status, 0, `${stderr}`)
+})
+
 test('a git address of the branch with the built package gives the same', () => {
   const repository = join(folder, 'repository')
   execFileSync('git', ['init', '--quiet', '--initial-branch=package', repository])

@@ -145,6 +145,16 @@ const sources = {
       await run('npm', ['install', ...options, '@kafkajs/confluent-schema-registry@4.1.0'])
     },
   },
+  toolchains: {
+    what: 'Jest, esbuild, TypeScript 5, Bun and Deno',
+    fetch: async (into: string) => {
+      mkdirSync(into, { recursive: true })
+      const testRunners = ['jest@30.5.2', 'jest-29@npm:jest@29.7.0']
+      const others = ['esbuild@0.28.2', 'typescript@5.9.3', 'bun@1.5.0', 'deno@2.9.6']
+      const options = ['--prefix', into, '--ignore-scripts', '--no-audit', '--no-fund']
+      await run('npm', ['install', ...options, ...testRunners, ...others])
+    },
+  },
   'oldest-node': {
     what: 'Node 24.6.0, the oldest that runs the examples as they stand',
     fetch: async (into: string) => {

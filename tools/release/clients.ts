@@ -1,5 +1,6 @@
 import { mkdirSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { addCommonJs, dualManifest } from './commonjs.ts'
 import { writeLicenses } from './licenses.ts'
 import { writeEntry, writeModules } from './modules.ts'
 import { nativeDependencies } from './natives.ts'
@@ -23,6 +24,10 @@ export async function packClients(work: string, types: Types, into: string): Pro
       writeEntry(files, fileOf(name), source, hasTypes)
       if (hasTypes) types.copy(source, files)
     }
+    await addCommonJs(
+      files,
+      client.entries.map(({ name }) => fileOf(name)),
+    )
     writeLicenses(included, join(files, 'THIRD-PARTY-LICENSES.txt'))
     tarballs.push(pack(place, manifest, join('packages', client.folder, 'README.md'), into))
   }
@@ -32,13 +37,9 @@ export async function packClients(work: string, types: Types, into: string): Pro
 function manifestOf({ manifest, entries }: Published, parts: readonly Published[]): Manifest {
   const { name, version, description, peerDependencies, peerDependenciesMeta } = manifest
   const { license, type, engines } = readManifest('.') as Manifest & Record<string, unknown>
-  const exports = entries.map(entry => {
-    const file = `./lib/${fileOf(entry.name)}`
-    return [entry.name, { types: `${file}.d.ts`, default: `${file}.js` }]
-  })
   return {
     ...{ name, version, description, license, type, engines, files: ['lib'] },
-    exports: Object.fromEntries(exports),
+    ...dualManifest(entries.map(entry => [entry.name, `./lib/${fileOf(entry.name)}`])),
     ...nativeDependencies(parts),
     ...(peerDependencies && { peerDependencies, peerDependenciesMeta }),
   } as Manifest

@@ -35,7 +35,11 @@ export async function writeModules(
             code.replace(/(import\.meta\.resolve\(['"`])@vivarium\//g, (_, begin) => `${begin}vivarium/`),
         },
         // Each CommonJS module would run as soon as it is loaded. Those that require each other must wait until all are there.
-        renderChunk: code => code.replace(/^export default require_\w+\(\);$/m, ''),
+        renderChunk: code =>
+          code
+            .replace(/^export default require_\w+\(\);$/m, '')
+            // A user's CommonJS bundle has no `import.meta.url`.
+            .replace('createRequire(import.meta.url)', 'createRequire(import.meta.url ?? __filename)'),
       },
     ],
   })

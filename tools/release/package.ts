@@ -1,6 +1,7 @@
 // Builds the package `vivarium`, which holds all programs and libraries: `node tools/release/package.ts FOLDER`.
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { join, relative, resolve } from 'node:path'
+import { addCommonJs } from './commonjs.ts'
 import { writeLicenses } from './licenses.ts'
 import { writeEntry, writeModules } from './modules.ts'
 import { importName, publishedPackages, readManifest, root } from './published.ts'
@@ -15,13 +16,18 @@ export async function buildPackage(into: string, types: Types): Promise<void> {
   rmSync(into, { recursive: true, force: true })
   mkdirSync(into, { recursive: true })
   const included = await writeModules(packages, manifest, into)
+  const libraries: string[] = []
   for (const { folder, entries } of packages)
     for (const { name, source, hasTypes } of entries) {
       // A library is of no use to a program that cannot compile against it.
       if (hasTypes && types.foreign(source).some(one => !(one in known))) continue
-      writeEntry(into, relative('vivarium', importName(folder, name)), source, hasTypes)
-      if (hasTypes) types.copy(source, into)
+      const file = relative('vivarium', importName(folder, name))
+      writeEntry(into, file, source, hasTypes)
+      if (!hasTypes) continue
+      types.copy(source, into)
+      libraries.push(file)
     }
+  await addCommonJs(into, libraries)
   const page = join(root, 'packages', 'dashboard', 'dist', 'web')
   if (!existsSync(page)) throw new Error(`${page} is missing. Fix: npm run setup`)
   cpSync(page, join(into, 'dashboard', 'dist', 'web'), { recursive: true })

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 
-const require = createRequire(import.meta.url)
+// A CommonJS bundle has no `import.meta.url`.
+const require = createRequire(import.meta.url ?? __filename)
 const polynomial = 0x82f63b78
 
 type Compute = (bytes: Uint8Array, seed: number) => number

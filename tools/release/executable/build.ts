@@ -117,7 +117,7 @@ function asOneFile(architecture: Architecture, place: string, assets: Map<string
       filter: { id: /\/packages\/[^/]+\/src\//, code: 'import.meta.url' },
       handler: (code, id) =>
         code
-          .replace('const require = createRequire(import.meta.url)', '')
+          .replace(/const require = createRequire\(import\.meta\.url.*\)/, '')
           .replaceAll('import.meta.url', JSON.stringify(`asset://${id.slice(root.length - 1)}`)),
     },
   }

@@ -1,4 +1,4 @@
-import { inspect } from 'node:util'
+import { inspect, types } from 'node:util'
 import { errorName, retriableErrors } from '@vivarium/kafka-protocol'
 
 /** The base class of all errors, except those for wrong calls. */
@@ -107,7 +107,8 @@ export function isRetriable(error: unknown): boolean {
 
 /** Programs can throw any value. */
 export function asError(thrown: unknown): Error {
-  return thrown instanceof Error
+  // In Jest, Node's own errors are no instances of the test's `Error`.
+  return thrown instanceof Error || types.isNativeError(thrown)
     ? thrown
     : new Error(typeof thrown === 'string' ? thrown : inspect(thrown), { cause: thrown })
 }

@@ -1,6 +1,3 @@
-import { request } from 'node:https'
-import { rootCertificates } from 'node:tls'
-
 /** The response of an HTTP server, or the reason why there is none. */
 export type FetchAnswer = { readonly status: number; readonly body: string } | { readonly problem: string }
 
@@ -14,37 +11,28 @@ export interface FetchRequest {
   readonly ca?: string | undefined
 }
 
-export async function fetchAnswer(asked: FetchRequest, timeoutMs: number): Promise<FetchAnswer> {
-  const { url, ca, ...init } = asked
-  try {
-    if (ca !== undefined && url.startsWith('https:')) return await fetchTrusting(ca, asked, timeoutMs)
-    const response = await fetch(url, { ...init, signal: AbortSignal.timeout(timeoutMs) })
-    return { status: response.status, body: await response.text() }
-  } catch (error) {
-    const { message, cause } = error as Error
-    return { problem: cause instanceof Error ? cause.message : message }
-  }
-}
-
-/** Does the same as `fetch`, which cannot trust other authorities. */
-function fetchTrusting(
-  ca: string,
-  { url, method, headers, body = '' }: FetchRequest,
-  timeoutMs: number,
-): Promise<FetchAnswer> {
+/** fetch-now.ts runs the source text of this function in another thread, so it must use no other name of this module. */
+export async function fetchAnswer(request: FetchRequest, timeoutMs: number): Promise<FetchAnswer> {
+  const { url, method, headers, body, ca } = request
   const signal = AbortSignal.timeout(timeoutMs)
-  const options = { method, headers, signal, agent: false, ca: [...rootCertificates, ca] }
-  return new Promise((resolve, reject) => {
-    const sent = request(url, options, response => {
-      let text = ''
-      response.setEncoding('utf8')
-      response.on('data', chunk => {
-        text += chunk
+  try {
+    if (ca === undefined || !url.startsWith('https:')) {
+      const response = await fetch(url, { method, headers, body: body ?? null, signal })
+      return { status: response.status, body: await response.text() }
+    }
+    // `fetch` cannot trust other certificate authorities.
+    const trusted = process.getBuiltinModule('node:tls').rootCertificates.concat(ca)
+    const options = { method, headers, signal, agent: false, ca: trusted }
+    return await new Promise((resolve, reject) => {
+      const sent = process.getBuiltinModule('node:https').request(url, options, response => {
+        const { text } = process.getBuiltinModule('node:stream/consumers')
+        text(response).then(received => resolve({ status: response.statusCode!, body: received }), reject)
       })
-      response.on('error', reject)
-      response.on('end', () => resolve({ status: response.statusCode!, body: text }))
+      sent.on('error', reject)
+      sent.end(body)
     })
-    sent.on('error', reject)
-    sent.end(body)
-  })
+  } catch (error) {
+    const { message, cause } = error as Error & { cause?: Error }
+    return { problem: cause?.message || message }
+  }
 }

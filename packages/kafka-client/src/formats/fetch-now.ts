@@ -1,18 +1,17 @@
-import { MessageChannel, type MessagePort, receiveMessageOnPort, Worker } from 'node:worker_threads'
-import type { FetchAnswer, FetchRequest } from './fetch-answer.ts'
+import { MessageChannel, receiveMessageOnPort, Worker } from 'node:worker_threads'
+import { type FetchAnswer, type FetchRequest, fetchAnswer } from './fetch-answer.ts'
 
-/** The request that fetch-worker.ts sends. */
-export interface FetchOrder {
-  readonly request: FetchRequest
-  readonly timeoutMs: number
-  readonly port: MessagePort
-  readonly isDone: Int32Array<SharedArrayBuffer>
-}
-
-const script = new URL(
-  import.meta.url.endsWith('.ts') ? './fetch-worker.ts' : './fetch-worker.js',
-  import.meta.url,
-)
+/** The thread's program is text instead of a file, because bundlers leave such files behind. */
+const script = `
+const { request, timeoutMs, port, isDone } = process.getBuiltinModule('node:worker_threads').workerData
+Promise.resolve()
+  .then(() => (${fetchAnswer})(request, timeoutMs))
+  .catch(error => ({ problem: String(error) }))
+  .then(answer => {
+    port.postMessage(answer)
+    Atomics.store(isDone, 0, 1)
+    Atomics.notify(isDone, 0)
+  })`
 
 /**
  * Fetches in another thread while this one waits. Only a format that is used without `prepareSerialize` or `prepareDeserialize`
@@ -21,11 +20,10 @@ const script = new URL(
 export function fetchNow(request: FetchRequest, timeoutMs: number): FetchAnswer {
   const { port1, port2 } = new MessageChannel()
   const isDone = new Int32Array(new SharedArrayBuffer(4))
-  const workerData: FetchOrder = { request, timeoutMs, port: port2, isDone }
-  const worker = new Worker(script, { workerData, transferList: [port2] })
-  worker.unref()
+  const workerData = { request, timeoutMs, port: port2, isDone }
+  new Worker(script, { eval: true, workerData, transferList: [port2] }).unref()
   Atomics.wait(isDone, 0, 0, 2 * timeoutMs)
   const received = receiveMessageOnPort(port1) as { message: FetchAnswer } | undefined
   port1.close()
-  return received?.message ?? { problem: 'no answer in time' }
+  return received?.message ?? { problem: 'the request timed out' }
 }

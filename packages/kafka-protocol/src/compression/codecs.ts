@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 
-const require = createRequire(import.meta.url)
+// A CommonJS bundle has no `import.meta.url`.
+const require = createRequire(import.meta.url ?? __filename)
 
 /** Codecs are loaded when a batch needs them: some platforms lack their binaries, and most programs do not need them. */
 export const snappy = onDemand<typeof import('snappy')>('snappy', () => require('snappy'))
@@ -20,7 +21,7 @@ function load<T>(name: string, read: () => T): T {
   } catch (error) {
     const [reason] = (error as Error).message.split('\n')
     throw new Error(
-      `the package ${name} does not work on this machine (${reason}); install it again, or use gzip or zstd`,
+      `the package ${name} does not work on this machine (${reason}); install it (a bundle needs it in node_modules), or use gzip or zstd`,
     )
   }
 }

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 
-const require = createRequire(import.meta.url)
+// A CommonJS bundle has no `import.meta.url`.
+const require = createRequire(import.meta.url ?? __filename)
 
 /** Calls of the system that Node lacks. They return −1 if they fail, also when a socket is full. */
 interface SystemCalls {

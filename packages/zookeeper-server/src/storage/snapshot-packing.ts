@@ -1,3 +1,4 @@
+import { createRequire } from 'node:module'
 import { type SnapshotPacking, snapshotPackings } from '../settings-keys.ts'
 import { DataError } from './data-error.ts'
 
@@ -18,6 +19,10 @@ const maxUnpackedBytes = 2 ** 32
 /** The format of Java's SnappyOutputStream: a header, then blocks, each preceded by its length. */
 const snappyHeader = Buffer.from('82534e41505059000000000100000001', 'hex')
 
+// Bundlers follow `import()`, and fail at the native code of this package.
+const require = createRequire(import.meta.url ?? __filename)
+const snappy = (): typeof import('snappy') => require('snappy')
+
 export const packers: Record<SnapshotPacking, Packer> = {
   '': { suffix: '', head: Buffer.alloc(0), pack: async bytes => bytes, unpack: async bytes => bytes },
   gz: {
@@ -37,14 +42,13 @@ export const packers: Record<SnapshotPacking, Packer> = {
     suffix: '.snappy',
     head: snappyHeader,
     pack: async bytes => {
-      const { compress } = await import('snappy')
-      const block = await compress(bytes)
+      const block = await snappy().compress(bytes)
       const length = Buffer.alloc(4)
       length.writeInt32BE(block.length)
       return Buffer.concat([length, block])
     },
     unpack: async (bytes, path) => {
-      const { uncompress } = await import('snappy')
+      const { uncompress } = snappy()
       const blocks: Buffer[] = []
       for (let at = snappyHeader.length; at + 4 <= bytes.length; ) {
         const length = bytes.readInt32BE(at)
