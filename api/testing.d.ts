@@ -17,6 +17,12 @@ export interface ClusterOptions {
     serverSettings?: Settings;
     kafkaOpts?: string;
 }
+export interface ConsumeOptions {
+    count?: number;
+    timeoutMs?: number;
+    raw?: boolean;
+}
+export type Content = string | Uint8Array | null;
 export type CoordinatedKind = 'group' | 'transaction';
 export interface Dialect {
     readonly client: string;
@@ -132,6 +138,13 @@ export declare class MovableClock implements $platform.Clock {
     rearm(): void;
     stop(): void;
 }
+export interface NewRecord {
+    key?: Content;
+    value: Content;
+    headers?: Readonly<Record<string, Content>>;
+    partition?: number;
+    timestampMs?: number;
+}
 export interface NewTopic {
     partitions?: number;
     replicationFactor?: number;
@@ -170,6 +183,14 @@ export interface ServerPorts {
     election: number;
 }
 export type Settings = Readonly<Record<string, string | number | boolean>>;
+export interface StoredRecord<T = string> {
+    partition: number;
+    offset: number;
+    timestampMs: number;
+    key: T | null;
+    value: T | null;
+    headers: Record<string, T | null>;
+}
 export interface Surroundings {
     folder: string;
     clock: MovableClock;
@@ -192,6 +213,13 @@ export declare class TestCluster implements AsyncDisposable {
     server(id: number): EmbeddedServer;
     get leader(): EmbeddedServer;
     createTopic(name: string, options?: NewTopic): Promise<void>;
+    produce(topic: string, records: readonly (NewRecord | string | Uint8Array)[]): Promise<void>;
+    consume(topic: string, options?: ConsumeOptions & {
+        raw?: false;
+    }): Promise<StoredRecord[]>;
+    consume(topic: string, options: ConsumeOptions & {
+        raw: true;
+    }): Promise<StoredRecord<Buffer>[]>;
     topics(): Promise<TopicState[]>;
     groups(): Promise<GroupState[]>;
     znodes(path?: string): Promise<Record<string, string>>;
@@ -276,4 +304,5 @@ export declare class ZooKeeperDialect implements Dialect {
 }
 export declare function startCluster(options?: ClusterOptions): Promise<TestCluster>;
 export declare function useCluster(options?: ClusterOptions): () => TestCluster;
+export declare function useCluster$node_test(options?: ClusterOptions): () => TestCluster;
 export declare function useCluster$vitest(options?: ClusterOptions): () => TestCluster;
