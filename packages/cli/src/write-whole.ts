@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { dirname } from 'node:path'
+import { retryWhileBusySync } from '@vivarium/platform/internal'
 
 /** Replaces a small file in one step: on a full disk or after a crash, the old one is still complete. */
 export function writeWhole(path: string, text: string, options: { mode?: number } = {}): void {
@@ -7,7 +8,7 @@ export function writeWhole(path: string, text: string, options: { mode?: number 
   mkdirSync(dirname(path), { recursive: true })
   try {
     writeFileSync(temporary, text, { flush: true, ...options })
-    renameSync(temporary, path)
+    retryWhileBusySync(() => renameSync(temporary, path))
   } catch (error) {
     rmSync(temporary, { force: true })
     throw error

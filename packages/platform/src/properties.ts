@@ -27,6 +27,19 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
   return properties
 }
 
+/** Writes a properties file from which `parseProperties` reads these values, also paths with backslashes. */
+export function formatProperties(values: Readonly<Record<string, string | number | boolean>>): string {
+  const escaped = (value: string) =>
+    value
+      .replaceAll('\\', '\\\\')
+      .replaceAll('\n', '\\n')
+      .replaceAll('\r', '\\r')
+      .replace(/^[ \t\f]/, '\\$&')
+  return Object.entries(values)
+    .map(([key, value]) => `${key}=${escaped(String(value))}\n`)
+    .join('')
+}
+
 const sourceComment = '#vivarium:source '
 
 /**

@@ -1,5 +1,5 @@
 import { readFile } from 'node:fs/promises'
-import { extname, join, normalize } from 'node:path'
+import { extname, join, posix } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 import { brotliCompress, constants } from 'node:zlib'
@@ -26,7 +26,7 @@ export class WebFiles {
   }
 
   async serve(c: Context): Promise<Response> {
-    const asked = normalize(c.req.path)
+    const asked = posix.normalize(c.req.path)
     const path = extname(asked) === '' ? '/index.html' : asked
     const type = contentTypes[extname(path)]
     if (type === undefined || path.includes('..')) return c.text('There is nothing here.', 404)

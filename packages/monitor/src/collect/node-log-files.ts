@@ -8,7 +8,8 @@ export const nodeLogFiles: LogFiles = {
   open: async path => {
     const handle = await orNull(open(path, 'r'))
     if (handle === null) return null
-    const { ino } = await handle.stat()
+    // On Windows, a number would drop the bits in which neighbouring files differ.
+    const { ino } = await handle.stat({ bigint: true })
     const file: LogFile = {
       inode: String(ino),
       size: async () => (await handle.stat()).size,
@@ -30,10 +31,10 @@ export const nodeLogFiles: LogFiles = {
     return found.sort((a, b) => a.changedMs - b.changedMs).map(f => f.path)
   },
   stat: path => {
-    const found = statSync(path, { throwIfNoEntry: false })
+    const found = statSync(path, { throwIfNoEntry: false, bigint: true })
     return found === undefined
       ? null
-      : { inode: String(found.ino), sizeBytes: found.size, modifiedMs: found.mtimeMs }
+      : { inode: String(found.ino), sizeBytes: Number(found.size), modifiedMs: Number(found.mtimeNs) / 1e6 }
   },
   disk: async path => {
     const disk = await orNull(statfs(path))

@@ -18,6 +18,7 @@ import { mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } f
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { syncInThread } from './sync-thread.ts'
+import { isWindows, retryWhileBusy } from './windows.ts'
 
 // Importing node:fs as an ES module creates all its exports, which delays every start.
 const { read, readFileSync, readSync, writev, writevSync } = process.getBuiltinModule('node:fs')
@@ -60,14 +61,14 @@ export const nodeDisk: Disk = {
   replaceFile: async (path, content, { isSecret = false } = {}) => {
     const temporary = `${path}.tmp`
     await writeFile(temporary, content, { flush: true, mode: isSecret ? 0o600 : 0o644 })
-    await rename(temporary, path)
+    await nodeDisk.rename(temporary, path)
     await nodeDisk.syncDirectory(dirname(path))
   },
-  rename: (from, to) => rename(from, to),
+  rename: (from, to) => retryWhileBusy(() => rename(from, to)),
   remove: async path => {
-    await orNull(unlink(path))
+    await orNull(retryWhileBusy(() => unlink(path)))
   },
-  removeTree: path => rm(path, { force: true, recursive: true }),
+  removeTree: path => rm(path, { force: true, recursive: true, maxRetries: isWindows ? 10 : 0 }),
   makeDirectory: async path => {
     await mkdir(path, { recursive: true })
   },
@@ -78,7 +79,7 @@ export const nodeDisk: Disk = {
     ),
   syncDirectory: async path => {
     // Windows cannot sync a directory (EPERM). NTFS journals changes of names itself.
-    if (process.platform === 'win32') return
+    if (isWindows) return
     const handle = await open(path, constants.O_RDONLY)
     try {
       await handle.sync()

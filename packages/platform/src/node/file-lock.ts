@@ -44,6 +44,22 @@ export async function lockFile(path: string): Promise<FileLock> {
   }
 }
 
+/** Whether some process holds the lock of `lockFile`; null if that is unknown, because the file is missing or unreadable. */
+export function isLocked(path: string): boolean | null {
+  const sqlite = loadSqlite()
+  if (sqlite === undefined) return null
+  let database: DatabaseSync | undefined
+  try {
+    database = new sqlite.DatabaseSync(path, { readOnly: true })
+    database.exec('PRAGMA schema_version')
+    return false
+  } catch (error) {
+    return (error as { errcode?: number }).errcode === busy ? true : null
+  } finally {
+    database?.close()
+  }
+}
+
 /** Loads SQLite at the first lock: commands that lock nothing start without it. */
 function loadSqlite(): typeof import('node:sqlite') | undefined {
   const { emitWarning } = process

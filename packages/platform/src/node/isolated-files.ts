@@ -1,5 +1,6 @@
 import type { DiskFile, FileAccess } from '../disk.ts'
 import { FileThreads } from './file-threads.ts'
+import { isWindows, retryWhileBusy } from './windows.ts'
 
 type Mode = Parameters<FileAccess['open']>[1]
 
@@ -30,11 +31,11 @@ export function isolatedFiles(timeoutMs: number, flags: Readonly<Record<Mode, nu
   }
   return {
     open,
-    rename: (from, to) => threads.call(from, 'rename', from, to),
-    remove: path => threads.call(path, 'remove', path),
+    rename: (from, to) => retryWhileBusy(() => threads.call(from, 'rename', from, to)),
+    remove: path => retryWhileBusy(() => threads.call(path, 'remove', path)),
     makeDirectory: path => threads.call(path, 'makeDirectory', path),
     list: path => threads.call(path, 'list', path),
     stat: path => threads.call(path, 'stat', path),
-    syncDirectory: path => threads.call(path, 'syncDirectory', path),
+    syncDirectory: async path => (isWindows ? undefined : threads.call(path, 'syncDirectory', path)),
   }
 }

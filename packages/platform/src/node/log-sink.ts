@@ -1,5 +1,5 @@
 // Importing node:fs as an ES module creates all its exports, which delays every start.
-const { closeSync, existsSync, fstatSync, openSync, renameSync, writeSync } =
+const { closeSync, existsSync, fstatSync, openSync, renameSync, rmSync, writeSync } =
   process.getBuiltinModule('node:fs')
 
 /** A rotated log takes at most three times this: the file, and `.1` and `.2` beside it. */
@@ -41,7 +41,11 @@ function rotatingWriter(path: string): (text: string) => void {
     if (fstatSync(descriptor).size >= maxFileBytes) {
       closeSync(descriptor)
       descriptor = null
-      if (existsSync(`${path}.1`)) renameSync(`${path}.1`, `${path}.2`)
+      if (existsSync(`${path}.1`)) {
+        // Windows deletes a file that is still open, for example as standard output, but does not replace it.
+        rmSync(`${path}.2`, { force: true })
+        renameSync(`${path}.1`, `${path}.2`)
+      }
       renameSync(path, `${path}.1`)
       descriptor = openSync(path, 'a')
     }

@@ -5,7 +5,7 @@ export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 /** Set by `bin/runtime.sh` if the program was started with `nohup`, which Node itself forgets. */
 const outlivesTerminal = process.env.VIVARIUM_NOHUP === 'true'
 
-/** The signals that ask for an orderly stop, as in Java: Ctrl-C, `kill`, and the end of the terminal, unless `nohup` said otherwise. */
+/** The signals that ask for a graceful shutdown, as in Java: Ctrl-C, `kill`, and the end of the terminal, unless `nohup` said otherwise. */
 export function onStopSignal(listener: (signal: StopSignal) => void): void {
   for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => listener(signal))
   process.on('SIGHUP', () => {

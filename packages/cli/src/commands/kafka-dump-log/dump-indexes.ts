@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises'
+import { basename } from 'node:path'
 import { BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
@@ -21,7 +22,7 @@ async function readIndex(file: string): Promise<{ bytes: Buffer; baseOffset: num
 
 /** The first offset of a segment, which is the name of all its files. */
 export function baseOffsetOf(file: string): number {
-  const name = file.split('/').at(-1)!.split('.')[0]!
+  const name = basename(file).split('.')[0]!
   if (!/^\d{1,20}$/.test(name))
     throw new ToolError(`${file} is no file of a log segment: its name must be an offset`)
   return Number(name)

@@ -11,6 +11,7 @@ import {
   protectCluster,
 } from '@vivarium/broker/protected-cluster'
 import { isWildcard } from '@vivarium/platform'
+import { formatProperties } from '@vivarium/platform/internal'
 import {
   type ClientFiles,
   clientFilesIn,
@@ -47,8 +48,8 @@ export async function protectionIn(dataDirectory: string, host: string): Promise
   write(file, JSON.stringify(protection))
   write(files.server, protection.server.key + protection.server.certificate)
   write(files.authority, protection.authority)
-  write(clientFiles.client, propertiesText(adminProperties(protection, files)))
-  write(clientFiles.zookeeper, propertiesText(zooKeeperClientProperties(files)))
+  write(clientFiles.client, formatProperties(adminProperties(protection, files)))
+  write(clientFiles.zookeeper, formatProperties(zooKeeperClientProperties(files)))
   return { protection, files, clientFiles }
 }
 
@@ -117,10 +118,4 @@ function namesOf(host: string): string[] {
       ]
     : [host]
   return [...new Set(['127.0.0.1', 'localhost', ...others.map(name => name.replace(/%.*$/, ''))])]
-}
-
-function propertiesText(properties: Record<string, string>): string {
-  return Object.entries(properties)
-    .map(([key, value]) => `${key}=${value}\n`)
-    .join('')
 }

@@ -1,5 +1,6 @@
 import { adminProperties } from '@vivarium/broker/protected-cluster'
 import { formatAddress } from '@vivarium/platform'
+import { formatProperties } from '@vivarium/platform/internal'
 import type { PathBelow, Plan, PlannedProcess, UpOptions } from './planned.ts'
 
 /** Plans the schema registry. In a protected cluster it uses TLS, and its users are those of the brokers. */
@@ -12,7 +13,6 @@ export function planRegistry(options: UpOptions, brokers: readonly PlannedProces
     'kafkastore.topic.replication.factor': String(Math.min(3, options.brokers)),
     ...(protection !== null && protectedSettings(protection)),
   }
-  const text = Object.entries(settings).map(([key, value]) => `${key}=${value}\n`)
   const registry: PlannedProcess = {
     name: 'registry',
     role: 'registry',
@@ -23,7 +23,7 @@ export function planRegistry(options: UpOptions, brokers: readonly PlannedProces
     pages: null,
     ports: [{ port, option: '--registry-port', distance: 0 }],
   }
-  return { processes: [registry], files: new Map([[configFile, text.join('')]]) }
+  return { processes: [registry], files: new Map([[configFile, formatProperties(settings)]]) }
 }
 
 function protectedSettings({

@@ -1,6 +1,7 @@
 import { splitLines } from '@vivarium/platform'
+import { formatProperties } from '@vivarium/platform/internal'
 
-/** Replaces or adds settings in the text of a configuration file, and removes the keys in `without`. Escapes the backslashes of paths. */
+/** Replaces or adds settings in the text of a configuration file, and removes the keys in `without`. */
 export function overriding(
   text: string,
   settings: Record<string, string>,
@@ -11,6 +12,5 @@ export function overriding(
     const key = keyOf(line)
     return key === undefined || !(key in settings || without.includes(key))
   })
-  const added = Object.entries(settings).map(([key, value]) => `${key}=${value.replaceAll('\\', '\\\\')}`)
-  return `${kept.join('\n').trimEnd()}\n\n# Settings of this process.\n${added.join('\n')}\n`
+  return `${kept.join('\n').trimEnd()}\n\n# Settings of this process.\n${formatProperties(settings)}`
 }
