@@ -1,5 +1,6 @@
 // Bundles each server, and the command line, into few files: `node tools/bundle.mjs FOLDER`. A bundle starts twice as fast as
 // the sources, which consist of a hundred modules, and needs less memory.
+import { isAbsolute } from 'node:path'
 import { rolldown } from 'rolldown'
 
 const folder = process.argv[2]
@@ -15,7 +16,7 @@ for (const name of ['zookeeper-server', 'broker', 'registry', 'monitor', 'cli'])
       moduleSideEffects: id => !/packages.[a-z-]+.src/.test(id) || doSomethingWhenLoaded.test(id),
     },
     // Packages from npm are not bundled: some have native parts.
-    external: id => !/^([./]|@vivarium\/|packages\/)/.test(id),
+    external: id => !isAbsolute(id) && !/^(\.|@vivarium\/|packages\/)/.test(id),
   })
   await bundle.write({
     dir: folder,

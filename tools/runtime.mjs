@@ -3,14 +3,16 @@ import { spawnSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 
-export const runtime = join('node_modules', 'node', 'bin', 'node')
+const isWindows = process.platform === 'win32'
+
+export const runtime = join('node_modules', 'node', 'bin', isWindows ? 'node.exe' : 'node')
 
 /** Fetches the pinned Node if `npm install` has not, and ends with advice if it does not run. */
 export function demandRuntime() {
   if (!existsSync(runtime)) {
     // The work of the `node` package's install script, which some npm configurations do not run.
-    run('node', ['installArchSpecificPackage.js'], { cwd: join('node_modules', 'node') })
-    run('npm', ['rebuild', 'node', '--ignore-scripts', '--loglevel=error'])
+    run(process.execPath, ['installArchSpecificPackage.js'], { cwd: join('node_modules', 'node') })
+    npm(['rebuild', 'node', '--ignore-scripts'])
   }
   const { status, stderr, error } = spawnSync(runtime, ['--version'], { encoding: 'utf8' })
   if (status === 0) return
@@ -20,6 +22,15 @@ export function demandRuntime() {
     : 'npm install --force'
   console.error(`${runtime} does not run: ${problem}\nFix: ${fix}`)
   process.exit(1)
+}
+
+/** Runs npm quietly, on the Node given as `node`. The arguments must need no quotes. */
+export function npm(args, { node = process.execPath, ...options } = {}) {
+  const all = [...args, '--loglevel=error']
+  // On Windows, npm is a batch file, which only a shell can start. Under `npm run`, its program is known.
+  const program = process.env.npm_execpath ?? ''
+  if (program.endsWith('npm-cli.js')) run(node, [program, ...all], options)
+  else run(`npm ${all.join(' ')}`, [], { ...options, shell: true })
 }
 
 export function run(command, args, options = {}) {

@@ -7,7 +7,7 @@ import * as fs from 'node:fs'
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { fileURLToPath } from 'node:url'
-import { buildPage, demandRuntime, run, runtime } from './runtime.mjs'
+import { buildPage, demandRuntime, npm, run, runtime } from './runtime.mjs'
 
 const root = fileURLToPath(new URL('..', import.meta.url))
 process.chdir(root)
@@ -25,12 +25,12 @@ if (!isCurrent(installStamp, lock)) {
   console.error('Installing dependencies (once; about half a minute) …')
   // npm announces each script on standard output, and reports problems on the other one.
   const stdio = ['ignore', 'ignore', 2]
-  run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error'], { stdio })
+  npm(['install', '--no-audit', '--no-fund'], { stdio })
   demandRuntime()
   // On an older Node, npm silently skips the binary of RocksDB. So npm runs once more, on the pinned one.
   if (major < 24) {
     const env = { ...process.env, PATH: `${join(root, dirname(runtime))}${delimiter}${process.env.PATH}` }
-    run('npm', ['install', '--no-audit', '--no-fund', '--loglevel=error'], { stdio, env })
+    npm(['install', '--no-audit', '--no-fund'], { stdio, env, node: join(root, runtime) })
   }
   // `npm install` may rewrite the lock file, so its fingerprint is taken again.
   writeFileSync(installStamp, fingerprint(['package-lock.json']))

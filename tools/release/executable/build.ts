@@ -59,7 +59,7 @@ export async function buildExecutable(architecture: Architecture, output: string
 
 function entryText(servers: readonly { name: string; source: string }[]): string {
   const load = (path: string) => `() => import(${JSON.stringify(join(root, path))})`
-  const links = readdirSync(join(root, 'bin')).filter(name => name !== 'runtime.sh' && name !== 'vivarium')
+  const links = readdirSync(join(root, 'bin')).filter(name => !/^(runtime\.sh|vivarium(\.cmd)?)$/.test(name))
   return `import { start } from ${JSON.stringify(join(folder, 'start.ts'))}
 const servers = {
 ${servers.map(({ name, source }) => `  ${JSON.stringify(name)}: ${load(source)},`).join('\n')}
