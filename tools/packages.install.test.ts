@@ -82,7 +82,7 @@ test('on a Node that is too old, the command says so in one line', () => {
     {
       status: 1,
       stdout: '',
-      stderr: `Vivarium needs Node 22.15 or later; this is Node 22.1.0. Fix: npm install --no-save node-${process.platform}-${process.arch}@26, which this command then uses\n`,
+      stderr: `Vivarium needs Node 22.15 or later; this is Node 22.1.0. Fix: upgrade Node, or run: npm install --no-save node-${process.platform}-${process.arch}@26\n`,
     },
   )
 })

@@ -81,8 +81,8 @@ async function tryOldNode(folder: string, tarball: string): Promise<void> {
   const { status, stderr } = spawnSync('npx', ['vivarium', 'up'], { cwd: folder, env, encoding: 'utf8' })
   assert.equal(status, 1)
   // The advice is followed to the letter.
-  const [, advised] = /Fix: npm install (\S+),/.exec(stderr) ?? assert.fail(stderr)
-  install(folder, advised!, env)
+  const [, advised] = /run: npm install --no-save (\S+)/.exec(stderr) ?? assert.fail(stderr)
+  execFileSync('npm', ['install', '--no-save', advised!], { cwd: folder, env, stdio: 'pipe' })
   await runMainJob({ command: ['npx', 'vivarium'], folder, env })
 }
 
@@ -104,8 +104,7 @@ function tryClient(folder: string, tarball: string): void {
 function install(folder: string, address: string, env: NodeJS.ProcessEnv): void {
   const isGit = address.startsWith('git+')
   mkdirSync(folder, { recursive: true })
-  if (!address.startsWith('node-'))
-    writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }')
+  writeFileSync(join(folder, 'package.json'), '{ "private": true, "type": "module" }')
   execFileSync('npm', ['install', ...(isGit ? ['--allow-git=root'] : []), address], {
     cwd: folder,
     env,

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
@@ -10,8 +10,10 @@ const clone = kind === 'clone' ? fileURLToPath(new URL('../../../', import.meta.
 const configFolder =
   kind === 'clone' ? join(clone, 'config') : kind === 'package' ? join(import.meta.dirname, 'config') : ''
 
-/** Reads one of the files on which `vivarium up` bases its configuration. */
-export function readBase(name: 'zoo.cfg' | 'server.properties'): Buffer {
+/** Reads the installation's own copy of a file on which `vivarium up` bases its configuration. */
+export function readInstalled(name: 'zoo.cfg' | 'server.properties' | 'alerts.json'): Buffer {
+  if (name === 'alerts.json')
+    return existsSync(installedAlertsFile) ? readFileSync(installedAlertsFile) : Buffer.from('{}\n')
   return kind === 'executable'
     ? Buffer.from(getRawAsset(`/config/${name}`))
     : readFileSync(join(configFolder, name))
@@ -20,8 +22,11 @@ export function readBase(name: 'zoo.cfg' | 'server.properties'): Buffer {
 /** Default folder for a cluster's data. */
 export const defaultDataDirectory: string = kind === 'clone' ? join(clone, 'data') : resolve('data')
 
-/** The file with rules and receivers of alerts. Beside the single executable, there need not be one. */
-export const alertsFile: string =
+/** Default folder for the user's configuration. */
+export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : resolve('vivarium-config')
+
+/** The installation's own file with alert rules and receivers. Beside the single executable, there need not be one. */
+export const installedAlertsFile: string =
   kind === 'executable' ? resolve('alerts.json') : join(configFolder, 'alerts.json')
 
 /** The built page of the dashboard. Packages and the single executable always contain it. */
@@ -31,7 +36,7 @@ export const dashboardPage: string | null =
 /** The commands as a user types them here. */
 export const typed: { up: string; upWith: string; vivarium: string; setup: string } =
   kind === 'clone'
-    ? { up: 'npm start', upWith: 'npm start --', vivarium: 'bin/vivarium', setup: 'npm run setup' }
+    ? { up: 'npm start', upWith: 'npm start --', vivarium: join('bin', 'vivarium'), setup: 'npm run setup' }
     : { up: `${own()} up`, upWith: `${own()} up`, vivarium: own(), setup: '' }
 
 /** The name under which a package or an executable is called. */

@@ -5,8 +5,11 @@ export interface CommandIo {
   readonly stderr: NodeJS.WritableStream
   /** Whether `stdout` is a terminal. Only then use colours and progress bars. */
   readonly isTty: boolean
-  /** Whether a command without an address asks the cluster on this machine. Apache's tools require an address. */
-  readonly asksLocalCluster?: boolean
+  /**
+   * Whether the command was called by its short name, such as `topics`. It then has friendlier defaults than Apache's tool: above all,
+   * it asks the cluster on this machine if no address is given.
+   */
+  readonly isShortName?: boolean
 }
 
 /** Runs a command and returns its exit code. */

@@ -42,7 +42,10 @@ async function main([name, ...argv]: string[]): Promise<number> {
   }
   const { run } = await command.load()
   // Scripts that use Apache's names get Apache's behaviour.
-  return run(argv, Object.create(io, { asksLocalCluster: { value: command.aliases.includes(name) } }))
+  return run(
+    argv,
+    Object.create(io, { isShortName: { value: command.aliases.includes(name) && name !== 'zkCli' } }),
+  )
 }
 
 function help(): string {

@@ -27,7 +27,7 @@ export async function runWithNewerNode(): Promise<number | null> {
 }
 
 /** Advice for users without a newer Node. The package fits one system, so it must not become a dependency that colleagues install. */
-export const howToGetOne = `Fix: npm install --no-save ${nodePackage}@26, which this command then uses`
+export const howToGetOne = `Fix: upgrade Node, or run: npm install --no-save ${nodePackage}@26`
 
 /** The programs named `node` in npm's packages near this file and near the current folder, and in the folders of PATH. */
 function installedNodes(): string[] {

@@ -72,6 +72,11 @@ test('a single node keeps its records and its cluster id through a crash, and th
   assert.equal(await isOpen(controllerPort), false)
   await output('kafka-topics', [...server, '--create', '--topic', 'events'])
   await output('kafka-console-producer', [...server, '--topic', 'events'], 'first\n')
+  await output('kafka-topics', [...server, '--create', '--topic', '_schemas'])
+  const list = async (...more: string[]) =>
+    (await runCommand('topics', ['list', ...server, ...more], '', { isShortName: true })).stdout
+  assert.deepEqual([await list(), await list('--internal')], ['events\n', '_schemas\nevents\n'])
+  assert.equal(await output('kafka-topics', [...server, '--list']), '_schemas\nevents')
   await first.stop('SIGKILL')
 
   const second = await start(t, file)

@@ -6,6 +6,7 @@ import { join } from 'node:path'
 import { PassThrough, Readable } from 'node:stream'
 import { after, before, test } from 'node:test'
 import { Processes } from '../../test-support/src/quorum-processes.ts'
+import { until } from '../../test-support/src/until.ts'
 import { run } from '../src/commands/zk-cli.ts'
 import { hexDump, javaDate, parseAcl } from '../src/zk-shell/format.ts'
 import { parseArguments, splitLine } from '../src/zk-shell/options.ts'
@@ -41,6 +42,18 @@ async function one(...words: string[]) {
   assert.ok(out.startsWith(preamble), out)
   return { code, out: out.slice(preamble.length), err }
 }
+
+test('under its short name, a command with -w waits for its event; under Apache’s it does not', async () => {
+  await one('create', '/watched', 'old')
+  assert.equal((await one('get', '-w', '/watched')).out, 'old\n')
+  const [stdout, stderr] = [collector(), collector()]
+  const io = { stdin: Readable.from([]), stdout: stdout.stream, stderr: stderr.stream, isTty: false }
+  const waiting = run(['-server', ensemble.connect, 'get', '-w', '/watched'], { ...io, isShortName: true })
+  await until(() => stderr.text().includes('Waiting for an event'), stderr.text)
+  await one('set', '/watched', 'new')
+  assert.equal(await waiting, 0)
+  assert.match(stdout.text(), /\nold\n[\s\S]*type:NodeDataChanged path:\/watched/)
+})
 
 test('a command prints results to standard output and errors to standard error, and returns an exit code', async () => {
   assert.deepEqual(await one('create', '/one', 'hello'), { code: 0, out: '', err: 'Created /one\n' })

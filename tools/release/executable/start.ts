@@ -18,8 +18,7 @@ export async function start(
     argv.splice(2, 2)
     if (argv[2] === '--guarded') {
       argv.splice(2, 1)
-      // The process that started the server watches it.
-      process.once('disconnect', () => process.kill(process.pid, 'SIGTERM'))
+      await import('../../../packages/cli/src/commands/up/child-guard.ts')
     }
     await servers[name]!()
   } else if (command === 'link') {

@@ -1,6 +1,8 @@
 import { spawn } from 'node:child_process'
+import { once } from 'node:events'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { join, resolve } from 'node:path'
+import { isWindows } from '@vivarium/platform/internal'
 import type { Command } from '../io.ts'
 import { serverArguments } from '../programs.ts'
 
@@ -22,6 +24,7 @@ export function startServer(name: string, server: string, usage: string): Comman
       runInBackground([...serverArguments(server), ...argv.slice(1)], server)
       return 0
     }
+    if (isWindows) return runAsChild([...serverArguments(server), ...argv])
     // The server takes the place of this process, so signals and the exit code are its own.
     return process.execve!(
       process.execPath,
@@ -29,6 +32,13 @@ export function startServer(name: string, server: string, usage: string): Comman
       process.env,
     )
   }
+}
+
+async function runAsChild(args: readonly string[]): Promise<number> {
+  // Ctrl-C reaches the server, too, and this process must outlive it.
+  process.on('SIGINT', () => {})
+  const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit')
+  return code ?? 1
 }
 
 function runInBackground(args: readonly string[], server: string): void {

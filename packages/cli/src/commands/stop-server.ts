@@ -1,12 +1,19 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { isWindows } from '@vivarium/platform/internal'
 import type { Command } from '../io.ts'
 import { serverMark } from '../programs.ts'
 
 /** Stops all servers of one kind that this user runs from this installation. */
 export function stopServer(title: string, server: string): Command {
   return async (_, io) => {
+    if (isWindows) {
+      io.stderr.write(
+        `Windows has no signal that stops a server gracefully. Fix: press Ctrl-C in the window of the ${title} server, or use vivarium up and vivarium down\n`,
+      )
+      return 1
+    }
     const mark = ` ${serverMark(server)} `
     const pids = running().flatMap(({ pid, line }) => (` ${line} `.includes(mark) ? [pid] : []))
     if (pids.length === 0) {

@@ -10,6 +10,7 @@ import { zooKeeperAccess } from '../zookeeper-access.ts'
 const help = `Usage: zkCli.sh [-server host:port,…[/chroot]] [-timeout ms] [-r] [-waitforconnection] [command [args]]
 
 Runs one command. Without a command, runs the lines of standard input, or a shell in a terminal.
+As "vivarium zk", a command with -w waits for its event, and addWatch prints events until Ctrl-C.
 
 Options:
   -server host:port   servers of the ensemble (default: localhost:2181)
@@ -69,7 +70,12 @@ async function runOne(shell: Shell, given: Given, io: CommandIo): Promise<number
   const [name] = given.words
   if (shell.isOwn(name!) || !shell.commands.has(name!)) return await shell.runWords(given.words)
   shell.connect()
-  const exitCode = (await isConnected(shell, given, io)) ? await shell.runWords(given.words) : 1
+  let exitCode = (await isConnected(shell, given, io)) ? await shell.runWords(given.words) : 1
+  // Apache's zkCli.sh exits at once, and so does ours under that name.
+  if (exitCode === 0 && io.isShortName && !(await shell.awaitWatch(given.words))) {
+    io.stderr.write('The session has ended, and its watch with it.\n')
+    exitCode = 1
+  }
   await shell.finish()
   return exitCode
 }

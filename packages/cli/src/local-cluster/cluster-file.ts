@@ -1,6 +1,7 @@
-import { existsSync, readFileSync, rmSync } from 'node:fs'
+import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeWhole } from '../write-whole.ts'
+import { commandOf, exists, isSupervisor } from './processes.ts'
 
 const roles = ['server', 'broker', 'registry', 'monitor', 'dashboard'] as const
 
@@ -64,7 +65,7 @@ export class ClusterRecord {
 /** Returns the cluster that runs on this directory; null if there is none or its supervisor is dead. */
 export function readClusterFile(dataDirectory: string): ClusterFile | null {
   const cluster = lastCluster(dataDirectory)
-  if (cluster === null || !isSupervisor(cluster.supervisorPid)) return null
+  if (cluster === null || !isSupervisor(dataDirectory, cluster.supervisorPid)) return null
   // On a full disk the entry is old, and a process may have ended since.
   const processes = cluster.processes.map(p => ({
     ...p,
@@ -76,7 +77,7 @@ export function readClusterFile(dataDirectory: string): ClusterFile | null {
 /** Names the processes of this directory that run although their supervisor is dead. Works only on Linux. */
 export function processesLeftBehind(dataDirectory: string): string[] {
   const cluster = lastCluster(dataDirectory)
-  if (cluster === null || !tellsCommands || isSupervisor(cluster.supervisorPid)) return []
+  if (cluster === null || isSupervisor(dataDirectory, cluster.supervisorPid)) return []
   const isOurs = (pid: number) => commandOf(pid).some(word => word.startsWith(join(dataDirectory, 'config')))
   return cluster.processes.filter(({ pid }) => pid !== null && isOurs(pid)).map(({ name }) => name)
 }
@@ -122,36 +123,4 @@ function isProcess(entry: Partial<ClusterProcess> | null): boolean {
     (pid === null || typeof pid === 'number') &&
     (address === null || (typeof address?.host === 'string' && typeof address.port === 'number'))
   )
-}
-
-/** Only Linux has this folder, and the smallest systems lack it. */
-const tellsCommands = existsSync('/proc/self')
-
-/** Whether this process is a supervisor. After a kill or a reboot, the id may be unused or belong to another program. */
-export function isSupervisor(pid: number): boolean {
-  if (!exists(pid)) return false
-  return !tellsCommands || commandOf(pid).includes('up')
-}
-
-/** The command line that started a process, as words; empty if the process has ended. */
-function commandOf(pid: number): string[] {
-  try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
-  } catch (error) {
-    const { code = '' } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'ESRCH') return []
-    throw error
-  }
-}
-
-function exists(pid: number): boolean {
-  try {
-    process.kill(pid, 0)
-    return true
-  } catch (error) {
-    const { code } = error as NodeJS.ErrnoException
-    // EPERM: the process exists, but belongs to another user.
-    if (code === 'ESRCH' || code === 'EPERM') return code === 'EPERM'
-    throw error
-  }
 }

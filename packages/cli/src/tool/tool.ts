@@ -46,7 +46,7 @@ export function tool<Name extends string>(
         return 0
       }
       out = new Output(io.stdout, given.has('json') && !Object.hasOwn(spec.options, 'json'))
-      const exitCode = await run(await addProfile(spec, given, io.asksLocalCluster), io, out)
+      const exitCode = await run(await addProfile(spec, given, io.isShortName), io, out)
       out.end()
       return exitCode
     } catch (error) {

@@ -63,6 +63,8 @@ export class Shell {
   #found: Record<string, unknown> = {}
   #history: string[] = []
   #count = 0
+  /** Resolves when a watch has fired. */
+  readonly #fired = Promise.withResolvers<void>()
   /** Whether the user has quit. */
   isOver = false
   /** Wraps the printing of events, so that a terminal can keep the line that is being typed. */
@@ -122,6 +124,22 @@ export class Shell {
   async finish(): Promise<void> {
     this.isOver = true
     await this.close()
+  }
+
+  /**
+   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, for ever. Resolves to false if the
+   * session ends before.
+   */
+  async awaitWatch([name, ...rest]: readonly string[]): Promise<boolean> {
+    const isPersistent = name === 'addWatch'
+    if (!isPersistent && !parseArguments(rest, this.commands.get(name!)!).switches.has('w')) return true
+    this.#say(`Waiting for ${isPersistent ? 'events' : 'an event'}. Press Ctrl-C to stop.`)
+    return new Promise(resolve => {
+      if (!isPersistent) void this.#fired.promise.then(() => resolve(true))
+      this.#zk!.onState(state => {
+        if (state !== 'connecting' && state !== 'connected') resolve(false)
+      })
+    })
   }
 
   /** Whether a command works without a server. */
@@ -210,8 +228,11 @@ export class Shell {
     this.#io.stderr.write(`${text}\n`)
   }
 
-  readonly #watcher: WatchListener = ({ type, path, zxid }) =>
+  readonly #watcher: WatchListener = ({ type, path, zxid }) => {
+    if (this.#options.isJson) this.#print(JSON.stringify({ event: type, path, zxid }, withoutBigints))
     this.#printEvent('SyncConnected', type, path, zxid)
+    this.#fired.resolve()
+  }
 
   #printEvent(state: string, type: string, path: string | null, zxid: bigint): void {
     if (!this.#printsWatches) return

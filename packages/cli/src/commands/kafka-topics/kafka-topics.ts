@@ -59,6 +59,7 @@ const spec = {
     'if-exists': { about: 'Ignore topics that do not exist.' },
     'if-not-exists': { about: 'Do nothing if the topic exists.' },
     'exclude-internal': { about: 'Leave out the cluster’s internal topics.' },
+    internal: { about: 'Include __… and _schemas, which `vivarium topics list` leaves out.' },
     'topics-with-overrides': { about: 'Describe only topics with settings of their own.' },
     'under-replicated-partitions': { about: 'Describe only partitions with replicas that are not in sync.' },
     'unavailable-partitions': { about: 'Describe only partitions whose leader is not available.' },
@@ -93,8 +94,11 @@ const filterOptions: readonly (readonly [Name, PartitionFilter])[] = [
 /** Apache's kafka-topics, also with the option --zookeeper that Kafka 3.0 removed. Like Apache's, it prints errors to stdout. */
 export const run = tool<Name>(
   spec,
-  async (options, io, out) => {
-    const action = checkedAction(options)
+  async (given, io, out) => {
+    const action = checkedAction(given)
+    // Under Apache's name, the list is Apache's.
+    const hidesInternal = io.isShortName && action === 'list' && !given.has('topic')
+    const options = hidesInternal ? given : given.with(new Map([['internal', []]]))
     const zookeeper = options.value('zookeeper')
     if (zookeeper !== null) return await withZooKeeper(zookeeper, action, options, out)
     const cluster = await connect(options.required('bootstrap-server'), options.value('command-config'), io)
@@ -132,6 +136,7 @@ function checkedAction(options: Given): Action {
     ['if-not-exists', ['create']],
     ['if-exists', ['alter', 'delete', 'describe']],
     ['exclude-internal', ['list', 'describe']],
+    ['internal', ['list', 'describe']],
     ['topics-with-overrides', ['describe']],
     ...filterOptions.map(([name]) => [name, ['describe']] as [Name, Action[]]),
   ])
@@ -383,6 +388,7 @@ function configsOf(options: Given): Map<string, string> {
 const settings = () => import('./topic-configs.ts')
 
 function filterOf(options: Given): (name: string) => boolean {
+  if (!options.has('internal')) return name => !name.startsWith('__') && name !== '_schemas'
   return topicFilter(options.value('topic'), options.has('exclude-internal'))
 }
 

@@ -1,11 +1,13 @@
-import { closeSync, openSync } from 'node:fs'
+import { closeSync, existsSync, openSync } from 'node:fs'
 import { join } from 'node:path'
 import { FileLockedError } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import { typed } from '../../installation.ts'
 import { readClusterFile } from '../../local-cluster/cluster-file.ts'
+import { becomeSupervisor } from '../../local-cluster/processes.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { writeProblem } from './disk-room.ts'
+import { takeRequests } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
 
 /**
@@ -27,9 +29,13 @@ export async function claimDirectory(dataDirectory: string): Promise<void> {
     await nodeDisk.lock(lock)
   } catch (error) {
     if (!(error instanceof FileLockedError)) throw error
-    throw inUse(error.holder.replace('pid', 'process'))
+    const pid = error.holder === 'pid unknown' ? readClusterFile(dataDirectory)?.supervisorPid : undefined
+    throw inUse(pid === undefined ? error.holder.replace('pid', 'process') : `process ${pid}`)
   }
-  // Versions before this one did not lock the directory.
-  const running = readClusterFile(dataDirectory)
+  // Earlier versions did not lock the directory. Only /proc tells such a supervisor from a program that has inherited its id.
+  const running = existsSync('/proc/self') ? readClusterFile(dataDirectory) : null
   if (running !== null) throw inUse(`process ${running.supervisorPid}`)
+  // Requests that an earlier supervisor has not seen are out of date.
+  takeRequests(dataDirectory)
+  await becomeSupervisor(dataDirectory)
 }

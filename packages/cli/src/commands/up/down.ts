@@ -1,6 +1,9 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { isSupervisor, readClusterFile } from '../../local-cluster/cluster-file.ts'
+import { isWindows } from '@vivarium/platform/internal'
+import { readClusterFile } from '../../local-cluster/cluster-file.ts'
+import { isSupervisor } from '../../local-cluster/processes.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
+import { requestStop } from './requests.ts'
 import { dataDirectoryOf, dataOption, runningCluster, signal } from './running-cluster.ts'
 
 const spec = {
@@ -14,19 +17,28 @@ const spec = {
 
 /** The supervisor kills a process that makes no progress for 60 s. */
 const timeoutMs = 90_000
+/** Many brokers report at once, and one line among them is enough. */
+const reportEveryMs = 5_000
 
 /** Asks the supervisor to stop the cluster, and waits while that makes progress. */
 export const run = tool(spec, async (options, io, out) => {
   const { supervisorPid } = runningCluster(options)
-  signal(supervisorPid, 'SIGTERM')
+  const directory = dataDirectoryOf(options)
+  // A signal also works on a full disk, but on Windows it would kill the supervisor.
+  if (isWindows) requestStop(directory)
+  else signal(supervisorPid, 'SIGTERM')
   let known = ''
   let newestMs = performance.now()
-  while (isSupervisor(supervisorPid)) {
-    const progress = readClusterFile(dataDirectoryOf(options))?.stopping ?? known
+  let nextReportMs = newestMs
+  while (isSupervisor(directory, supervisorPid)) {
+    const progress = readClusterFile(directory)?.stopping ?? known
     if (progress !== known) {
       known = progress
       newestMs = performance.now()
-      io.stderr.write(`${progress}\n`)
+      if (newestMs >= nextReportMs) {
+        nextReportMs = newestMs + reportEveryMs
+        io.stderr.write(`${progress}\n`)
+      }
     }
     if (performance.now() - newestMs > timeoutMs)
       throw new ToolError(

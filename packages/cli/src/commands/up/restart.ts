@@ -5,7 +5,7 @@ import { clientFilesIn } from '../../local-cluster/protection-files.ts'
 import { UsageError } from '../../tool/options.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { answersKafka, serverMode } from './probe.ts'
-import { requestRestart } from './restart-requests.ts'
+import { requestRestart } from './requests.ts'
 import {
   dataDirectoryOf,
   dataOption,

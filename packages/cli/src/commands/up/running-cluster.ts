@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import { nearest } from '@vivarium/platform'
+import { isWindows } from '@vivarium/platform/internal'
 import type { ClientTls } from '@vivarium/zookeeper-client'
 import { defaultDataDirectory, typed } from '../../installation.ts'
 import { type ClusterFile, readClusterFile } from '../../local-cluster/cluster-file.ts'
@@ -84,5 +85,7 @@ async function leaderOf(cluster: ClusterFile, tls: ClientTls): Promise<Process |
 
 /** Quotes a path for the shell, if necessary. */
 export function quoted(path: string): string {
+  // Only double quotes work in both cmd and PowerShell, and no path there contains one.
+  if (isWindows) return /^[\w.\\/:-]+$/.test(path) ? path : `"${path}"`
   return /^[\w./:@%+=-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
 }

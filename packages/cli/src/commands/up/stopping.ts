@@ -6,7 +6,7 @@ export interface StopOptions {
   timeoutMs: number
   /** Describes the progress of a stopping process; null if it does not report any. A new text counts as progress. */
   progressOf(process: PlannedProcess): Promise<string | null>
-  /** Called with each new text of a process that is slow to stop. */
+  /** Called every few seconds with the newest text of a process that is slow to stop. */
   onProgress(process: PlannedProcess, progress: string): void
 }
 
@@ -22,6 +22,7 @@ export interface Stopped {
 const askEveryMs = 500
 /** A process that ends sooner is not worth a message. */
 const quietMs = 2_000
+const reportEveryMs = 10_000
 
 /** Asks a process to stop, and waits as long as it makes progress. */
 export async function stopProcess(
@@ -33,11 +34,12 @@ export async function stopProcess(
   const end = () => ended.resolve(handle.signalCode ?? `exit code ${handle.exitCode}`)
   if (handle.exitCode !== null || handle.signalCode !== null) end()
   else handle.once('exit', end)
-  handle.kill('SIGTERM')
+  // The request to stop: see child-guard.ts.
+  if (handle.connected) handle.disconnect()
   let how: string | null = null
   let known = ''
-  const startedMs = performance.now()
-  let newestMs = startedMs
+  let newestMs = performance.now()
+  let nextReportMs = newestMs + quietMs
   while (how === null) {
     how = await Promise.race([ended.promise, after(askEveryMs)])
     if (how !== null) break
@@ -45,7 +47,10 @@ export async function stopProcess(
     if (progress !== null && progress !== known) {
       known = progress
       newestMs = performance.now()
-      if (newestMs - startedMs > quietMs) onProgress(planned, progress)
+      if (newestMs > nextReportMs) {
+        nextReportMs = newestMs + reportEveryMs
+        onProgress(planned, progress)
+      }
     }
     if (performance.now() - newestMs <= timeoutMs) continue
     handle.kill('SIGKILL')
@@ -53,12 +58,12 @@ export async function stopProcess(
     how = `killed after ${timeoutMs / 1000} s without progress`
   }
   const { name, role } = planned
-  // A process that the signal itself ends has not opened its data yet: before that, it begins to handle signals.
+  // A SIGTERM from elsewhere ends only a process that has not opened its data yet.
   return { name, role, isGraceful: handle.exitCode === 0 || handle.signalCode === 'SIGTERM', how }
 }
 
 /** Returns the last message, which says whether the next start has to check the data. */
-export function farewell(killed: readonly Stopped[]): string {
+export function stoppedMessage(killed: readonly Stopped[]): string {
   const checked = killed.filter(({ role }) => role === 'broker' || role === 'server')
   if (checked.length === 0) return 'Stopped. Your data is kept for the next start.'
   const ends = checked.map(({ name, how }) => `${name} (${how})`).join(', ')

@@ -148,6 +148,7 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
       {
         stdio: [log, log, log, 'ipc'],
         detached: true,
+        windowsHide: true,
         env: { ...process.env, VIVARIUM_LOG_FILE: planned.logFile },
       },
     )

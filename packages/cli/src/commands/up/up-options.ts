@@ -1,3 +1,4 @@
+import { resolve } from 'node:path'
 import { UsageError } from '../../tool/options.ts'
 import type { Given } from '../../tool/tool.ts'
 import type { UpOptions } from './plan/planned.ts'
@@ -13,6 +14,11 @@ export const upSpec = {
   lastOptionWins: true,
   options: {
     data: { ...dataOption.data, about: 'Folder for data, logs and generated configuration.' },
+    config: {
+      argument: '<directory>',
+      about:
+        'Folder with your zoo.cfg, server.properties and alerts.json. Created with the defaults if it is missing.',
+    },
     servers: { argument: '<count>', about: 'Number of ZooKeeper servers.', default: '3' },
     brokers: { argument: '<count>', about: 'Number of brokers.', default: '3' },
     host: { argument: '<address>', about: 'Address on which all of them listen.', default: '127.0.0.1' },
@@ -51,12 +57,15 @@ export const upSpec = {
     'npm start -- --secure --data data-secure         # with TLS, users and ACLs',
     'npm start -- --data /tmp/b --zookeeper-port 12181 --kafka-port 19092 --dashboard-port 18080',
   ],
-  notes: 'The servers use the settings in config/zoo.cfg and config/server.properties.',
+  notes:
+    'Without --config, a clone uses its config/, and any other installation ./vivarium-config/ if that exists.',
 } as const
 
 /** The choices of the command line. Protection and people are stored in the data directory instead. */
 interface GivenUpOptions {
   options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames'>
+  /** The folder of `--config`, or null. */
+  configDirectory: string | null
   /** Whether to protect the cluster; null if the options do not say. */
   isSecure: boolean | null
   /** Whether the start fails if the port of the schema registry is taken. Otherwise there is no registry then. */
@@ -73,6 +82,7 @@ export function readUpOptions(given: Given<typeof upSpec>): GivenUpOptions {
   const dashboardPort = port('dashboard-port')
   const registryPort = given.integer('registry-port', { min: 1, max: 63_000 })
   const schemaRegistry = url(given, 'schema-registry')
+  const config = given.filled('config')
   const options = {
     dataDirectory: dataDirectoryOf(given),
     servers: count('servers'),
@@ -91,6 +101,7 @@ export function readUpOptions(given: Given<typeof upSpec>): GivenUpOptions {
   }
   return {
     options,
+    configDirectory: config === null ? null : resolve(config),
     isSecure: given.has('secure') ? true : given.has('open') ? false : null,
     needsRegistry: registryPort !== null,
     restartDelayMs: milliseconds(given, 'restart-delay'),

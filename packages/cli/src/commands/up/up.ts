@@ -3,14 +3,15 @@ import { chmodSync, existsSync, mkdirSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import { styleText } from 'node:util'
 import { adminSecurity } from '@vivarium/broker/protected-cluster'
-import { background, decodeText, sleep } from '@vivarium/platform'
+import { background, sleep } from '@vivarium/platform'
 import { nodeClock, onStopSignal } from '@vivarium/platform/node'
-import { alertsFile, dashboardPage, readBase, typed } from '../../installation.ts'
+import { dashboardPage, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
 import { type ClusterFile, ClusterRecord } from '../../local-cluster/cluster-file.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { writeIfNew } from '../../write-whole.ts'
+import { readBaseConfigs } from './base-configs.ts'
 import { claimDirectory } from './claim.ts'
 import { DiskRoom } from './disk-room.ts'
 import { awaitFormerRun } from './former-run.ts'
@@ -21,9 +22,9 @@ import { peopleFile } from './plan/watchers.ts'
 import { portProblem, sparePort } from './ports.ts'
 import { isReady, type OwnAccess, stoppingProgress } from './probe.ts'
 import { chosenProtection, ownCertificates } from './protection.ts'
-import { onRestartRequest } from './restart-requests.ts'
+import { onRequest } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
-import { farewell, type StopOptions } from './stopping.ts'
+import { type StopOptions, stoppedMessage } from './stopping.ts'
 import { Supervisor } from './supervisor.ts'
 import { readUpOptions, upSpec } from './up-options.ts'
 import { addressTable, missingPage, threeThings } from './welcome.ts'
@@ -33,16 +34,19 @@ const stopTimeoutMs = 60_000
 
 /** Starts a cluster, restarts crashed processes, and shuts down gracefully on Ctrl-C. */
 export const run = tool(upSpec, async (given, io, out) => {
-  const { options: chosen, isSecure, needsRegistry, restartDelayMs, readyTimeoutMs } = readUpOptions(given)
+  const {
+    options: chosen,
+    configDirectory,
+    isSecure,
+    needsRegistry,
+    restartDelayMs,
+    readyTimeoutMs,
+  } = readUpOptions(given)
+  const base = readBaseConfigs(configDirectory, text => io.stderr.write(`${text}\n`))
   await claimDirectory(chosen.dataDirectory)
   await awaitFormerRun(chosen.dataDirectory, text => io.stderr.write(`${text}\n`))
   const asksForNames = existsSync(peopleFile(chosen))
   const wanted = { ...chosen, asksForNames, ...(await chosenProtection(chosen, isSecure)) }
-  const base = {
-    zookeeper: decodeText(readBase('zoo.cfg')),
-    broker: decodeText(readBase('server.properties')),
-    alertsFile,
-  }
   const problemOf = async (options: UpOptions) => {
     const problem = await portProblem(options.host, planCluster(options, base).processes)
     return problem === null ? null : new ToolError(problem)
@@ -150,9 +154,10 @@ async function supervise(
     progressOf: process => stoppingProgress(process, access.tls),
     onProgress: ({ name }, progress) => say(`${clockTime()} ${name}: ${progress}`),
   }
-  const endRequests = onRestartRequest(options.dataDirectory, name =>
-    background(supervisor.restart(name, stopping), error => say(error.message)),
-  )
+  const endRequests = onRequest(options.dataDirectory, {
+    restart: name => background(supervisor.restart(name, stopping), error => say(error.message)),
+    stop: () => stop.abort(),
+  })
 
   const outcome = await Promise.race([
     allReady(plan, access, readyTimeoutMs, stop.signal).then(missing =>
@@ -189,7 +194,7 @@ async function supervise(
     },
   })
   record.remove()
-  say(farewell(killed))
+  say(stoppedMessage(killed))
   return 0
 }
 

@@ -1,0 +1,59 @@
+import { existsSync, readFileSync, statSync } from 'node:fs'
+import { join } from 'node:path'
+import { decodeText } from '@vivarium/platform'
+import { defaultConfigDirectory, installedAlertsFile, readInstalled, typed } from '../../installation.ts'
+import { ToolError } from '../../tool/tool-error.ts'
+import { writeWhole } from '../../write-whole.ts'
+import type { BaseConfigs } from './plan/cluster.ts'
+import { quoted } from './running-cluster.ts'
+
+const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
+
+/**
+ * Reads the user's configuration from the folder of `--config`, or from the default one. The installation supplies the files that the
+ * folder lacks, with any edits that were made there. A missing folder of `--config` is created with copies of them.
+ */
+export function readBaseConfigs(chosen: string | null, say: (text: string) => void): BaseConfigs {
+  const directory = chosen ?? defaultConfigDirectory
+  try {
+    if (chosen !== null && !existsSync(chosen)) {
+      // Receivers and listeners may have passwords.
+      for (const name of names)
+        writeWhole(join(chosen, name), decodeText(readInstalled(name)), { mode: 0o600 })
+      say(`Created ${chosen} with ${names.join(', ')}.`)
+    }
+    if (chosen !== null && !statSync(chosen).isDirectory())
+      throw new ToolError(`--config ${chosen} is a file. Fix: name the folder with ${names.join(', ')}`)
+    const read = (name: (typeof names)[number]) => {
+      const own = join(directory, name)
+      return decodeText(existsSync(own) ? readFileSync(own) : readInstalled(name))
+    }
+    return {
+      zookeeper: read('zoo.cfg'),
+      broker: read('server.properties'),
+      alertsFile: alertsFileIn(directory, say),
+    }
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException
+    if (code === undefined) throw error
+    throw new ToolError(
+      `The configuration in ${directory} cannot be used: ${message}. Fix: name another folder with --config`,
+    )
+  }
+}
+
+/** The monitor watches this file, so it need not exist yet. */
+function alertsFileIn(directory: string, say: (text: string) => void): string {
+  const own = join(directory, 'alerts.json')
+  const isEdited = !/^\{("rules":\{\},"receivers":\[\])?\}$/.test(
+    decodeText(readInstalled('alerts.json')).replace(/\s/g, ''),
+  )
+  if (existsSync(own) || !isEdited) return own
+  if (installedAlertsFile.includes('node_modules')) {
+    const fix = existsSync(directory)
+      ? `move it to ${own}`
+      : `run once: ${typed.upWith} --config ${quoted(directory)}`
+    say(`Using ${installedAlertsFile}, which the next npm install may erase. Fix: ${fix}`)
+  }
+  return installedAlertsFile
+}

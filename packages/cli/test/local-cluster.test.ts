@@ -1,0 +1,58 @@
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { parseProperties } from '@vivarium/platform'
+import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
+import { readBaseConfigs } from '../src/commands/up/base-configs.ts'
+import { overriding } from '../src/commands/up/plan/settings-text.ts'
+import { becomeSupervisor, isSupervisor } from '../src/local-cluster/processes.ts'
+import { runCommand } from './run-command.ts'
+
+test('a program that has inherited the id of a dead supervisor is not signalled, whatever its command line', async t => {
+  await using folder = await temporaryFolder()
+  const stranger = spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1000)', 'compose', 'up'])
+  t.after(() => stranger.kill('SIGKILL'))
+  await once(stranger, 'spawn')
+  const entry = { supervisorPid: stranger.pid, startedAt: '', processes: [] }
+  writeFileSync(join(folder.path, 'cluster.json'), JSON.stringify(entry))
+  // Earlier versions left no lock file.
+  assert.equal((await runCommand('down', ['--data', folder.path])).exitCode, 3)
+  writeFileSync(join(folder.path, `.supervisor-${stranger.pid}`), '')
+  assert.equal((await runCommand('down', ['--data', folder.path])).exitCode, 3)
+
+  await becomeSupervisor(folder.path)
+  assert.deepEqual(
+    [isSupervisor(folder.path, process.pid), isSupervisor(folder.path, stranger.pid!)],
+    [true, false],
+  )
+})
+
+test('a new folder of --config gets the files in force, and edits there count', async () => {
+  await using folder = await temporaryFolder()
+  const config = join(folder.path, 'own')
+  const said: string[] = []
+  const read = () => readBaseConfigs(config, text => said.push(text))
+  assert.equal(read().broker, readFileSync('config/server.properties', 'utf8'))
+  assert.deepEqual(readdirSync(config).sort(), ['alerts.json', 'server.properties', 'zoo.cfg'])
+  writeFileSync(join(config, 'server.properties'), '\uFEFFnum.partitions=7\r\n')
+  assert.deepEqual([read().broker, read().alertsFile], ['num.partitions=7\r\n', join(config, 'alerts.json')])
+  assert.deepEqual(said, [`Created ${config} with zoo.cfg, server.properties, alerts.json.`])
+})
+
+test('the installation supplies the files that a folder of --config lacks, and a wrong path is named', async () => {
+  await using folder = await temporaryFolder()
+  const read = (path: string) => readBaseConfigs(path, assert.fail)
+  assert.equal(read(folder.path).zookeeper, readFileSync('config/zoo.cfg', 'utf8'))
+  writeFileSync(join(folder.path, 'server.properties'), '')
+  assert.throws(() => read(join(folder.path, 'server.properties')), /is a file\. Fix: name the folder/)
+  mkdirSync(join(folder.path, 'zoo.cfg'))
+  assert.throws(() => read(folder.path), /cannot be used: EISDIR/)
+})
+
+test('generated files keep the backslashes of Windows paths', () => {
+  const path = String.raw`C:\users\tom\new data\u0041`
+  assert.equal(parseProperties(overriding('dataDir=x', { dataDir: path }), '').get('dataDir')!.value, path)
+})
