@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import type { AclEntry, Operation, ResourcePattern } from '../src/security/acls/acl.ts'
 import { AclSet } from '../src/security/acls/acl-set.ts'
 import { readAcls, writeAcls } from '../src/security/acls/acl-znodes.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { FrameReceiver } from '../src/cluster/frame-receiver.ts'
 import { type Block, BlockPool } from '../src/requests/block-pool.ts'
 

@@ -1,5 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { setFlagsFromString } from 'node:v8'
+import { runInNewContext } from 'node:vm'
 import { buildBatch, createTopics, encodeRequest, errorCode, fetch, produce } from '@vivarium/kafka-protocol'
 import type { Connection } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
@@ -13,6 +15,16 @@ const mb = 1024 * 1024
 const requestLimitBytes = 32 * mb
 /** Memory for responses, 64 KB for each slow reader, memory for requests, and a little for each connection. */
 const boundBytes = 64 * mb + clients * 64 * 1024 + requestLimitBytes + 2 * clients * 8 * 1024
+
+setFlagsFromString('--expose-gc')
+const collectGarbage: () => void = runInNewContext('gc')
+
+function liveBufferBytes(): number {
+  // Buffers are freed in the background after a collection; the next one waits for that.
+  collectGarbage()
+  collectGarbage()
+  return process.memoryUsage().arrayBuffers
+}
 
 function production(valueBytes: number) {
   const records = [{ key: null, value: Buffer.alloc(valueBytes, 'v'), timestampMs: 1_000 }]
@@ -40,8 +52,8 @@ test('a thousand slow readers and a thousand slow writers hold bounded memory, a
   }
   for (let i = 0; i < 40; i++) await write(50_000)
 
-  const memoryBefore = process.memoryUsage().arrayBuffers
-  const grownBytes = () => process.memoryUsage().arrayBuffers - memoryBefore
+  const memoryBefore = liveBufferBytes()
+  const grownBytes = () => liveBufferBytes() - memoryBefore
   const connections: Connection[] = []
   using _ = {
     [Symbol.dispose]: () => {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import * as zlib from 'node:zlib'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { crc32c } from '../src/crc32c.ts'
 import { ByteReader, ByteWriter, copyBytes, crc32, crc32OfWords, MalformedBytesError } from '../src/index.ts'
 

@@ -102,8 +102,9 @@ test('random bytes, false lengths and truncated frames on any port do not distur
     }
   }
   assert.ok(visits >= 160 * 11, `${visits} visits`)
+  const written = writer.acknowledged.size
+  await cluster.until('records are still written', () => writer.acknowledged.size > written + 20)
   await writer.stop()
-  assert.ok(writer.acknowledged.size > 20)
   assert.deepEqual(states, [])
   assert.doesNotMatch(cluster.output, /ended/)
   assert.notEqual(await cluster.leader(), null)

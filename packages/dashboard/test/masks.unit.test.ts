@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { maskFor } from '../src/server/people/masks.ts'
 
 const mask = maskFor([{ topics: ['customers'], fields: ['email', 'card.number'] }], 'customers')!

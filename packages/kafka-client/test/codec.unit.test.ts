@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch, decodeRecords, messageSetFromBatches } from '@vivarium/kafka-protocol'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { type Header, KafkaError, partitionOf, RecordCursor } from '../src/index.ts'
 import { BatchWriter } from '../src/producer/batch-writer.ts'
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { Fifo } from '../src/index.ts'
 
 test('a queue behaves like an array in any sequence of operations', () => {

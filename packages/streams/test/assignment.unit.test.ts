@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { assignTasks, type TaskAssignment, type Worker } from '../src/runtime/assignment.ts'
 
 const tasks = Array.from({ length: 6 }, (_, i) => `0_${i}`)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { testDriver } from '../src/index.ts'
 import { appOf, caseNames, left, out, right } from './topologies.ts'
 

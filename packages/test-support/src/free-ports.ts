@@ -10,7 +10,8 @@ const singlePorts = { first: 25_100, count: 7_600 }
 const basePorts = { first: 25_100, count: 5_900 }
 /** The ports of a cluster of `vivarium up`, relative to its `--base-port`. */
 const clusterOffsets = [
-  0, 1, 2, 10, 11, 12, 20, 100, 101, 102, 707, 708, 709, 1000, 1001, 1002, 1010, 1011, 1012, 1707, 1708, 1709,
+  0, 1, 2, 10, 11, 12, 20, 21, 100, 101, 102, 707, 708, 709, 1000, 1001, 1002, 1010, 1011, 1012, 1020, 1707,
+  1708, 1709,
 ]
 const maxAttempts = 1_000
 

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { FrameHeads } from '../src/frame-heads.ts'
 
 test('the beginning of each frame is found, even if chunks end anywhere', () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { type Event, Lifecycle, type Output } from '../src/lifecycle.ts'
 
 const hosts = ['a', 'b', 'c'].map(host => ({ host, port: 2181 }))

@@ -13,7 +13,7 @@ import {
   setWatches,
   setWatches2,
 } from '@vivarium/zookeeper-protocol'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { MultiError, ZooKeeperError } from '../src/index.ts'
 import { outcome, scripted, settled, type Visit } from './scripted-server.ts'
 

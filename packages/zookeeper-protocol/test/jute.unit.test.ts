@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { ByteReader, ByteWriter, MalformedBytesError } from '@vivarium/bytes'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import * as protocol from '../src/index.ts'
 
 // biome-ignore lint/suspicious/noExplicitAny: records of any kind.

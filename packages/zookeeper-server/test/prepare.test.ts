@@ -14,7 +14,7 @@ import {
   setDataRequest,
   writeMultiRequest,
 } from '@vivarium/zookeeper-protocol'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { SessionTracker } from '../src/sessions/session-tracker.ts'
 import { DataTree } from '../src/tree/data-tree.ts'
 import { decodeEntry } from '../src/tree/txn.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import fc from 'fast-check'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { Summary } from '../src/stats.ts'
 
 test('samples that end together have the same sum as if they were added individually', () => {

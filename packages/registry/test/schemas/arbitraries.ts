@@ -1,5 +1,5 @@
 // Random schemas, drawn from few names and numbers so that two of them are often related.
-import fc from 'fast-check'
+import { fc } from '../../../test-support/src/fast-check.ts'
 
 const few = { maxLength: 3 }
 const names = fc.constantFrom('a', 'b', 'ab')
