@@ -23,7 +23,7 @@ const taken = (
 ).filter(port => port !== null)
 const skip = taken.length > 0 && `port ${taken.join(' and ')} is taken on this machine`
 
-/** Runs a command line from the README, and waits until its output shows that the server is ready. */
+/** Runs a command line, and waits until its output shows that the server is ready. */
 async function start(line: string, cwd: string, sign: string): Promise<ChildProcess> {
   const [command, ...args] = line.split(' ')
   const child = spawn(command!, args, { cwd, stdio: ['ignore', 'pipe', 'inherit'] })

@@ -1,0 +1,104 @@
+// Runs the commands of the README and of docs/first-steps.md as they are printed, on a cluster with other ports.
+import assert from 'node:assert/strict'
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+import { fileURLToPath } from 'node:url'
+import { RunningCluster } from './running-cluster.ts'
+
+const root = fileURLToPath(new URL('../../..', import.meta.url))
+
+/** The commands in the code blocks of a section, each with the lines that the reader types into it. */
+function commandsIn(page: string, heading: string): string[][] {
+  const section = readFileSync(join(root, page), 'utf8').split(`## ${heading}\n`)[1]!.split('\n## ')[0]!
+  const blocks = [...section.matchAll(/^```\n([\s\S]*?)^```$/gm)].map(([, code]) => code).join('')
+  return blocks.split(/^(?=bin\/|echo )/m).map(command => command.trim().split('\n'))
+}
+
+/** A reader who types commands into terminals. */
+async function readerOf(t: TestContext, commands: string[][]) {
+  const cluster = await RunningCluster.start()
+  t.after(() => cluster[Symbol.asyncDispose]())
+  const profile = { bootstrapServers: `${cluster.bootstrapServers}`, zookeeper: cluster.zookeeperConnect }
+  const profiles = join(cluster.folder, 'clusters.json')
+  writeFileSync(profiles, JSON.stringify({ local: profile }))
+
+  const start = ([line, ...input] = commands.shift()!) => {
+    const moved = line!
+      .replace(':9092', `:${cluster.kafkaPort}`)
+      .replace(':2181', `:${cluster.zookeeperPort}`)
+      .replace(' zk ', ` zk -server ${cluster.zookeeperConnect} `)
+      .replace(' kill ', ` kill --data ${cluster.folder} `)
+      .replace(/^bin/, 'exec bin')
+    const child = spawn('sh', ['-c', moved], {
+      cwd: root,
+      env: { ...process.env, VIVARIUM_CLUSTERS: profiles },
+    })
+    t.after(() => child.kill('SIGKILL'))
+    child.stdin.end(input.map(typed => `${typed}\n`).join(''))
+    const terminal = { output: '', errors: '', closed: once(child, 'close') }
+    child.stdout.on('data', text => (terminal.output += text))
+    child.stderr.on('data', text => (terminal.errors += text))
+    return terminal
+  }
+  const run = async (command?: string[]) => {
+    const terminal = start(command)
+    assert.equal((await terminal.closed)[0], 0, terminal.output + terminal.errors)
+    return terminal.output
+  }
+  return { cluster, start, run }
+}
+
+test('the commands of the README work', async t => {
+  const commands = commandsIn('README.md', 'Try it')
+  const { cluster, start, run } = await readerOf(t, commands)
+  assert.match(await run(), /Created topic orders/)
+  await run()
+  const consumer = start()
+  await cluster.until('the order is printed', () => consumer.output.includes('first order'))
+  await run()
+  assert.match(await run(), /^Killed server-\d/)
+  assert.deepEqual(commands, [])
+})
+
+test('each step of the tutorial shows what it says', async t => {
+  const commands = commandsIn('docs/first-steps.md', 'Tutorial')
+  const { cluster, start, run } = await readerOf(t, commands)
+  const linesOf = (...terminals: { output: string }[]) =>
+    terminals.flatMap(({ output }) => output.match(/.+/g) ?? [])
+
+  await run()
+  const produce = commands.shift()!
+  await run(produce)
+  const consumer = start()
+  await cluster.until('all orders are printed', () => linesOf(consumer).length === 4)
+  const partitions = new Set(linesOf(consumer).map(line => /^Partition:(\d)/.exec(line)![1]))
+  assert.equal(partitions.size, 3, consumer.output)
+  assert.match(consumer.output, /alice\ttea[\s\S]*alice\tcake/)
+
+  const [consume, describe] = commands.splice(0, 2)
+  const members = [start(consume), start(consume)]
+  await cluster.until('both members get orders', async () => {
+    await run(produce)
+    return members.every(({ output }) => output !== '')
+  })
+  assert.match(await run(describe), /CURRENT-OFFSET +LOG-END-OFFSET +LAG/)
+
+  assert.match(await run(), /^Killed broker-1/)
+  await run([produce[0]!, 'alice:soup', 'ben:soup', 'carla:soup'])
+  await cluster.until(
+    'the group continues',
+    () => linesOf(...members).filter(line => line === 'soup').length >= 3,
+  )
+
+  assert.match(await run(), /\[0, (1, )?2\]/)
+  await run()
+  const watcher = start()
+  await cluster.until('the znode is printed', () => watcher.output.includes('hello'))
+  await run()
+  await watcher.closed
+  assert.match(watcher.output, /NodeDataChanged/)
+  assert.deepEqual(commands, [])
+})

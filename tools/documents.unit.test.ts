@@ -1,0 +1,128 @@
+// Checks every link, path and command in the Markdown files. The install tests compile and run their TypeScript examples.
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { existsSync, readFileSync } from 'node:fs'
+import { basename, dirname, join } from 'node:path'
+import { test } from 'node:test'
+import { commands, findCommand } from '../packages/cli/src/commands/index.ts'
+
+const files = execFileSync('git', ['ls-files', '-z', '--cached', '--others', '--exclude-standard'], {
+  encoding: 'utf8',
+})
+  .split('\0')
+  .filter(existsSync)
+const pages = new Map(
+  files.filter(path => path.endsWith('.md')).map(path => [path, readFileSync(path, 'utf8')]),
+)
+const fence = /^ *```(.*)\n([\s\S]*?)^ *```$/gm
+
+/** Returns a line for each problem that `check` finds in the items of any page. */
+function problemsOf(
+  itemsOf: (text: string) => string[],
+  check: (item: string, page: string) => string | null,
+): string[] {
+  const items = [...pages].flatMap(([page, text]) => itemsOf(text).map(item => ({ page, item })))
+  assert.ok(items.length > 20, `only ${items.length} items were found`)
+  return items.flatMap(({ page, item }) => {
+    const problem = check(item, page)
+    return problem === null ? [] : [`${page}: ${item}: ${problem}`]
+  })
+}
+
+const captured = (text: string, pattern: RegExp) => [...text.matchAll(pattern)].map(match => match[1]!)
+const prose = (text: string) => text.replace(fence, '')
+const inlineCode = (text: string) =>
+  captured(prose(text), /`([^`]+)`/g).map(code => code.replace(/\s+/g, ' '))
+
+test('every link leads to a file and a heading that exist', () => {
+  const anchorsOf = (page: string) =>
+    captured(prose(pages.get(page) ?? ''), /^#+ (.*)$/gm).map(heading =>
+      heading
+        .toLowerCase()
+        .replace(/[^\p{L}\p{N} _-]/gu, '')
+        .replaceAll(' ', '-'),
+    )
+  const links = (text: string) => captured(prose(text).replace(/`[^`]+`/g, ''), /\]\((?!https?:)([^)\s]+)\)/g)
+  const problems = problemsOf(links, (link, page) => {
+    const [path, anchor] = link.split('#')
+    const target = path === '' ? page : join(dirname(page), path!)
+    if (!existsSync(target)) return 'no such file'
+    return anchor === undefined || anchorsOf(target).includes(anchor) ? null : 'no such heading'
+  })
+  assert.deepEqual(problems, [])
+})
+
+test('the README links to every page of docs/', () => {
+  const unlinked = [...pages.keys()].filter(
+    page => page.startsWith('docs/') && !pages.get('README.md')!.includes(`](${page})`),
+  )
+  assert.deepEqual(unlinked, [])
+})
+
+test('every path of a source file or folder exists', () => {
+  /** Names in instructions, and what commands create. */
+  const placeholder = /\b(NN|x|name|CONTENTS|NOTES)\b|^(data|dist|release|lib|node_modules|version-2)\//
+  const isPath = (code: string) =>
+    /^[\w.-][\w./-]*(\.(tsx?|mjs|md)|\/)$|^(bin|config|deploy)\/[\w./-]+$/.test(code) &&
+    !placeholder.test(code)
+  // A document may leave out the first folders of a path.
+  const exists = (path: string) =>
+    files.some(file =>
+      `/${file}${file.endsWith('/') ? '' : '$'}`.includes(`/${path}${path.endsWith('/') ? '' : '$'}`),
+    )
+  const problems = problemsOf(
+    text => inlineCode(text).filter(isPath),
+    path => (exists(path.replace(/^(\.\.?\/)+/, '')) ? null : 'no such file or folder'),
+  )
+  assert.deepEqual(problems, [])
+})
+
+test('every command and its flags exist', () => {
+  const { scripts } = JSON.parse(readFileSync('package.json', 'utf8'))
+  const reported = new Set(readFileSync('api/commands.txt', 'utf8').replaceAll(' VALUE', '').split('\n'))
+  const commandLines = (text: string) =>
+    [
+      ...inlineCode(text),
+      ...[...text.matchAll(fence)].flatMap(([, language, code]) =>
+        /^(sh|bash|)$/.test(language!) ? code!.replaceAll('\\\n', '').split('\n') : [],
+      ),
+    ]
+      .flatMap(line => line.replace(/\s+#.*|'[^']*'|"[^"]*"/g, '').split(/ (?:\||&&) /))
+      .map(line => line.trim().replace(/^(\$ |[A-Z_]+=\S+ |npx )+/, ''))
+      .filter(line => /^(npm (run|start|test)|vivarium |bin\/\S+ |(kafka|zk|zookeeper)\S*\.sh )/.test(line))
+
+  function checkVivarium([name, ...args]: string[]): string | null {
+    if (name === undefined || /^(--help|--version|link|[A-Z]+)$/.test(name)) return null
+    const entry = findCommand(name)
+    if (entry === null) return `no command ${name}`
+    const [own] = [...commands].find(([, other]) => other === entry)!
+    // Servers and ZooKeeper's tools parse their arguments themselves.
+    if (!reported.has(`vivarium ${own} --help`)) return null
+    const unknown = captured(args.join(' '), /(?:^| )(--[a-z][\w.-]*)/g).filter(
+      flag => !reported.has(`vivarium ${own} ${flag}`),
+    )
+    return unknown.length === 0 ? null : `no flag ${unknown.join(', ')}`
+  }
+
+  function checkScript(script: string, [first, ...rest]: string[]): string | null {
+    if (!(script in scripts)) return `no script ${script}`
+    if (script === 'start') return checkVivarium(['up', first ?? '', ...rest])
+    if (first === undefined || /^(-|[A-Z]+$)/.test(first)) return null
+    const needs: Record<string, string[]> = {
+      test: [first],
+      example: [`examples/${first}`, `examples/${first}.ts`],
+      interop: [`tools/interop/${first}.test.ts`, `tools/interop/${first}.core.test.ts`],
+    }
+    return (needs[script]?.some(existsSync) ?? true) ? null : `no ${first}`
+  }
+
+  const problems = problemsOf(commandLines, line => {
+    const [program, ...words] = line.replace(/^npm run (\S)/, 'npm $1').split(/ +/) as [string, ...string[]]
+    if (program === 'npm') return /^(run|…)$/.test(words[0]!) ? null : checkScript(words[0]!, words.slice(2))
+    const name = basename(program)
+    if (name === 'vivarium') return checkVivarium(words)
+    if (existsSync(join('bin', name))) return checkVivarium([name.replace(/\.sh$/, ''), ...words])
+    return `no ${name} in bin/`
+  })
+  assert.deepEqual(problems, [])
+})
