@@ -123,9 +123,9 @@ test('every tool prints JSON on request', async () => {
     offset: 0,
   })
   assert.equal((await results('kafka-broker-api-versions')).length, 3)
-  const setting = ['--topic', 'orders', '--add-config', 'retention.ms=1000']
+  const setting = ['--topic', 'orders', '--add-config', 'retention.ms=3600000']
   assert.equal((await results('kafka-configs', '--alter', ...setting)).length, 1)
-  assert.equal((await results('kafka-configs', '--describe', '--topic', 'orders'))[0].value, '1000')
+  assert.equal((await results('kafka-configs', '--describe', '--topic', 'orders'))[0].value, '3600000')
   const timeout = ['--group', 'readers', '--add-config', 'consumer.session.timeout.ms=50000']
   assert.equal((await results('kafka-configs', '--alter', ...timeout)).length, 1)
   assert.equal((await results('kafka-configs', '--describe', '--entity-type', 'groups'))[0].value, '50000')

@@ -53,18 +53,24 @@ test('a queue goes on while leaders move, and when a broker dies', async () => {
   const names = Array.from({ length: 300 }, (_, i) => `${i}`)
   await using queue = await queueOf(cluster, 'moving', names)
   const finished = new Set<string>()
-  const faults: Promise<unknown>[] = []
+  const faults = new Map<number, () => Promise<unknown>>([
+    [100, () => servers.moveLeader('moving')],
+    [200, () => servers.broker(cluster.leaderOf('moving', 0)!).kill()],
+  ])
+  // One fault at a time: a leader cannot be moved to a broker that has just been killed.
+  let lastFault: Promise<unknown> = Promise.resolve()
   await queue.eachJob(
     async ({ value }) => {
       await cluster.pause(5)
       finished.add(`${value}`)
-      if (finished.size === 100) faults.push(servers.moveLeader('moving'))
-      if (finished.size === 200) faults.push(servers.broker(cluster.leaderOf('moving', 0)!).kill())
+      const fault = faults.get(finished.size)
+      if (faults.delete(finished.size)) lastFault = lastFault.then(fault)
+      if (finished.size >= 250) await lastFault
       if (finished.size === names.length) void queue.close()
     },
     { concurrency: 5 },
   )
-  await Promise.all(faults)
+  assert.equal(faults.size, 0)
   assert.equal(finished.size, names.length)
 })
 

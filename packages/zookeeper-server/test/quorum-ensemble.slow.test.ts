@@ -1,8 +1,11 @@
 import assert from 'node:assert/strict'
+import { globSync, readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { createRequest, encode, opCode, openAcl } from '@vivarium/zookeeper-protocol'
 import { Processes } from '../../test-support/src/quorum-processes.ts'
+import { until } from '../../test-support/src/until.ts'
 import { fourLetterWord, WireClient } from '../../test-support/src/wire-client.ts'
 
 /** Writes /w/0, /w/1 … to the given servers until it is stopped, and records the acknowledged ones. */
@@ -32,11 +35,10 @@ class Writer {
   }
 
   async reached(count: number): Promise<void> {
-    const deadlineMs = Date.now() + 30_000
-    while (this.acknowledged.length < count) {
-      if (Date.now() > deadlineMs) throw new Error(`${this.acknowledged.length} writes, not ${count}`)
-      await delay(5)
-    }
+    await until(
+      () => this.acknowledged.length >= count,
+      () => `${this.acknowledged.length} writes, not ${count}`,
+    )
   }
 
   async stop(): Promise<string[]> {
@@ -169,14 +171,15 @@ async function comeBackWithUncommitted(writesMeanwhile: boolean): Promise<void> 
     await using client = await WireClient.connect(ensemble.port(leader))
     assert.equal(await client.create('/before'), '/before')
     epoch = await epochOf(client, '/before')
-    await Promise.all(others.map(id => ensemble.kill(id)))
-    // The leader has not noticed yet that its followers are gone. Its proposals get no quorum, and its clients no replies.
+    // Suspended followers keep their connections, so the leader goes on proposing. Its proposals get no quorum.
+    for (const id of others) ensemble.signal(id, 'SIGSTOP')
     for (const name of ['/alone-1', '/alone-2', '/alone-3']) {
       const body = encode(createRequest, { path: name, data: null, acl: [...openAcl], flags: 0 })
       client.send(opCode.create, body)
     }
-    await delay(200)
-    await ensemble.kill(leader)
+    const logs = join(ensemble.folder, `data${leader}`, 'version-2', 'log.*')
+    await until(() => globSync(logs).some(log => readFileSync(log).includes('/alone-3')))
+    await Promise.all([1, 2, 3].map(id => ensemble.kill(id)))
   }
   for (const id of others) ensemble.start(id)
   const next = await ensemble.serving(others)
