@@ -1,4 +1,4 @@
-/** A transaction whose abort marker is in the log. Consumers of committed records skip its records. */
+/** A transaction whose abort marker is in the log. `read_committed` consumers skip its records. */
 export interface AbortedTransaction {
   producerId: number
   firstOffset: number

@@ -17,12 +17,12 @@ function checkSize(sizeBytes: number, { maxMessageBytes }: TopicLogConfig): void
   if (sizeBytes <= maxMessageBytes) return
   throw new LogError(
     errorCode.MESSAGE_TOO_LARGE,
-    `the batch has ${sizeBytes} bytes, and max.message.bytes of the topic is ${maxMessageBytes}`,
+    `the batch is ${sizeBytes} bytes, but the topic's max.message.bytes is ${maxMessageBytes}`,
   )
 }
 
 /**
- * Moves the cursor to the only batch that was sent for a partition, and throws a LogError if the log must refuse it. `findings` is
+ * Moves the cursor to the only batch that was sent for a partition, and throws a LogError if the log must reject it. `findings` is
  * the result of inspecting its records, if that is already done.
  */
 export function checkAppended(
@@ -31,7 +31,7 @@ export function checkAppended(
   { origin, nowMs, findings }: { origin: 'client' | 'coordinator'; nowMs: number; findings: Findings | null },
 ): void {
   try {
-    if (!batch.next()) throw new LogError(errorCode.CORRUPT_MESSAGE, 'the records are no whole batch')
+    if (!batch.next()) throw new LogError(errorCode.CORRUPT_MESSAGE, 'the records are not a complete batch')
     batch.validate()
   } catch (error) {
     if (error instanceof CorruptBatchError) throw new LogError(errorCode.CORRUPT_MESSAGE, error.message)
@@ -41,29 +41,30 @@ export function checkAppended(
     throw new LogError(code, reason)
   }
   const { sizeBytes, recordCount, lastOffsetDelta } = batch
-  if (batch.magic !== 2) refuse(errorCode.INVALID_RECORD, `the batch has format ${batch.magic}, not 2`)
-  if (batch.position !== batch.end) refuse(errorCode.INVALID_RECORD, 'a partition takes one batch at a time')
+  if (batch.magic !== 2) refuse(errorCode.INVALID_RECORD, `the batch has magic ${batch.magic}, not 2`)
+  if (batch.position !== batch.end)
+    refuse(errorCode.INVALID_RECORD, 'a request may contain only one batch per partition')
   checkSize(sizeBytes, config)
   if (sizeBytes > config.segmentBytes)
-    refuse(errorCode.RECORD_LIST_TOO_LARGE, 'the batch is larger than a segment of the topic')
+    refuse(errorCode.RECORD_LIST_TOO_LARGE, 'the batch is larger than the topic’s segment size')
   if (recordCount <= 0 || lastOffsetDelta !== recordCount - 1) {
     refuse(
       errorCode.INVALID_RECORD,
-      `the batch says ${recordCount} records and a last offset delta of ${lastOffsetDelta}`,
+      `the batch declares ${recordCount} records and a last offset delta of ${lastOffsetDelta}`,
     )
   }
   if (origin !== 'client') return
   if (batch.isControl) refuse(errorCode.INVALID_RECORD, 'clients may not write control batches')
   if (batch.producerId >= 0 && batch.baseSequence < 0)
-    refuse(errorCode.INVALID_RECORD, 'a batch of an idempotent producer has no sequence')
+    refuse(errorCode.INVALID_RECORD, 'a batch from an idempotent producer has no sequence number')
   if (batch.isLogAppendTime && config.messageTimestampType === 'CreateTime')
-    refuse(errorCode.INVALID_TIMESTAMP, 'the topic takes the time of producers, and the batch has none')
+    refuse(errorCode.INVALID_TIMESTAMP, 'the topic uses CreateTime, but the batch has no timestamp')
   if (batch.baseOffset !== 0)
-    refuse(errorCode.INVALID_RECORD, `the batch has the base offset ${batch.baseOffset}, not 0`)
+    refuse(errorCode.INVALID_RECORD, `the batch has base offset ${batch.baseOffset}, not 0`)
   const bytes = batch.buffer.subarray(batch.start, batch.position)
   const { refusal, maxTimestampMs } = findings ?? inspectRecords(bytes, recordRules(config, nowMs))
   if (refusal !== null) throw new LogError(refusal.code, refusal.reason, refusal.recordErrors)
-  // Retention and searches by time rely on the header.
+  // Retention and timestamp lookups rely on the header.
   if (batch.maxTimestampMs !== maxTimestampMs) batch.setMaxTimestamp(maxTimestampMs)
 }
 

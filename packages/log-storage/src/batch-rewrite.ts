@@ -17,7 +17,9 @@ export function recordBytesOf(batch: BatchCursor): Buffer {
   return decompress(batch.compression, stored, maxRecordBytes)
 }
 
-/** Returns the batch with other records. Offsets, sequence, producer, and everything that `header` leaves out stay the same. */
+/**
+ * Returns the batch with other records. Offsets, sequence numbers, producer, and everything that `header` leaves out stay the same.
+ */
 export function withRecords(
   batch: BatchCursor,
   records: Buffer,
@@ -43,7 +45,7 @@ export function withRecords(
   return sealed(result)
 }
 
-/** Returns the batch without its records. It still tells the sequence and epoch of its producer. */
+/** Returns the batch without its records. It still carries its producer's sequence numbers and epoch. */
 export function withoutRecords(batch: BatchCursor): Buffer {
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + batchHeaderBytes))
   header.writeInt32BE(batchHeaderBytes - batchOverheadBytes, 8)

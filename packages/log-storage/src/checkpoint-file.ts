@@ -12,14 +12,14 @@ export async function readCheckpoint(disk: Disk, path: string, columns: number):
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
     throw error
   }
-  // Apache's broker creates empty files.
+  // Apache Kafka creates empty files.
   if (text === '') return []
   const [version, count, ...rest] = text.split('\n')
   const lines = rest.filter(line => line !== '').map(line => line.split(' '))
   if (version !== '0' || Number(count) !== lines.length || lines.some(line => line.length !== columns)) {
     throw new LogDirectoryError(
       path,
-      'this is no checkpoint of version 0',
+      'this is not a version 0 checkpoint file',
       'restore the file, or remove it to have everything it points to checked again',
     )
   }

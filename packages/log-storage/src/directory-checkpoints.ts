@@ -12,7 +12,8 @@ const checkpoints = {
   recoveryPoints: {
     file: 'recovery-point-offset-checkpoint',
     offsetOf: (log: PartitionLog) => log.recoveryPoint,
-    // Without a line, the next start would check the whole log and cut it at the damage. An operator must decide about that.
+    // Without a line, the next startup would recover the whole log and truncate it at the corruption. That is an operator's
+    // decision.
     kept: (known: KnownState) => known.recoveryPoint ?? 0,
   },
   startOffsets: {
@@ -50,7 +51,7 @@ export class DirectoryCheckpoints {
   readonly #path: string
   readonly #logs: CheckpointedLogs
   readonly #queue: WorkQueue
-  /** Requested writes that have not begun. */
+  /** Requested writes that have not started. */
   readonly #next = new Map<CheckpointName, Promise<void>>()
   /** Removed logs that a file may still list. */
   readonly #outdated = new Map(names.map(name => [name, new Set<string>()]))
@@ -62,7 +63,7 @@ export class DirectoryCheckpoints {
     this.#queue = queue
   }
 
-  /** Resolves when the current offsets are stored. One write serves all calls that were made before it began. */
+  /** Resolves when the current offsets are stored. Calls made before a write starts are coalesced into it. */
   save(name: CheckpointName): Promise<void> {
     const waiting = this.#next.get(name)
     if (waiting !== undefined) return waiting

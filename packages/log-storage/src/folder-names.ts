@@ -1,13 +1,13 @@
 /**
- * Folders in a log directory, by their names:
+ * Directories inside a log directory, by name:
  *
- * | name                            | left by                                     | a start                            |
- * |---------------------------------|---------------------------------------------|------------------------------------|
- * | `orders-0`                      | a replica                                   | opens it                           |
- * | `orders-0.<32 hex digits>-delete` | a deletion that has not removed all files | removes it                         |
- * | `orders-0.<32 hex digits>-future` | a replica being moved to this directory    | removes it, and restarts the move |
- * | `orders-0.<32 hex digits>-stray`  | a replica that the cluster knew nothing of | leaves it to the operator                |
- * | anything else                   | somebody else                               | is refused                         |
+ * | name                              | left by                                    | at startup                       |
+ * |-----------------------------------|--------------------------------------------|----------------------------------|
+ * | `orders-0`                        | a replica                                  | opened                           |
+ * | `orders-0.<32 hex digits>-delete` | an unfinished deletion                     | removed                          |
+ * | `orders-0.<32 hex digits>-future` | a replica being moved to this directory    | removed, and the move restarts   |
+ * | `orders-0.<32 hex digits>-stray`  | a replica that the cluster knew nothing of | left to the operator             |
+ * | anything else                     | somebody else                              | the broker refuses to start      |
  */
 export interface FolderName {
   topic: string

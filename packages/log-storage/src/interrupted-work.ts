@@ -9,15 +9,15 @@ import { offsetName, segmentEndings } from './segment-files.ts'
  *
  * | found                     | the crash came                          | done                                              |
  * |---------------------------|-----------------------------------------|---------------------------------------------------|
- * | `.deleted`                | before the removal that was put off     | removed                                           |
+ * | `.deleted`                | before the delayed removal              | removed                                           |
  * | `.cleaned`                | while compaction wrote                  | removed; the segments it read are all there       |
  * | `.swap` beside `.cleaned` | while several results were being renamed| those from the first `.cleaned` on are removed    |
- * | `.swap` alone             | while results took their place          | what they replace is removed, and they are renamed|
+ * | `.swap` alone             | while results were being swapped in     | what they replace is removed, and they are renamed|
  * | an index without its log  | in the middle of a removal              | removed                                           |
  *
- * `names` are those of the files in the folder. Returns the names left afterwards, and the base offsets of segments that compaction may
- * have replaced shortly before the crash. `wasInterrupted` is false if there were only indexes to remove: a log without records has them,
- * and if a power loss restores them, the next start removes them again.
+ * `names` are those of the files in the folder. Returns the names left afterwards, and the base offsets of segments that compaction
+ * may have replaced shortly before the crash. `wasInterrupted` is false if there were only indexes to remove: a log without records
+ * has them, and if a power loss restores them, the next start removes them again.
  */
 export async function finishInterruptedWork(
   disk: Disk,

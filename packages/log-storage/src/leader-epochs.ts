@@ -3,7 +3,10 @@ export interface EpochStart {
   startOffset: number
 }
 
-/** The offset at which each leader epoch began. It shows up to where the logs of a follower and a leader agree (KIP-101). */
+/**
+ * The leader epoch cache: the start offset of each leader epoch. It shows up to where a follower's log agrees with the leader's
+ * (KIP-101).
+ */
 export class LeaderEpochs {
   #entries: EpochStart[]
 

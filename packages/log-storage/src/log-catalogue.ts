@@ -10,7 +10,7 @@ const largestRelativeOffset = 2 ** 31 - 1
 export interface Dirtiness {
   cleanable: readonly SegmentInfo[]
   firstDirtyOffset: number
-  /** Share of dirty bytes in all bytes that can be compacted. */
+  /** The dirty ratio: dirty bytes as a fraction of all cleanable bytes. */
   ratio: number
   isDue: boolean
 }
@@ -53,7 +53,7 @@ export class LogCatalogue {
     return this.#startOffset
   }
 
-  /** The first offset on this disk. Those from `startOffset` on are in remote storage. */
+  /** The first offset on this disk. Offsets from `startOffset` up to it are only in remote storage. */
   get localStartOffset(): number {
     return Math.max(this.#startOffset, this.#segments[0]!.baseOffset)
   }
@@ -100,7 +100,7 @@ export class LogCatalogue {
     return ageMs > mayWaitMs - jitterOf(active, config.segmentJitterMs)
   }
 
-  /** Begins a new active segment. */
+  /** Starts a new active segment. */
   roll(baseOffset: number, nowMs: number): SegmentInfo {
     const segment = new SegmentInfo(baseOffset, nowMs)
     this.#segments = [...this.#segments, segment]
@@ -109,9 +109,9 @@ export class LogCatalogue {
 
   // ---- shrinking -----------------------------------------------------------------------------------------------------------
 
-  /** Hides everything before `offset`. */
+  /** Advances the log start offset, which hides everything before `offset`. */
   raiseStart(offset: number): void {
-    assert(offset <= this.endOffset, 'a log does not begin behind its end')
+    assert(offset <= this.endOffset, 'the log start offset never passes the log end offset')
     if (offset <= this.#startOffset) return
     this.#startOffset = offset
     this.epochs.truncateFromStart(offset)
@@ -142,7 +142,7 @@ export class LogCatalogue {
 
   /**
    * Computes how much can be compacted: segments that are closed, older than `min.compaction.lag.ms`, without open transactions,
-   * and wholly before `recoveryPoint`, because a start after a crash takes later gaps for lost writes.
+   * and wholly before `recoveryPoint`, because crash recovery treats later gaps as lost writes.
    */
   dirtiness(
     config: TopicLogConfig,
@@ -181,7 +181,7 @@ export class LogCatalogue {
     }
   }
 
-  /** Replaces neighbouring segments with one. Returns false if some of them have been removed. */
+  /** Replaces adjacent segments with one. Returns false if some of them have been removed. */
   replace(merged: readonly SegmentInfo[], by: SegmentInfo): boolean {
     const first = this.#segments.indexOf(merged[0]!)
     if (first === -1 || merged.some((segment, i) => this.#segments[first + i] !== segment)) return false
@@ -207,7 +207,7 @@ export class LogCatalogue {
     return { shortened: this.#segments[index]!, dropped: this.#segments.slice(index + 1) }
   }
 
-  /** Ends the log with `active`, the shortened form of the segment with the same base offset. */
+  /** Makes `active`, the truncated form of the segment with the same base offset, the last segment. */
   truncateTo(active: SegmentInfo): void {
     this.#segments = [...this.#segments.filter(({ baseOffset }) => baseOffset < active.baseOffset), active]
     this.#startOffset = Math.min(this.#startOffset, this.endOffset)
@@ -225,7 +225,7 @@ export class LogCatalogue {
   }
 }
 
-/** Returns a time between 0 and `maxMs`, always the same for a segment. */
+/** Returns a roll jitter between 0 and `maxMs`, always the same for a given segment. */
 function jitterOf({ baseOffset, createdMs }: SegmentInfo, maxMs: number): number {
   return maxMs === 0 ? 0 : ((baseOffset * 7919 + createdMs * 104_729) % 1_000_003) * (maxMs / 1_000_003)
 }

@@ -20,21 +20,18 @@ export interface LogWorld {
 export interface LogContext extends LogWorld {
   pages: PageCache
   openFiles: OpenFiles
-  /** Limits how many logs store their leader epochs at the same time. */
+  /** Limits how many logs store their leader epochs concurrently. */
   epochTurns: Turns
   /**
-   * Lets one log at a time store what belongs to a full segment. Partitions with the same load fill theirs together, and the syncs would
+   * Lets only one log at a time finalize a rolled segment. Partitions with the same load roll together, and their syncs would
    * occupy all threads that write records.
    */
   rollTurns: Turns
-  /**
-   * Stores up to where the logs are durable. Needed after a truncation, or a start after a crash would trust records that no longer
-   * exist.
-   */
+  /** Checkpoints the recovery points. Needed after a truncation, or crash recovery would trust records that no longer exist. */
   saveRecoveryPoints(): Promise<void>
-  /** Stores where the logs start. Needed after a log was truncated to before its start. */
+  /** Checkpoints the log start offsets. Needed after a log was truncated to before its start offset. */
   saveStartOffsets(): Promise<void>
-  /** Stores up to where the logs are compacted. */
+  /** Checkpoints the cleaner offsets. */
   saveCleanedOffsets(): Promise<void>
   /** Called once by each log, at its first error. The log writes nothing from then on. */
   onFailure(error: Error, log?: { readonly topic: string; readonly partition: number }): void

@@ -6,7 +6,7 @@ import type { SegmentInfo } from './segment-info.ts'
 const chunkBytes = 1024 * 1024
 const endings = [...segmentEndings, 'snapshot']
 
-/** Copies the files of a log to another folder, segment by segment, while the log is used. */
+/** Copies the files of a log to another directory, segment by segment, while the log is in use. */
 export class LogCopy {
   readonly folder: string
   readonly #disk: Disk
@@ -26,7 +26,7 @@ export class LogCopy {
     return sum
   }
 
-  /** The end of the copy. */
+  /** The end offset of the copy. */
   get endOffset(): number {
     let end = 0
     for (const { nextOffset } of this.#copied) end = Math.max(end, nextOffset)

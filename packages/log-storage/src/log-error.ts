@@ -1,6 +1,6 @@
 import { isDiskError } from '@vivarium/platform'
 
-/** The reason why one record of a batch is refused. */
+/** The reason why one record of a batch is rejected. */
 export interface RecordError {
   /** Index of the record in its batch. */
   batchIndex: number
@@ -11,7 +11,7 @@ export interface RecordError {
 export class LogError extends Error {
   override name = 'LogError'
   readonly code: number
-  /** The refused records; empty if the batch as a whole is wrong. */
+  /** The rejected records; empty if the batch as a whole is invalid. */
   readonly recordErrors: readonly RecordError[]
 
   constructor(code: number, message: string, recordErrors: readonly RecordError[] = []) {
@@ -21,7 +21,7 @@ export class LogError extends Error {
   }
 }
 
-/** A log directory or file that cannot be used. The message names the place, the problem and the fix. */
+/** A log directory or file that cannot be used. The message names the path, the problem and the fix. */
 export class LogDirectoryError extends Error {
   override name = 'LogDirectoryError'
 

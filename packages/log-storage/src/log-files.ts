@@ -14,7 +14,7 @@ export class LogFiles {
   #context: LogContext
   #folder: string
   readonly #bySegment = new Map<SegmentInfo, SegmentFiles>()
-  /** Removed segments that a power loss would restore. */
+  /** Removed segments whose removal is not durable yet. */
   readonly #leaving = new Set<SegmentInfo>()
   readonly #removals = new Set<Timer>()
   /** Applies to new segments. */
@@ -82,8 +82,8 @@ export class LogFiles {
   }
 
   /**
-   * Replaces neighbouring segments with the one that compaction has made of them, whose files end in `.cleaned`. Once they end in
-   * `.swap`, a start after a crash completes the replacement. Resolves to the new segment; null if retention or a truncation has removed
+   * Replaces adjacent segments with the one that compaction merged them into, whose files end in `.cleaned`. Once they end in
+   * `.swap`, crash recovery completes the replacement. Resolves to the new segment; null if retention or a truncation has removed
    * one of the old ones.
    */
   async replace(
@@ -96,7 +96,7 @@ export class LogFiles {
     const place = { ...this.place, suffix: '.cleaned' }
     const by = await SegmentFiles.load(place, merged[0]!.baseOffset, next?.baseOffset ?? null)
     if (by === null)
-      throw new Error(`compaction left no sound segment ${merged[0]!.baseOffset} in ${this.#folder}`)
+      throw new Error(`compaction left no valid segment ${merged[0]!.baseOffset} in ${this.#folder}`)
     if (merged.every(info => this.#bySegment.has(info))) {
       await by.rename('.swap')
       await disk.syncDirectory(this.#folder)
@@ -143,7 +143,7 @@ export class LogFiles {
     const copies: SegmentFiles[] = []
     for (const [i, { baseOffset }] of segments.entries()) {
       const copy = await SegmentFiles.load(place, baseOffset, segments[i + 1]?.baseOffset ?? null)
-      if (copy === null) throw new Error(`the copy of segment ${baseOffset} in ${folder} is damaged`)
+      if (copy === null) throw new Error(`the copy of segment ${baseOffset} in ${folder} is corrupt`)
       copies.push(copy)
     }
     const old = this.take(segments)

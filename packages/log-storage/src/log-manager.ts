@@ -11,7 +11,7 @@ import type { PartitionLog } from './partition-log.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 import { Turns } from './turns.ts'
 
-/** How often the log manager does its tasks. The comments name Kafka's settings. */
+/** Intervals of the log manager's tasks. The comments name Kafka's settings. */
 export interface LogManagerSettings {
   /** `log.initial.task.delay.ms` */
   initialTaskDelayMs: number
@@ -51,10 +51,10 @@ export interface LogManagerOptions {
   /** Runs compactions, for example in another thread. Default: in this one. */
   compact?: Compact | undefined
   /**
-   * Called when a directory has had a disk error. Its logs are offline until the next start. Other directories are not affected.
+   * Called when a directory has had a disk error. Its logs are offline until the next restart. Other directories are not affected.
    */
   onOffline(directory: LogDirectory, error: Error): void
-  /** Called when a single log has failed. It is offline until the next start. */
+  /** Called when a single log has failed. It is offline until the next restart. */
   onLogOffline?(log: PartitionLog, error: Error): void
 }
 
@@ -151,7 +151,7 @@ export class LogManager {
 
   /**
    * Creates a log in the directory with the fewest logs. `isNew`: this broker never had a replica of the partition. Otherwise this
-   * is refused while a directory is offline, because the log may be there.
+   * is rejected while a directory is offline, because the log may be there.
    */
   async create(topic: string, partition: number, { isNew }: { isNew: boolean }): Promise<PartitionLog> {
     const usable = this.#directories.filter(({ failure }) => failure === null)
@@ -160,11 +160,11 @@ export class LogManager {
       throw new LogDirectoryError(
         offline.path,
         `${topic}-${partition} may be in this directory, and its disk failed`,
-        'replace the disk and start the broker again',
+        'replace the disk and restart the broker',
         { cause: offline.failure },
       )
     }
-    // A second log in another directory would hide the records of the damaged one.
+    // A second log in another directory would hide the records of the corrupt one.
     const damaged = usable.find(directory => directory.isDamaged(topic, partition))
     const emptiest = usable.reduce((best, each) => (each.size < best.size ? each : best))
     const preferred = this.#preferred.get(`${topic} ${partition}`)
@@ -201,7 +201,7 @@ export class LogManager {
   /** Creates future replicas of a partition in the directory at `path`. */
   prefer(topic: string, partition: number, path: string): void {
     this.#preferred.set(`${topic} ${partition}`, path)
-    // Requests can name partitions that never come.
+    // Requests can name partitions that are never created.
     if (this.#preferred.size > maxPreferred) this.#preferred.delete(this.#preferred.keys().next().value!)
   }
 
@@ -211,8 +211,8 @@ export class LogManager {
   }
 
   /**
-   * Moves a log to another directory of this broker while it is used, in place of any earlier move. Resolves when the move is complete
-   * or cancelled. If it rejects, the log stays where it is.
+   * Moves a log to another directory of this broker while it is in use, superseding any earlier move. Resolves when the move is
+   * complete or cancelled. If it rejects, the log stays where it is.
    */
   move(log: PartitionLog, to: LogDirectory): Promise<void> {
     const earlier = this.#requested.get(log)
@@ -258,15 +258,15 @@ export class LogManager {
     return `${clock.wallMs().toString(16)}${this.#names.toString(16).padStart(8, '0')}`.padStart(32, '0')
   }
 
-  /** Call it when the settings of a topic have changed. */
+  /** Call when a topic's configuration has changed. */
   configure(topic: string): void {
     const config = this.#options.configOf(topic)
     for (const log of this.logs()) if (log.topic === topic) log.config = config
   }
 
-  // ---- looking after the logs ----------------------------------------------------------------------------------------------
+  // ---- periodic tasks -------- ----------------------------------------------------------------------------------------------
 
-  /** Starts to delete expired segments, write checkpoints, and forget idle producers. */
+  /** Starts the periodic tasks: retention, checkpoints and producer expiration. */
   start(): void {
     const { settings } = this.#options
     this.#cleaner.start()
@@ -287,7 +287,7 @@ export class LogManager {
     })
   }
 
-  /** Restarts the moves that the last stop interrupted. */
+  /** Restarts the moves that the last shutdown interrupted. */
   #resumeMoves(): void {
     for (const directory of this.#directories) {
       for (const { topic, partition } of directory.failure === null ? directory.expected : []) {
@@ -300,7 +300,7 @@ export class LogManager {
     }
   }
 
-  /** Runs `task` repeatedly, but never twice at the same time. */
+  /** Runs `task` repeatedly, but never concurrently with itself. */
   #every(intervalMs: number, task: () => Promise<void>): void {
     const { clock, log } = this.#world
     const { initialTaskDelayMs } = this.#options.settings
@@ -311,7 +311,7 @@ export class LogManager {
       timer = clock.after(delayMs, () => {
         this.#timers.delete(timer)
         const done = task()
-          .catch(error => log.error('A periodic task of the logs failed', error))
+          .catch(error => log.error('A periodic log task failed', error))
           .then(() => plan(Math.max(intervalMs, 1)))
         background(done, () => {})
       })
@@ -320,7 +320,7 @@ export class LogManager {
     plan(Math.min(initialTaskDelayMs, longestIntervalMs))
   }
 
-  /** Syncs every log, so that a start after a crash need only check later records. */
+  /** Syncs every log, so that crash recovery need only check later records. */
   async #flush(): Promise<void> {
     for (const log of this.logs()) {
       if (log.recoveryPoint >= log.logEndOffset) continue

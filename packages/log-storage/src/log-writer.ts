@@ -20,11 +20,11 @@ interface Waiter {
 }
 
 /**
- * Writes appended batches to the disk, in order. Each write takes all batches that arrived during the previous one. Syncs
- * run in parallel; the durable offset rises only when a sync of everything before it has finished.
+ * Writes appended batches to the disk, in order. Each write takes all batches that arrived during the previous one. Syncs run in
+ * parallel; the durable offset advances only when a sync of everything before it has finished.
  *
- * After a write or a sync has failed, the log writes nothing more, and the durable offset does not rise any more: the
- * system may mark pages as clean that never reached the disk (ATC 2020, "Can applications recover from fsync failures?").
+ * After a write or a sync has failed, the log writes nothing more, and the durable offset stops advancing: the kernel may mark
+ * pages as clean that never reached the disk (ATC 2020, "Can applications recover from fsync failures?").
  */
 export class LogWriter {
   readonly #clock: Clock
@@ -84,7 +84,7 @@ export class LogWriter {
     return this.#durableOffset
   }
 
-  /** All records before this offset are as safe as `flush.messages` demands. */
+  /** All records before this offset are as durable as `flush.messages` requires. */
   get safeOffset(): number {
     return Math.min(this.#writtenOffset, this.#durableOffset + this.flushMessages - 1)
   }
@@ -95,7 +95,7 @@ export class LogWriter {
     this.#appendedOffset = nextOffset
     if (this.#writing !== null) return
     this.#writing = new Promise(resolve => {
-      // Write the batches of one turn of the event loop together.
+      // Coalesce the batches of one event-loop tick into one write.
       this.#clock.soon(() => void this.#write().then(resolve))
     })
   }
@@ -192,13 +192,13 @@ export class LogWriter {
     this.#onFailure(error)
   }
 
-  /** Calls `listener` when `safeOffset` may have risen, and after a disk error. Returns a function that removes the listener. */
+  /** Calls `listener` when `safeOffset` may have advanced, and after a disk error. Returns a function that removes the listener. */
   onProgress(listener: () => void): () => void {
     this.#listeners.add(listener)
     return () => this.#listeners.delete(listener)
   }
 
-  /** Resolves when everything added so far is as safe as `flush.messages` demands; rejects after a disk error. */
+  /** Resolves when everything added so far is as durable as `flush.messages` requires; rejects after a disk error. */
   written(): Promise<void> {
     if (this.#failure !== null) return Promise.reject(this.#failure)
     const offset = this.#appendedOffset

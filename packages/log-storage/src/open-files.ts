@@ -1,18 +1,18 @@
 import type { Disk } from '@vivarium/platform'
 
-/** A file that can be closed while it is not used, and is opened again when needed. */
+/** A file that can be closed while idle, and is reopened on demand. */
 export interface RestingFile {
   rest(): Promise<void>
 }
 
 /**
- * Limits the number of files that logs keep open, because a broker may have more partitions than its process may have open files.
- * The most recently used files stay open.
+ * Limits the number of files that logs keep open, because a broker may have more partitions than file descriptors. The most
+ * recently used files stay open.
  */
 export class OpenFiles {
   readonly #max: number
   #count = 0
-  /** Files that are not used now, the longest idle first. */
+  /** Idle files, least recently used first. */
   readonly #idle = new Set<RestingFile>()
 
   constructor(max: number = Number.POSITIVE_INFINITY) {

@@ -21,7 +21,7 @@ interface AppendedBatch {
 
 interface Producer {
   epoch: number
-  /** The five newest, oldest first. Only these can be repeated, because a producer has at most five requests in flight. */
+  /** The five newest, oldest first. Only these can be retried, because a producer has at most five requests in flight. */
   batches: AppendedBatch[]
   lastTimestampMs: number
   /** Epoch of the coordinator that wrote the last marker; −1 before the first. */
@@ -41,13 +41,14 @@ export interface ActiveProducer {
   transactionStart: number
 }
 
-/** A pending question to the coordinator: may a producer begin a transaction here (KIP-890)? */
+/** A pending transaction verification: may the producer start a transaction in this partition (KIP-890)? */
 interface AwaitedAdmission {
   epoch: number
-  /** The lowest sequence received so far. The transaction must not begin with a higher one. */
+  /** The lowest sequence number received so far. The transaction must not start with a higher one. */
   lowestSequence: number
   /**
-   * The producer gets a new epoch for each transaction. So the marker of the previous one may arrive while the question is pending.
+   * The producer gets a new epoch for each transaction. So the marker of the previous one may arrive while the verification is
+   * pending.
    */
   hasNewEpoch: boolean
   /** Whether it already existed when `expire` last ran. */
@@ -58,7 +59,8 @@ const keptBatches = 5
 const commit = 1
 
 /**
- * Remembers the latest batches of each idempotent producer. Recognises repeated batches, refuses gaps, and follows transactions.
+ * The producer state behind idempotence: remembers each producer's latest batches, detects duplicates, rejects gaps in sequence
+ * numbers, and tracks transactions.
  */
 export class ProducerState {
   readonly transactions: OpenTransactions = new OpenTransactions()
@@ -72,9 +74,9 @@ export class ProducerState {
   }
 
   /**
-   * Decides whether the batch at `cursor` may be appended. Returns 'new', or the batch that it repeats. Throws a LogError for a
-   * stale epoch, a gap in the sequences, or a transaction that was not announced. Does not check the sequences of coordinators,
-   * which are always the same.
+   * Decides whether the batch at `cursor` may be appended. Returns 'new', or the batch that it duplicates. Throws a LogError for a
+   * stale epoch, an out-of-order sequence number, or an unverified transaction. Does not check the sequence numbers of coordinator
+   * writes, which are always the same.
    */
   check(
     cursor: BatchCursor,
@@ -86,7 +88,7 @@ export class ProducerState {
     if (known !== undefined && producerEpoch < known.epoch) {
       throw new LogError(
         errorCode.INVALID_PRODUCER_EPOCH,
-        `producer ${producerId} has epoch ${known.epoch}; the batch is of epoch ${producerEpoch}`,
+        `producer ${producerId} has epoch ${known.epoch}, but the batch has epoch ${producerEpoch}`,
       )
     }
     if (cursor.isControl) {
@@ -99,7 +101,7 @@ export class ProducerState {
     return 'new'
   }
 
-  /** Returns the batch that this one repeats; null if it is new. */
+  /** Returns the batch that this one duplicates; null if it is new. */
   #checkSequence(
     { producerId, producerEpoch, baseSequence, lastSequence }: BatchCursor,
     known: Producer | undefined,
@@ -150,7 +152,7 @@ export class ProducerState {
     ) {
       throw new LogError(
         errorCode.INVALID_TXN_STATE,
-        `producer ${producerId} has no transaction that its coordinator knows for this partition`,
+        `producer ${producerId} has no ongoing transaction that includes this partition`,
       )
     }
   }
@@ -162,8 +164,8 @@ export class ProducerState {
   }
 
   /**
-   * Call it before asking the coordinator whether the producer may begin a transaction here. `grant` then admits the producer. It
-   * returns false if the marker of that transaction arrived meanwhile, because the transaction is over. `hasNewEpoch`: the producer
+   * Call before verifying with the coordinator that the producer may start a transaction here. `grant` then admits the producer. It
+   * returns false if the transaction's marker arrived in the meantime, because the transaction is over. `hasNewEpoch`: the producer
    * gets a new epoch for each transaction, so a marker with this epoch belongs to the previous one.
    */
   awaitAdmission(
@@ -210,7 +212,7 @@ export class ProducerState {
     if (producer !== known) this.#producers.set(producerId, producer)
     producer.lastTimestampMs = cursor.maxTimestampMs
     if (cursor.isControl) return this.#endTransaction(cursor, producer)
-    // A batch that compaction has emptied still has its sequence.
+    // A batch that compaction has emptied still has its sequence numbers.
     producer.batches.push({
       firstSequence: cursor.baseSequence,
       lastSequence: cursor.lastSequence,
@@ -245,7 +247,7 @@ export class ProducerState {
     return marker.isCommit ? null : { producerId, firstOffset, lastOffset, lastStableOffset }
   }
 
-  /** Returns each producer, with the last offset and sequence of its data; −1 if only a marker is known. */
+  /** Returns each producer, with the last offset and sequence number of its data; −1 if only a marker is known. */
   active(): ActiveProducer[] {
     return Array.from(this.#producers, ([id, { batches, ...producer }]) => ({
       id,
@@ -258,7 +260,7 @@ export class ProducerState {
     }))
   }
 
-  /** Forgets producers that have written nothing for `expirationMs` and have no open transaction. */
+  /** Expires producers that have written nothing for `expirationMs` and have no open transaction. */
   expire(nowMs: number, expirationMs: number): void {
     for (const [id, { lastTimestampMs, transactionStart }] of this.#producers)
       if (transactionStart < 0 && nowMs - lastTimestampMs >= expirationMs) this.#producers.delete(id)
@@ -297,7 +299,7 @@ export class ProducerState {
     return bytes
   }
 
-  /** Throws a MalformedBytesError if the bytes are no valid snapshot. */
+  /** Throws a MalformedBytesError if the bytes are not a valid snapshot. */
   decode(bytes: Buffer): void {
     this.clear()
     const reader = new ByteReader(bytes)
@@ -349,6 +351,6 @@ function markerAt(cursor: BatchCursor): { isCommit: boolean; coordinatorEpoch: n
 function outOfOrder(producerId: number, expected: number, found: number): LogError {
   return new LogError(
     errorCode.OUT_OF_ORDER_SEQUENCE_NUMBER,
-    `producer ${producerId} should go on with sequence ${expected}; the batch begins with ${found}`,
+    `producer ${producerId} sent sequence number ${found}, but ${expected} was expected`,
   )
 }

@@ -28,7 +28,7 @@ export interface LogParts {
   writer: LogWriter
 }
 
-/** Everything that readers need of a log. They can read while it is written, truncated or compacted. */
+/** The read path of a log. Readers can read while it is being written, truncated or compacted. */
 export class ReadableLog {
   readonly #clock: Clock
   readonly #catalogue: LogCatalogue
@@ -81,8 +81,8 @@ export class ReadableLog {
   }
 
   /**
-   * All records before this offset are as safe as `flush.messages` demands: they survive a crash of the process, or also a power
-   * loss.
+   * All records before this offset are as durable as `flush.messages` requires: they survive a process crash and, if they were
+   * synced, a power loss.
    */
   get writtenOffset(): number {
     return this.#writer.safeOffset
@@ -97,21 +97,21 @@ export class ReadableLog {
     return this.#catalogue.producers
   }
 
-  /** Consumers of committed records read only up to here: all earlier transactions are complete and replicated. */
+  /** `read_committed` consumers read only up to here: all earlier transactions are complete and replicated. */
   get lastStableOffset(): number {
     const { transactions } = this.producers
     return Math.max(this.logStartOffset, transactions.lastStableOffset(this.#highWatermark))
   }
 
   /**
-   * Calls `listener` when `writtenOffset` may have risen, once for each write, and after a disk error, which is then in `failure`.
-   * Returns a function that removes the listener.
+   * Calls `listener` when `writtenOffset` may have advanced, once for each write, and after a disk error, which is then in
+   * `failure`. Returns a function that removes the listener.
    */
   onWritten(listener: () => void): () => void {
     return this.#writer.onProgress(listener)
   }
 
-  /** Resolves when everything appended so far is as safe as `flush.messages` demands; rejects after a disk error. */
+  /** Resolves when everything appended so far is as durable as `flush.messages` requires; rejects after a disk error. */
   written(): Promise<void> {
     return this.#writer.written()
   }
@@ -141,9 +141,7 @@ export class ReadableLog {
     }
   }
 
-  /**
-   * Returns the place of the same batches in a file, for callers that send them without a copy. The caller must release the slice.
-   */
+  /** Like `read`, but returns the batches' range in a file, for zero-copy sends. The caller must release the slice. */
   async slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     if (offset >= upTo) return null
     if (offset >= this.#writer.writtenOffset) await this.#writer.idle()
@@ -179,8 +177,8 @@ export class ReadableLog {
   }
 
   /**
-   * Returns the start of each segment, newest first, preceded by the end of the log. Old consumers search this list for a time
-   * (ListOffsets 0). The time of a segment is that of its newest record.
+   * Returns the base offset of each segment, newest first, preceded by the log end offset. Old consumers search this list for a
+   * time (ListOffsets 0). The time of a segment is that of its newest record.
    */
   segmentBounds(): TimestampedOffset[] {
     const bounds = this.#catalogue.segments.map(({ baseOffset, newestMs }) => ({

@@ -3,7 +3,7 @@ import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
 /** Oldest segments that are deleted for the same reason. */
 export interface Expiry {
-  /** `start`: they are wholly before the start of the log. The other values name the exceeded limit. */
+  /** `start`: they are wholly before the log start offset. The other values name the exceeded limit. */
   reason: 'start' | 'retention.bytes' | 'retention.ms'
   segments: readonly SegmentInfo[]
 }
@@ -16,7 +16,7 @@ interface RetainedLog {
 }
 
 /**
- * Returns the oldest segments to delete: those wholly before the start of the log, and those that exceed a retention limit. None of
+ * Returns the oldest segments to delete: those wholly before the log start offset, and those that exceed a retention limit. None of
  * them reaches past the high watermark.
  */
 export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs: number): Expiry[] {
@@ -51,7 +51,7 @@ export function expiredSegments(log: RetainedLog, config: TopicLogConfig, nowMs:
 }
 
 /**
- * Bounds within which a number of seconds is taken for a timestamp in the wrong unit: the earliest time, and the largest distance
+ * Bounds for detecting timestamps given in seconds instead of milliseconds: the earliest plausible time, and the largest distance
  * ahead of the clock.
  */
 const firstPlausibleMs = Date.UTC(2001, 0, 1)
@@ -60,12 +60,12 @@ const plausibleAheadMs = 366 * 24 * 3_600_000
 /** Tells operators why segments are deleted, and how the timestamps of their records contributed to that. */
 export function explainExpiry({ reason, segments }: Expiry, config: TopicLogConfig, nowMs: number): string {
   const { retentionMs, retentionBytes } = config
-  // The limits of a topic with remote storage are for its local segments.
+  // With tiered storage, these are the local retention limits.
   const local = isRemote(config) ? 'local.' : ''
   const what = segments.length === 1 ? 'a segment' : `${segments.length} segments`
   const offsets = `offsets ${segments[0]!.baseOffset} to ${segments.at(-1)!.nextOffset - 1}`
   const subject = `Deleting ${what} with ${offsets}`
-  if (reason === 'start') return `${subject}, which are before the start of the log`
+  if (reason === 'start') return `${subject}, which are before the log start offset`
   if (reason === 'retention.bytes')
     return `${subject}, because the log is larger than ${local}retention.bytes=${retentionBytes}`
   const newest = segments.reduce((a, b) => (b.newestMs > a.newestMs ? b : a))
@@ -83,5 +83,5 @@ export function explainExpiry({ reason, segments }: Expiry, config: TopicLogConf
 
 function timeOf(ms: number): string {
   const time = new Date(ms)
-  return Number.isNaN(time.getTime()) ? 'no valid time' : time.toISOString()
+  return Number.isNaN(time.getTime()) ? 'not a valid time' : time.toISOString()
 }

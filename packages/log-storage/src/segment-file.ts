@@ -9,8 +9,8 @@ export interface SegmentFileOptions {
 }
 
 /**
- * The file with a segment's batches. It is opened when somebody needs it, and closed while nobody does and too many files are open.
- * Readers hold it while they read, and it is closed for good after the last one.
+ * The file with a segment's batches. It is opened on demand, and closed while idle if too many files are open. Readers hold a
+ * reference while they read, and it is closed for good after the last one.
  */
 export class SegmentFile {
   /** Changes when the file is renamed. */
@@ -38,7 +38,7 @@ export class SegmentFile {
     this.#isCreated = !isNew
   }
 
-  /** The open file. Only for those who hold it. */
+  /** The open file. Only for callers that hold a reference. */
   get held(): DiskFile {
     return this.#file!
   }
@@ -102,7 +102,7 @@ export class SegmentFile {
     })
   }
 
-  /** Removes what was allocated in advance. */
+  /** Truncates the preallocated space. */
   async trim(sizeBytes: number): Promise<void> {
     if (this.#hasSpareBytes) await this.use(file => file.truncate(sizeBytes))
     this.#hasSpareBytes = false
@@ -137,7 +137,7 @@ export class SegmentFile {
     return file
   }
 
-  /** Closes the file until it is needed again. Syncs before that, because a new descriptor may not report that a write failed. */
+  /** Closes the file until it is needed again. Syncs first, because a new descriptor may not report that a write failed. */
   rest(): Promise<void> {
     const file = this.#file
     this.#file = null

@@ -8,7 +8,7 @@ export interface TimestampedOffset {
   timestampMs: number
 }
 
-/** Describes a segment, so that its files need not be read. It changes with every batch until the log rolls. */
+/** A segment's metadata, kept in memory so that its files need not be read. It changes with every batch until the log rolls. */
 export class SegmentInfo {
   readonly baseOffset: number
   /** Time at which the segment was created. For one found on the disk, the time of the last write to its file. */
@@ -28,11 +28,11 @@ export class SegmentInfo {
   indexEntries = 0
   unindexedBytes = 0
   /**
-   * The first time at which compaction can remove a tombstone or a marker from it; infinity if there is none. Null for a segment
-   * that was found on the disk, until the log cleaner has read it.
+   * The earliest delete horizon: when compaction can remove a tombstone or a marker from it; infinity if there is none. Null for a
+   * segment that was found on the disk, until the log cleaner has read it.
    */
   deleteHorizonMs: number | null = Number.POSITIVE_INFINITY
-  /** Whether its files are complete and synced, so that a start after a crash can trust them. */
+  /** Whether its files are complete and synced, so that crash recovery can trust them. */
   isSettled = false
 
   constructor(baseOffset: number, createdMs: number) {
@@ -42,7 +42,7 @@ export class SegmentInfo {
     this.changedMs = createdMs
   }
 
-  /** Updates the description after a batch was appended. */
+  /** Updates the metadata after a batch was appended. */
   note(batch: AppendedBatch): void {
     const { maxTimestampMs, lastOffset, sizeBytes } = batch
     if (this.firstTimestampMs === -1) this.firstTimestampMs = maxTimestampMs
@@ -66,9 +66,7 @@ export class SegmentInfo {
   }
 }
 
-/**
- * Returns the part of `point` that a start after a crash may trust. It ends before the first closed segment with incomplete files.
- */
+/** Returns the part of `point` that crash recovery may trust. It ends before the first closed segment with incomplete files. */
 export function trustedUpTo(segments: readonly SegmentInfo[], point: number): number {
   let trusted = point
   for (let i = segments.length - 2; i >= 0; i--) {

@@ -1,8 +1,8 @@
-/** Settings of a log; each topic can have its own. */
+/** The configuration of a log; each topic can override it. */
 export interface TopicLogConfig {
   segmentBytes: number
   segmentMs: number
-  /** Largest random time by which segments roll earlier, so that a broker's logs do not roll together. */
+  /** Maximum random jitter by which segments roll earlier, so that a broker's logs do not all roll at once. */
   segmentJitterMs: number
   indexIntervalBytes: number
   indexSizeBytes: number
@@ -16,21 +16,23 @@ export interface TopicLogConfig {
   flushMs: number
   /** How long the files of removed segments stay under another name, for tools that still use them. */
   fileDeleteDelayMs: number
-  /** Gives a new segment's file its full size at once. */
+  /** Whether a new segment's file is preallocated at its full size. */
   isPreallocated: boolean
-  /** Largest difference between the timestamps of producers and the broker's clock. */
+  /** Maximum difference between producer timestamps and the broker's clock. */
   timestampBeforeMaxMs: number
   timestampAfterMaxMs: number
   /** Index into `compressionTypes`; null keeps the compression of the producer. */
   compression: number | null
   compressionLevel: number | undefined
-  /** Share of dirty bytes from which a log is compacted. */
+  /** Minimum dirty ratio at which a log is compacted. */
   minCleanableDirtyRatio: number
   minCompactionLagMs: number
   maxCompactionLagMs: number
   /** How long compaction keeps tombstones, for consumers that read the log from its start. */
   deleteRetentionMs: number
-  /** How long segments stay on the disk that are also in remote storage. Null or missing: the topic has no remote storage. */
+  /**
+   * Retention on local disk for segments that are also in remote storage. Null or missing: the topic does not use tiered storage.
+   */
   localRetention?: LocalRetention | null
 }
 

@@ -1,6 +1,6 @@
 import { Fifo } from '@vivarium/platform'
 
-/** Runs a limited number of tasks at the same time. The others wait in order. */
+/** A FIFO semaphore: runs a limited number of tasks concurrently, and queues the others. */
 export class Turns {
   #free: number
   readonly #waiting = new Fifo<() => void>()

@@ -1,4 +1,4 @@
-/** Runs tasks one after another, in order. After a failure, it runs no more. */
+/** Runs tasks sequentially, in order. After a failure, it runs no more. */
 export class WorkQueue {
   readonly #onFailure: (error: Error) => void
   #last: Promise<unknown> = Promise.resolve()
@@ -24,7 +24,7 @@ export class WorkQueue {
     return result
   }
 
-  /** Adds a task for which nobody waits. Only `onFailure` gets its error. */
+  /** Adds a task that nobody awaits. Only `onFailure` gets its error. */
   add(task: () => Promise<unknown>): void {
     this.run(task).catch(() => {})
   }

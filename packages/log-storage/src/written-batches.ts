@@ -5,13 +5,13 @@ import type { LogSlice } from './readable-log.ts'
 import type { SegmentFile } from './segment-file.ts'
 import type { SegmentInfo } from './segment-info.ts'
 
-/** Number of positions at which reads ended that are remembered, because most readers continue there. */
+/** How many end positions of recent reads are cached, because most readers continue there. */
 const rememberedPlaces = 32
 const baseOffsetBytes = 8
 /** Headers are read in chunks of this size, which often hold several small batches. */
 const headersChunkBytes = 4096
 
-/** Finds batches in a segment's file. Readers see those that the operating system has. */
+/** Finds batches in a segment's file. Readers see only those that have been written to the operating system. */
 export class WrittenBatches {
   readonly #file: SegmentFile
   readonly #offsets: IndexFile
@@ -47,8 +47,8 @@ export class WrittenBatches {
   }
 
   /**
-   * Returns the place of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes` (KIP-74),
-   * but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
+   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes`
+   * (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
    */
   async slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     await this.#file.hold()

@@ -312,7 +312,7 @@ test('a log is compacted only if its disk has room for the result', async () => 
   assert.equal(messages.length, 3, 'once a minute')
   assert.match(
     messages[0]!,
-    /^t-0 is not compacted, because that takes up to 800 bytes .* room for 100\. Free some/,
+    /^t-0 is not being compacted, because that needs up to 800 bytes .* has 100 free\. Free some/,
   )
   usableBytes = 1e6
   await directory.world.pass(130_000)

@@ -8,7 +8,7 @@ import { RecordCursor } from './record-cursor.ts'
 export interface BatchFate {
   /** Whether all its records are removed, because the transaction was aborted or the marker is no longer needed. */
   isDropped: boolean
-  /** Whether its header stays even without records, because it has the last sequence of an active producer. */
+  /** Whether its header stays even without records, because it has the last sequence number of an active producer. */
   keepsHeader: boolean
   /** A marker whose transaction has no data left. It gets a delete horizon, and is removed after that time. */
   isIdleMarker: boolean
@@ -67,7 +67,7 @@ export function recordsOf(batch: BatchCursor): RecordCursor {
 }
 
 interface Kept {
-  /** Ranges of bytes. Neighbouring records share one. */
+  /** Byte ranges. Adjacent records share one. */
   pieces: { start: number; end: number }[]
   count: number
   hasTombstone: boolean
@@ -82,7 +82,7 @@ function staysAlive(
 ): boolean {
   const offset = baseOffset + record.offsetDelta
   if (offset > newest.latestOffset) return true
-  // Compacted topics refuse records without a key. This one was written before the topic was compacted.
+  // Compacted topics reject records without a key. This one was written before the topic was compacted.
   if (record.keyStart === -1) return false
   if (newest.get(record.bytes, record.keyStart, record.keyEnd) > offset) return false
   return record.hasValue || keepsTombstones

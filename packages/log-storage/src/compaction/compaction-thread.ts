@@ -2,7 +2,7 @@ import { type MessagePort, Worker } from 'node:worker_threads'
 import { background, type Clock, type Disk } from '@vivarium/platform'
 import { type Compact, type CompactedGroup, type CompactionJob, compactInline } from './compaction.ts'
 
-/** An idle thread ends after this time, to free its memory. */
+/** An idle thread exits after this time, to free its memory. */
 const idleMs = 30_000
 
 type FromThread =
@@ -10,7 +10,7 @@ type FromThread =
   | { kind: 'done'; cleanedTo: number }
   | { kind: 'failed'; message: string }
 
-/** Runs compactions in threads of their own. `program` is a file that calls `serveCompactions` when it runs in a thread. */
+/** Runs compactions in worker threads. `program` is a file that calls `serveCompactions` when it runs in a thread. */
 export function compactInThreads(program: URL): Compact {
   const idle: { thread: Worker; timer: NodeJS.Timeout }[] = []
   return async (job, replace, signal) => {
@@ -48,7 +48,7 @@ function converse(
     else if (message.kind === 'done') resolve(message.cleanedTo)
     else reject(new Error(message.message))
   }
-  const onExit = () => reject(new Error('the compaction thread ended'))
+  const onExit = () => reject(new Error('the compaction thread exited'))
   signal.addEventListener('abort', onAbort)
   thread.on('message', onMessage).on('error', reject).on('exit', onExit)
   thread.ref()
@@ -59,7 +59,7 @@ function converse(
   })
 }
 
-/** Runs in the thread: does the jobs that arrive on `port`, one at a time. */
+/** Runs in the thread: runs the jobs that arrive on `port`, one at a time. */
 export function serveCompactions(port: MessagePort, disk: Disk, clock: Clock): void {
   const compact = compactInline(disk, clock)
   const neverAborted = new AbortController().signal

@@ -16,7 +16,7 @@ import { Throttle } from './throttle.ts'
 
 /** The memory and bandwidth that one job may use. */
 export interface CompactionBudget {
-  /** Memory for keys, and the share of it that may be filled before the job stops reading further keys. */
+  /** Memory for the offset map, and its maximum load factor, at which the job stops reading keys. */
   mapBytes: number
   mapLoadFactor: number
   bufferBytes: number
@@ -54,12 +54,12 @@ export interface CompactedGroup {
   baseOffsets: readonly number[]
   /** Whether it is a single segment from which nothing was removed. Then there are no new files. */
   isUnchanged?: boolean
-  /** The first time at which another compaction can remove a tombstone or a marker from it; infinity if there is none. */
+  /** The earliest delete horizon: when another compaction can remove a tombstone or a marker from it; infinity if there is none. */
   deleteHorizonMs?: number
 }
 
 /**
- * Does a job and returns the offset up to which the log is clean. Calls `replace` for each group, which resolves when its new
+ * Runs a job and returns the offset up to which the log is clean. Calls `replace` for each group, which resolves when its new
  * segment has replaced the old ones. Rejects soon after `signal` is aborted. May do the work in another thread.
  */
 export type Compact = (
@@ -156,7 +156,7 @@ class Compaction {
 
   // ---- writing segments --------------------------------------------------------------------------------------------------
 
-  /** Groups neighbouring segments that fit into one. */
+  /** Groups adjacent segments that fit into one. */
   #groups(end: number): CompactionJob['segments'][number][][] {
     const { segments, segmentBytes, indexSizeBytes } = this.#job
     const groups: CompactionJob['segments'][number][][] = []
@@ -278,7 +278,7 @@ class Compaction {
     return { isDropped, keepsHeader: this.#isLastOfProducer(batch), isIdleMarker: !hasData }
   }
 
-  /** Whether only this batch tells where its producer stopped: by its last sequence, or by the epoch of its last marker. */
+  /** Whether only this batch preserves its producer's state: its last sequence number, or the epoch of its last marker. */
   #isLastOfProducer(batch: BatchCursor): boolean {
     if (batch.producerId < 0) return false
     const producer = this.#producers.get(batch.producerId)
@@ -312,8 +312,8 @@ class Compaction {
           await this.#throttle.take(bytes + (await afterChunk()))
         },
       })
-      // Do not lose the records after a damaged batch.
-      if (end < sizeBytes && !isStopped) throw new Error(`${path} is damaged at position ${end}`)
+      // Do not lose the records after a corrupt batch.
+      if (end < sizeBytes && !isStopped) throw new Error(`${path} is corrupt at position ${end}`)
     } finally {
       await file.close()
     }

@@ -8,8 +8,9 @@ const slotBytes = 4 * slotWords
 const maxRelativeOffset = 2 ** 31 - 1
 
 /**
- * The newest offset of each key, in limited memory: a hash table with linear probing. It stores hashes instead of keys. After a
- * collision, compaction would delete the record of another key, so each map hashes with a secret of its own that producers cannot know.
+ * The cleaner's offset map: the latest offset of each key, in bounded memory: a hash table with linear probing. It stores hashes
+ * instead of keys. After a collision, compaction would delete the record of another key, so each map hashes with its own random
+ * key, which producers cannot know.
  */
 export class KeyMap {
   readonly #hash = new SipHash(getRandomValues(new Int32Array(4)))
@@ -17,7 +18,7 @@ export class KeyMap {
   readonly #slotCount: number
   readonly #maxSize: number
   #size = 0
-  /** Offsets are stored as distances from this one, which is before all of them. So 0 marks an empty slot. */
+  /** Offsets are stored as deltas from this one, which is before all of them. So 0 marks an empty slot. */
   #baseOffset = 0
   /** All keys up to this offset are in the map; −1 while it is empty. */
   latestOffset = -1

@@ -6,9 +6,9 @@ import type { Compact } from './compaction.ts'
 export interface CleanerSettings {
   /** `log.cleaner.enable` */
   readonly isEnabled: boolean
-  /** `log.cleaner.threads`: number of logs that are compacted at the same time. */
+  /** `log.cleaner.threads`: number of logs that are compacted concurrently. */
   readonly threads: number
-  /** `log.cleaner.backoff.ms`: pause after a check that found nothing to compact. */
+  /** `log.cleaner.backoff.ms`: sleep after a check that found nothing to compact. */
   readonly backoffMs: number
   /** `log.cleaner.dedupe.buffer.size`, for all threads together */
   readonly mapBytes: number
@@ -20,9 +20,9 @@ export interface CleanerSettings {
   readonly bytesPerSecond: number
 }
 
-/** Pause before checking again whether the disk has room for a compaction. */
+/** Interval between checks of whether the disk has room for a compaction. */
 const roomCheckMs = 60_000
-/** After a start, each check reads about this many bytes to find delete horizons. */
+/** After startup, each check reads about this many bytes to find delete horizons. */
 const horizonSearchBytes = 256 * 1024 * 1024
 
 /** Compacts the logs of compacted topics, the dirtiest first. */
@@ -34,7 +34,7 @@ export class LogCleaner {
   readonly #logs: () => Iterable<PartitionLog>
   readonly #compact: Compact
   readonly #busy = new Set<PartitionLog>()
-  /** Logs that wait for room on their disk, with the time of the next check. */
+  /** Logs that wait for disk space, with the time of the next check. */
   readonly #postponed = new Map<PartitionLog, number>()
   readonly #timers = new Set<Timer>()
   readonly #running = new Set<Promise<void>>()
@@ -151,7 +151,7 @@ export class LogCleaner {
     if (usableBytes > neededBytes) return true
     this.#postponed.set(log, this.#clock.monotonicMs() + roomCheckMs)
     this.#log.warn(
-      `${log.name} is not compacted, because that takes up to ${neededBytes} bytes and its disk has room for ${usableBytes}. Free some space`,
+      `${log.name} is not being compacted, because that needs up to ${neededBytes} bytes and its disk has ${usableBytes} free. Free some space`,
     )
     return false
   }
@@ -159,7 +159,10 @@ export class LogCleaner {
   #giveUp(log: PartitionLog, error: Error): void {
     if (this.#stop.signal.aborted || !log.isOpen) return
     log.isUncleanable = true
-    this.#log.warn(`${log.name} could not be compacted and is left as it is until the next start`, error)
+    this.#log.warn(
+      `${log.name} could not be compacted and is marked uncleanable until the next restart`,
+      error,
+    )
   }
 
   /** Resolves when no compaction is running any more. */

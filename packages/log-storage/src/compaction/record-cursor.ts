@@ -1,6 +1,6 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 
-/** Moves along the decompressed records of a batch without decoding them. The fields describe the current record. */
+/** Iterates over the decompressed records of a batch without decoding them. The fields describe the current record. */
 export class RecordCursor {
   readonly bytes: Buffer
   /** Start of the record, including its length, and its end. */
@@ -57,6 +57,6 @@ export class RecordCursor {
       if (byte < 0x80) return (first & 1) === 0 ? value / 2 : -(value + 1) / 2
       factor *= 128
     }
-    throw new MalformedBytesError(`a number in the record at ${this.start} does not end`)
+    throw new MalformedBytesError(`a varint in the record at ${this.start} is not terminated`)
   }
 }

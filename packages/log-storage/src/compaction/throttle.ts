@@ -1,6 +1,6 @@
 import { type Clock, sleep } from '@vivarium/platform'
 
-/** Limits the bandwidth that a task uses on a disk. */
+/** Limits a task's disk bandwidth. */
 export class Throttle {
   readonly #clock: Clock
   readonly #bytesPerSecond: () => number

@@ -2,7 +2,7 @@ import type { Findings } from './inspection.ts'
 
 /** Appends batches in the order in which they arrived, although other threads decompress the records of some first. */
 export class InspectionQueue {
-  /** Resolves when all batches received so far are appended or refused. */
+  /** Resolves when all batches received so far are appended or rejected. */
   #last: Promise<void> = Promise.resolve()
   #waiting = 0
 
@@ -15,7 +15,7 @@ export class InspectionQueue {
     this.#waiting++
     const before = this.#last
     this.#last = (async () => {
-      // A thread that has ended does not answer.
+      // A thread that has exited never responds.
       const findings = found === null ? null : await found.catch(() => null)
       await before
       this.#waiting--

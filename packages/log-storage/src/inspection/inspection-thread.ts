@@ -1,7 +1,7 @@
 import { type MessagePort, Worker } from 'node:worker_threads'
 import { type Findings, free, type Inspect, inspectRecords, type RecordRules } from './inspection.ts'
 
-/** An idle thread ends after this time, to free its memory. */
+/** An idle thread exits after this time, to free its memory. */
 const idleMs = 30_000
 /** A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than it saves. */
 const busyBytes = 1024 * 1024
@@ -44,9 +44,9 @@ class InspectionThread {
   readonly #thread: Worker
   hasStarted = false
   hasEnded = false
-  /** Pending questions, oldest first. Answers arrive in the same order. */
+  /** Pending requests, oldest first. Responses arrive in the same order. */
   #asked: Asked[] = []
-  /** Batches of this turn of the event loop. They are sent in one message, because each message has a cost. */
+  /** Batches of this event-loop tick. They are sent in one message, because each message has a cost. */
   #questions: Question[] = []
   readonly #idle: NodeJS.Timeout
 
@@ -65,7 +65,7 @@ class InspectionThread {
       if (this.#asked.length === 0) this.#thread.unref()
     })
     this.#thread.on('error', (error: Error) => this.#end(error))
-    this.#thread.on('exit', () => this.#end(new Error('the inspection thread ended')))
+    this.#thread.on('exit', () => this.#end(new Error('the inspection thread exited')))
   }
 
   ask(batch: Buffer, rules: RecordRules): Promise<Findings> {
@@ -95,9 +95,9 @@ class InspectionThread {
   }
 }
 
-/** Runs in the thread, and answers the questions. */
+/** Runs in the thread, and serves the requests. */
 export function serveInspections(port: MessagePort): void {
-  // Node frees the results of native codecs only between two turns of the event loop, and delivers up to a thousand messages in one.
+  // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand messages in one.
   port.on('message', (questions: readonly Question[]) =>
     setImmediate(() => port.postMessage(questions.map(answerTo))),
   )

@@ -3,19 +3,21 @@ import { crc32c } from '@vivarium/bytes/crc32c'
 import type { FileAccess } from '@vivarium/platform'
 import { checkedPieces, MissingObjectError, type ObjectContent, type ObjectStore } from './object-store.ts'
 
-/** Ending of an object's file while it is being written. */
+/** Suffix of an object's file while it is being written. */
 const incomplete = '.incomplete'
 /** A large file is synced in steps, so that no single call takes long enough to time out. */
 const syncEveryBytes = 32 * 1024 * 1024
 const readBackBytes = 1024 * 1024
 
-/** Keeps objects as files in a folder, which all brokers must reach, for example over NFS. Empty folders stay. */
+/** Stores objects as files in a directory that all brokers share, for example over NFS. Empty directories are not removed. */
 export class DirectoryStore implements ObjectStore {
   readonly address: string
   readonly #disk: FileAccess
   readonly #mustExist: boolean
 
-  /** With `mustExist`, every operation fails while the folder is missing, because it may be on a file system that is not mounted. */
+  /**
+   * With `mustExist`, every operation fails while the directory is missing, because it may be on a file system that is not mounted.
+   */
   constructor(disk: FileAccess, path: string, { mustExist = false }: { mustExist?: boolean } = {}) {
     this.#disk = disk
     this.address = path
@@ -29,7 +31,7 @@ export class DirectoryStore implements ObjectStore {
   async #checkRoot(): Promise<void> {
     if (this.#mustExist && (await this.#disk.stat(this.address))?.isDirectory !== true)
       throw new Error(
-        `the folder ${this.address} does not exist. Fix: mount the file system that the brokers share, or create the folder on it`,
+        `the directory ${this.address} does not exist. Fix: mount the file system that the brokers share, or create the directory on it`,
       )
   }
 
@@ -41,7 +43,7 @@ export class DirectoryStore implements ObjectStore {
     if ((await this.#checksumOf(`${path}${incomplete}`)) !== checksum)
       throw new Error(`${path}${incomplete} is corrupt: it does not hold what was written`)
     await this.#disk.rename(`${path}${incomplete}`, path)
-    // The folders on the way may be new, too.
+    // The parent directories may be new, too.
     for (let entry = name; entry !== dirname(entry); entry = dirname(entry))
       await this.#disk.syncDirectory(this.#pathOf(dirname(entry)))
   }

@@ -18,7 +18,7 @@ const pieceBytes = 1024 * 1024
 export interface LocalSegment extends SegmentContent {
   /** The leader epochs of its records, and where each begins. */
   readonly epochs: readonly EpochStart[]
-  /** Ends the use of the files, also in the middle of a copy, which then fails. Until then, the log cannot be closed or deleted. */
+  /** Releases the files, even in the middle of a copy, which then fails. Until then, the log cannot be closed or deleted. */
   release(): void
 }
 
@@ -66,7 +66,7 @@ export async function openSegment(
   }
 }
 
-/** Releases a slice at any time, but never while it is being read. */
+/** Lets a slice be released at any time, but defers the release while it is being read. */
 class HeldSlice {
   readonly #slice: LogSlice
   #isReading = false
@@ -110,7 +110,7 @@ async function readIfPresent(disk: Disk, path: string): Promise<Buffer | null> {
   }
 }
 
-/** Computes the state of producers from the local batches. Needed for logs of brokers that removed the snapshot. */
+/** Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the snapshot. */
 async function producersAt(log: PartitionLog, offset: number): Promise<Buffer> {
   const producers = new ProducerState()
   for (let at = log.localLogStartOffset; at < offset; ) {

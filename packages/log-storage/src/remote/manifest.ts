@@ -17,7 +17,7 @@ export type IndexLocations = Readonly<Record<IndexName, IndexLocation | null>>
 
 /**
  * Describes a segment's objects, in the format of Aiven's plugin for Apache's brokers (SegmentManifestV1). The plugin can divide a
- * segment into chunks that it compresses or encrypts. Without either, chunks are only how much it reads at a time.
+ * segment into chunks that it compresses or encrypts. Without either, chunks only set its read size.
  */
 export function writeManifest(
   segment: RemoteSegment,
@@ -74,7 +74,7 @@ function parse(text: string, where: string): StoredManifest {
   )
   if (transformed)
     throw new MalformedBytesError(
-      `${where} describes a segment with ${transformed}, which only Aiven's plugin can read. Set rsm.config.${transformed}.enabled=false on Apache's brokers; segments that exist must expire first`,
+      `${where} describes a segment with ${transformed}, which only Aiven's plugin can read. Set rsm.config.${transformed}.enabled=false on Apache's brokers; existing segments must expire first`,
     )
   return manifest
 }
@@ -87,7 +87,7 @@ export function readManifest(text: string, where: string): IndexLocations {
   ) as unknown as IndexLocations
 }
 
-/** Returns the segment that a manifest describes. Throws a MalformedBytesError if it is damaged, or belongs to another segment. */
+/** Returns the segment that a manifest describes. Throws a MalformedBytesError if it is corrupt, or belongs to another segment. */
 export function describedSegment(text: string, name: SegmentName, where: string): RemoteSegment {
   const { chunkIndex, remoteLogSegmentMetadata: metadata } = parse(text, where)
   const integer = (value: unknown, what: string, min: number, max = Number.MAX_SAFE_INTEGER): number => {

@@ -5,7 +5,7 @@ import { backoff, type Clock, sleep } from '@vivarium/platform'
 export interface ObjectContent {
   readonly sizeBytes: number
   pieces(): AsyncIterable<Buffer>
-  /** Computes the checksum in a cheaper way than `pieces` would, for example without a throttle. */
+  /** Computes the checksum more cheaply than reading `pieces` would, for example without a throttle. */
   md5?(): Promise<Buffer>
 }
 
@@ -16,13 +16,13 @@ export interface ObjectContent {
 export interface ObjectStore {
   /** Address for messages, such as `s3://records`. */
   readonly address: string
-  /** Resolves when the object is durable and verified. After a failure, there is no object of that name, or the whole one. */
+  /** Resolves when the object is durable and verified. After a failure, the object is either absent or complete. */
   put(name: string, content: ObjectContent): Promise<void>
   /** Reads up to `length` bytes at `position`. Rejects with a MissingObjectError if there are none. */
   get(name: string, position: number, length: number): Promise<Buffer>
   /** Removes those objects that exist. */
   remove(names: readonly string[]): Promise<void>
-  /** Returns the names that begin with `prefix`, also those of incomplete objects that a crash has left. */
+  /** Returns the names that begin with `prefix`, including those of incomplete objects that a crash has left. */
   list(prefix: string): Promise<string[]>
 }
 
@@ -80,7 +80,7 @@ export function paced(
   }
 }
 
-/** Puts `prefix` before the name of each object. */
+/** Prepends `prefix` to the name of each object. */
 export function withPrefix(store: ObjectStore, prefix: string): ObjectStore {
   if (prefix === '') return store
   const full = (name: string) => `${prefix}${name}`
@@ -121,7 +121,10 @@ const putBackoff = { initialMs: 300, maxMs: 5_000 }
 /** Time after which a failure is reported rather than retried. */
 const maxRetryingMs = 10_000
 
-/** Retries a failed `put`. Most errors of services pass within seconds, and without the object, its whole segment is uploaded again. */
+/**
+ * Retries a failed `put`. Most service errors clear within seconds, and without the object its whole segment would be uploaded
+ * again.
+ */
 export function persistent(store: ObjectStore, clock: Clock): ObjectStore {
   const put = async (name: string, content: ObjectContent) => {
     let isReadable = true

@@ -1,7 +1,7 @@
 import type { BatchRange } from './batch-range.ts'
 import type { RemoteSegment } from './remote-segment.ts'
 
-/** A range that nobody has asked for in this time has lost its consumer. */
+/** A range that has not been read for this long is considered abandoned. */
 const idleMs = 30_000
 /** Smaller requests cost more than the memory that they save. */
 const minRequestBytes = 64 * 1024
@@ -54,7 +54,7 @@ export class RangeCache {
     this.#ranges.add(cached)
   }
 
-  /** Notes that a consumer has reached `offset`, and is done with the range that ends there. */
+  /** Records that a consumer has reached `offset`, and is done with the range that ends there. */
   consumedUpTo({ topicId, partition }: RemoteSegment, offset: number): void {
     for (const cached of this.#ranges) {
       const { segment, range } = cached

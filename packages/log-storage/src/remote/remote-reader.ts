@@ -18,13 +18,13 @@ export interface RemoteReaderSettings {
   readonly cacheBytes: number
   /** Memory for the indexes of segments. */
   readonly indexCacheBytes: number
-  /** Requests for batches at the same time. */
+  /** Maximum number of concurrent requests for batches. */
   readonly requestsAtOnce: number
-  /** Limit of all requests together. */
+  /** Bandwidth limit for all requests together. */
   readonly bytesPerSecond: number
 }
 
-/** Numbers for metrics. */
+/** Counters for metrics. */
 export interface ReadCounts {
   requests: number
   bytes: number
@@ -32,8 +32,8 @@ export interface ReadCounts {
 }
 
 /**
- * Reads segments from remote storage. One request brings up to some megabytes, which answer many fetches, and the next range is read
- * ahead. Consumers that read the same part share it. Every batch is verified before a reader gets it.
+ * Reads segments from remote storage. One request downloads up to a few megabytes, which serve many fetches, and the next range is
+ * prefetched. Consumers that read the same part share it. Every batch is verified before a reader gets it.
  */
 export class RemoteReader {
   readonly counts: ReadCounts = { requests: 0, bytes: 0, errors: 0 }
@@ -72,7 +72,7 @@ export class RemoteReader {
     const range = await cached.loading
     const read = range.slice(offset, maxBytes, upTo)
     this.#readAhead(segment, range)
-    // The fetch that waited for the download may be over. Its consumer then asks again.
+    // The fetch that waited for the download may have timed out. Its consumer then retries.
     cached.isConsumed = range.isEmpty || (wasInMemory && read?.endOffset === range.endOffset)
     return read
   }
@@ -105,7 +105,7 @@ export class RemoteReader {
     background(settled, () => {
       this.counts.errors++
       this.#cache.delete(cached)
-      // The bytes that it has handed on may be the corrupt ones.
+      // The bytes that it has passed on may be the corrupt ones.
       if (previous !== null) this.#cache.delete(previous)
     })
     return cached
@@ -137,7 +137,7 @@ export class RemoteReader {
       const batchBytes = firstBatchBytes(known)
       if (batchBytes > leftBytes || (leftBytes > 0 && known.length >= leftBytes) || leftBytes < 0)
         throw corrupt(position)
-      // The end of a large batch comes with the length of the next one.
+      // Download the rest of a large batch together with the length of the next one.
       const length =
         Math.min(leftBytes, Math.max(requestBytes + known.length, batchBytes + batchOverheadBytes)) -
         known.length

@@ -20,17 +20,17 @@ export interface RemoteSegment {
   readonly createdMs: number
 }
 
-/** A partition with a folder in remote storage. Its topic may no longer exist. */
+/** A partition with a directory in remote storage. Its topic may no longer exist. */
 export type RemotePartition = Pick<RemoteSegment, 'topic' | 'topicId' | 'partition'>
 
-/** The part of a segment's description that the names of its objects hold. */
+/** The fields of a segment that are encoded in its object names. */
 export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>
 
-/** The beginning of a log, whose segments are in remote storage. */
+/** The prefix of a log whose segments are in remote storage. */
 export interface RemotePart {
   startOffset: number
   epochs: readonly EpochStart[]
-  /** The state of producers at its end, as a `.snapshot` file; null if it is unknown. */
+  /** The producer state at its end, as a `.snapshot` file; null if it is unknown. */
   producers: Buffer | null
 }
 
@@ -44,7 +44,7 @@ export function remotePartBefore(
   return { startOffset: logStartOffset, epochs, producers: null }
 }
 
-/** The objects of a segment: its batches, its indexes one after another, and the description of both. */
+/** The objects of a segment: its batches, its concatenated indexes, and the manifest. */
 export const objectEndings = ['log', 'indexes', 'rsm-manifest'] as const
 type ObjectEnding = (typeof objectEndings)[number]
 

@@ -5,7 +5,10 @@ export interface S3Client {
   send(command: object, options: { abortSignal: AbortSignal }): Promise<unknown>
 }
 
-/** One request, with what the SDK lacks: it neither listens for errors of a request's body, nor times out in the body of a response. */
+/**
+ * One request, with what the SDK lacks: it neither listens for errors in a request body nor times out while reading a response
+ * body.
+ */
 export class S3Request {
   /** Rejects when the request is aborted. */
   readonly aborted: Promise<never>

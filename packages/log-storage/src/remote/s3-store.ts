@@ -11,14 +11,14 @@ import { type S3Client, S3Request } from './s3-request.ts'
 
 export interface S3Settings {
   readonly bucket: string
-  /** null: where AWS tools look for it. */
+  /** null: from the standard AWS configuration. */
   readonly region: string | null
-  /** Address of a compatible service; null: AWS. */
+  /** Endpoint of an S3-compatible service; null: AWS. */
   readonly endpoint: string | null
-  /** Whether the bucket stands in the path instead of the host name. */
+  /** Path-style access: whether the bucket name goes in the path instead of the host name. */
   readonly usesPathStyle: boolean
   readonly storageClass: string | null
-  /** null: where AWS tools look for it. */
+  /** null: from the standard AWS configuration. */
   readonly accessKey: { readonly id: string; readonly secret: string } | null
   /** Time without progress after which a request fails; default 30 seconds. */
   readonly timeoutMs?: number
@@ -33,7 +33,7 @@ interface Sdk {
   readonly ListObjectsV2Command: new (input: object) => object
 }
 
-/** A part of a bucket's list. */
+/** One page of a bucket listing. */
 interface Page {
   readonly Contents?: readonly { Key: string }[]
   readonly NextContinuationToken?: string
@@ -45,7 +45,7 @@ const defaultTimeoutMs = 30_000
 const silent = () => {}
 const missing = new Set(['NoSuchKey', 'NotFound', 'InvalidRange'])
 
-/** Keeps objects in a bucket of S3, or of a compatible service. */
+/** Stores objects in a bucket of S3 or an S3-compatible service. */
 export class S3Store implements ObjectStore {
   readonly address: string
   readonly #sdk: Sdk
@@ -87,7 +87,7 @@ export class S3Store implements ObjectStore {
     return new S3Store(sdk, settings)
   }
 
-  /** Rejects with an error that names the bucket, and says what the service answered. */
+  /** Rejects with an error that names the bucket, and includes the service's response. */
   async #request<Result>(run: (request: S3Request) => Promise<Result>): Promise<Result> {
     const request = new S3Request(this.#client, this.#settings.timeoutMs ?? defaultTimeoutMs)
     try {
@@ -97,7 +97,7 @@ export class S3Store implements ObjectStore {
       request.abort(error as Error)
       const { name, message, $metadata } = error as Error & { $metadata?: { httpStatusCode?: number } }
       const status = $metadata?.httpStatusCode
-      const answer = status === undefined ? message : `the service answers ${status} ${name}: ${message}`
+      const answer = status === undefined ? message : `the service returned ${status} ${name}: ${message}`
       throw new Error(`${this.address}: ${answer}`, { cause: error })
     } finally {
       request.end()
@@ -109,7 +109,7 @@ export class S3Store implements ObjectStore {
     const input = {
       Bucket: bucket,
       Key: name,
-      // The service refuses an object that ends early, or is corrupted in transit.
+      // The service rejects an object that ends early, or is corrupted in transit.
       ContentLength: content.sizeBytes,
       ContentMD5: (await md5Of(content)).toString('base64'),
       ...(storageClass !== null && { StorageClass: storageClass }),

@@ -12,7 +12,7 @@ export const abortedEntryBytes = 34
 export class SegmentIndexes {
   readonly parts: Readonly<Record<IndexName, Buffer>>
   readonly #baseOffset: number
-  /** Null until somebody asks. */
+  /** Computed lazily. */
   #openTransactions: readonly ActiveProducer[] | null = null
 
   constructor(baseOffset: number, parts: Readonly<Record<IndexName, Buffer>>) {
@@ -64,7 +64,7 @@ export class SegmentIndexes {
     return this.#openTransactions
   }
 
-  /** The state of all producers at the end of the segment, as a `.snapshot` file. */
+  /** The producer state at the end of the segment, as a `.snapshot` file. */
   get producers(): Buffer {
     return this.parts.producerSnapshot
   }
@@ -81,7 +81,7 @@ export class SegmentIndexes {
       Number(count) !== epochs.length ||
       epochs.some(one => Number.isNaN(one.startOffset))
     )
-      throw new MalformedBytesError('the list of leader epochs of a remote segment is damaged')
+      throw new MalformedBytesError('the leader epoch index of a remote segment is corrupt')
     return epochs
   }
 }

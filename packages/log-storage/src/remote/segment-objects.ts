@@ -19,7 +19,7 @@ import {
 } from './remote-segment.ts'
 import { SegmentIndexes } from './segment-indexes.ts'
 
-/** Size up to which a manifest is read. They have less than 2 KB, but for very many leader epochs. */
+/** Maximum size of a manifest. They are under 2 KB unless there are very many leader epochs. */
 const maxManifestBytes = 1024 * 1024
 /** All indexes of a segment together cannot be larger: `segment.index.bytes` limits each. */
 const maxIndexBytes = 512 * 1024 * 1024
@@ -86,7 +86,7 @@ async function downloadManifest(store: ObjectStore, segment: SegmentName) {
   return { manifest, where, locations, indexBytes }
 }
 
-/** Rejects with a MalformedBytesError if the manifest or the indexes are damaged. */
+/** Rejects with a MalformedBytesError if the manifest or the indexes are corrupt. */
 export async function readIndexes(store: ObjectStore, segment: SegmentName): Promise<SegmentIndexes> {
   const { manifest, where, locations, indexBytes } = await downloadManifest(store, segment)
   const object = objectName(segment, 'indexes')
@@ -102,7 +102,7 @@ export async function readIndexes(store: ObjectStore, segment: SegmentName): Pro
   return new SegmentIndexes(segment.startOffset, Object.fromEntries(parts))
 }
 
-/** Describes a segment from its manifest. Rejects with a MalformedBytesError if that is damaged. */
+/** Describes a segment from its manifest. Rejects with a MalformedBytesError if that is corrupt. */
 export async function readSegment(store: ObjectStore, name: SegmentName): Promise<RemoteSegment> {
   const { manifest, where, indexBytes } = await downloadManifest(store, name)
   // The request begins in the last index, because there may be nothing after it.
@@ -130,7 +130,7 @@ export async function hasSegment(store: ObjectStore, segment: SegmentName): Prom
   }
 }
 
-/** Removes what there is of these segments. */
+/** Removes whatever exists of these segments. */
 export function removeSegments(store: ObjectStore, segments: readonly RemoteSegment[]): Promise<void> {
   return store.remove(segments.flatMap(segment => objectEndings.map(ending => objectName(segment, ending))))
 }

@@ -1,6 +1,6 @@
 import { BatchCursor, batchOverheadBytes, CorruptBatchError } from '@vivarium/kafka-protocol'
 
-/** Size of the batch at the start of `bytes`, which may be incomplete; 0 if not even its length is there. */
+/** Size of the batch at the start of `bytes`, which may be incomplete; 0 if not even its length field is present. */
 export function firstBatchBytes(bytes: Buffer): number {
   return bytes.length < batchOverheadBytes ? 0 : batchOverheadBytes + bytes.readInt32BE(8)
 }
@@ -27,5 +27,5 @@ export async function* verifiedBatches(pieces: AsyncIterable<Buffer>, where: str
     position += end
     if (end > 0) yield bytes.subarray(0, end)
   }
-  if (pendingBytes > 0) throw new CorruptBatchError(`${where} has no whole batch at position ${position}`)
+  if (pendingBytes > 0) throw new CorruptBatchError(`${where} has no complete batch at position ${position}`)
 }
