@@ -1,11 +1,11 @@
 import type { ZooKeeper } from './zookeeper.ts'
 
-/** Time that aborted work gets to clean up on a server which seems connected. */
+/** Time that aborted work gets to clean up while the client appears to be connected. */
 const cleanUpMs = 1_000
 
 /**
- * Waits for work that ends by itself when `signal` aborts, but only once a server answers. Rejects with the signal's reason if none
- * does. The work then finishes in the background, and `discard` gets its result.
+ * Waits for work that stops by itself when `signal` aborts, but needs a server's reply to do so. Rejects with the signal's reason
+ * if no server replies. The work then finishes in the background, and `discard` gets its result.
  */
 export function abortable<T>(
   zk: ZooKeeper,
@@ -47,8 +47,8 @@ export function whileConnected(zk: ZooKeeper, work: Promise<void>): Promise<void
   })
 }
 
-/** Nobody waits for the work any more. The end of a session removes its ephemeral znodes anyway. */
+/** Nobody awaits the work any more. The end of a session removes its ephemeral znodes anyway. */
 function warnOf(zk: ZooKeeper, error: Error): void {
   if (zk.state === 'connected')
-    process.emitWarning(`cleaning up in the background has failed: ${error.message}`, 'ZooKeeperWarning')
+    process.emitWarning(`background cleanup failed: ${error.message}`, 'ZooKeeperWarning')
 }

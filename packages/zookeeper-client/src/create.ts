@@ -21,7 +21,7 @@ type Mode = 'persistent' | 'ephemeral' | 'persistent-sequential' | 'ephemeral-se
 export interface CreateOptions {
   /** Default: persistent. */
   mode?: Mode | undefined
-  /** Permissions. Default: all for everyone. */
+  /** The ACL. Default: all permissions for everyone. */
   acl?: readonly Acl[] | undefined
   /** Deletes a persistent znode if it has no children and has not changed for this long. */
   ttlMs?: number | undefined

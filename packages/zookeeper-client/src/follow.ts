@@ -4,7 +4,7 @@ import type { ZooKeeper } from './zookeeper.ts'
 
 /**
  * Yields what `read` returns, and again after each change. `read` sets a watch that calls `changed`. Changes that arrive faster
- * than they are read are combined. Ends when the client is closed or the signal aborts.
+ * than they are read are coalesced. Ends when the client is closed or the signal aborts.
  */
 export async function* follow<T>(
   zk: ZooKeeper,

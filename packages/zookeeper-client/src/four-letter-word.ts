@@ -36,7 +36,7 @@ export async function fourLetterWord(
       sizeBytes += chunk.length
       chunks.push(chunk)
       if (sizeBytes <= maxBytes) return
-      reject(new Error(`the reply of ${name} to ${word} has more than ${maxBytes} bytes`))
+      reject(new Error(`the reply of ${name} to ${word} is larger than ${maxBytes} bytes`))
       connection.destroy()
     }
     connection.onClose = error => {

@@ -19,7 +19,7 @@ export function parseConnectString(text: string): ConnectString {
     if (problem !== null) throw new Error(`the chroot of the connect string ${text} is invalid: ${problem}`)
   }
   const hosts = (slash === -1 ? text : text.slice(0, slash))
-    // People also write semicolons.
+    // Semicolons are accepted as separators, too.
     .split(/[,;]/)
     .map(entry => entry.trim())
     .filter(entry => entry !== '')
@@ -38,7 +38,7 @@ function parseHost(entry: string, whole: string): Address {
   return { host: (match[1] ?? match[2])!, port }
 }
 
-/** Returns the values in random order. So clients spread over all servers. */
+/** Returns the values in random order, so that clients spread over all servers. */
 export function shuffled<T>(values: readonly T[], random: Random): T[] {
   const result = [...values]
   for (let i = result.length - 1; i > 0; i--) {

@@ -9,9 +9,9 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
  *        └────────────┴──────────────┼──┴───────────┘ connection lost
  *                                    └──► expired
  *
- * Only the ensemble can expire a session. A disconnected client learns it when it connects again.
+ * Only the ensemble can expire a session. A disconnected client learns it when it reconnects.
  *
- * Pure: events and time are inputs. The host must carry out the outputs in order.
+ * Pure: events and time are inputs. The host must execute the outputs in order.
  */
 
 /** The last three are final. */
@@ -40,14 +40,14 @@ export type Event =
   | { kind: 'refused'; nowMs: number }
   /** Connecting failed, the connection broke, or the server sent invalid data. */
   | { kind: 'lost'; nowMs: number }
-  /** The server has refused the client's credentials. */
+  /** The server has rejected the client's credentials. */
   | { kind: 'auth-refused'; nowMs: number }
   /** The user closes the client. */
   | { kind: 'close'; nowMs: number }
   /** The server has confirmed the end of the session. */
   | { kind: 'close-confirmed'; nowMs: number }
 
-/** Everything that the host must carry out. */
+/** The effects that the host must execute. */
 export type Output =
   /** Wait for a random time in this range, then send `wake`. */
   | { kind: 'wait'; minMs: number; maxMs: number }
@@ -147,7 +147,7 @@ const states: Record<Phase, State> = {
   closed: 'closed',
 }
 
-/** Backoff after all servers have refused. It doubles each time, but starts short, because elections take little time. */
+/** Backoff after all servers have failed. It doubles each time, but starts short, because elections are quick. */
 const firstRoundPauseMs = 100
 const maxRoundPauseMs = 1_000
 /** Delay before trying the next server. */
@@ -300,7 +300,7 @@ export class Lifecycle {
       case 'auth-failed':
         return [{ kind: 'drop-connection' }, { kind: 'fail-requests', code: errorCode.AUTHFAILED }]
       case 'closed': {
-        // Requests that were sent may have been carried out; the others have not.
+        // Requests that were sent may have been executed; the others have not.
         const code = before === 'closing' ? errorCode.CONNECTIONLOSS : errorCode.SESSIONEXPIRED
         return [{ kind: 'drop-connection' }, { kind: 'fail-requests', code }]
       }

@@ -37,7 +37,7 @@ export interface OperationResult {
   stat: Stat | null
 }
 
-/** A multi failed, so none of its operations was carried out. `errors` has a code for each; 0 for those before the failed one. */
+/** A multi failed, so none of its operations was applied. `errors` has a code for each; 0 for those before the failed one. */
 export class MultiError extends ZooKeeperError {
   override name = 'MultiError'
   readonly errors: readonly number[]
@@ -49,7 +49,7 @@ export class MultiError extends ZooKeeperError {
     const failedIndex = index === -1 ? errors.findIndex(code => code !== errorCode.OK) : index
     const failed = operations[failedIndex]
     super(errors[failedIndex] ?? errorCode.SYSTEMERROR, failed?.path ?? null, {
-      detail: `operation ${failedIndex + 1} of ${errors.length} (${failed?.op}) failed, so none was carried out: ${errors.map(errorName).join(', ')}`,
+      detail: `operation ${failedIndex + 1} of ${errors.length} (${failed?.op}) failed, so none was applied: ${errors.map(errorName).join(', ')}`,
     })
     this.errors = errors
     this.failedIndex = failedIndex

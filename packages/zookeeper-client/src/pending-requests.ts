@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@vivarium/bytes'
 import { assert, Fifo } from '@vivarium/platform'
 import { errorCode } from '@vivarium/zookeeper-protocol'
 
-/** Limits for requests that wait for a connection or a reply. Beyond them, new requests are refused. */
+/** Limits for requests that wait for a connection or a reply. Beyond them, new requests are rejected. */
 const maxRequests = 100_000
 const maxRequestBytes = 256 * 1024 * 1024
 

@@ -2,8 +2,8 @@ import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import type { ZooKeeper } from './zookeeper.ts'
 
 /**
- * Retries an attempt after a lost connection or session, as long as the client lives. The first attempt may have succeeded
- * without a response, so this is only for requests that may be carried out twice.
+ * Retries an operation after a lost connection or session, for as long as the client is open. The first attempt may have succeeded
+ * without a response, so this is only for idempotent requests.
  */
 export async function persist<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {
   for (;;) {

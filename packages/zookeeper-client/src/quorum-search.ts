@@ -5,14 +5,14 @@ const firstPauseMs = 100
 const longestPauseMs = 10_000
 const answerMs = 1_000
 
-/** Looks for a server that accepts writes, while a client is connected to one that has lost its quorum and only allows reads. */
+/** Looks for a read-write server while a client is connected to a read-only one that has lost its quorum. */
 export class QuorumSearch {
   readonly #hosts: readonly Address[]
   readonly #network: Network
   readonly #clock: Clock
   readonly #found: (host: Address) => void
   #timer: Timer | null = null
-  /** Grows with each start and stop, so that late answers have no effect. */
+  /** Incremented on each start and stop, so that late replies have no effect. */
   #round = 0
 
   constructor(hosts: readonly Address[], network: Network, clock: Clock, found: (host: Address) => void) {
@@ -22,7 +22,7 @@ export class QuorumSearch {
     this.#found = found
   }
 
-  /** Queries all servers except `current`, with growing pauses, until one accepts writes. */
+  /** Queries all servers except `current`, with exponential backoff, until one accepts writes. */
   start(current: Address): void {
     this.stop()
     const others = this.#hosts.filter(host => host !== current)
@@ -50,7 +50,7 @@ export class QuorumSearch {
     try {
       return (await fourLetterWord(host, 'isro', options)).trim() === 'rw'
     } catch {
-      // The server does not answer. The next round tries it again.
+      // The server is not responding. The next round retries it.
       return false
     }
   }

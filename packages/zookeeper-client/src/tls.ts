@@ -1,8 +1,8 @@
 import { type Network, type TlsClient, withTls } from '@vivarium/platform'
 
-/** Certificates and a key as texts in PEM format. */
+/** Certificates and a key, as PEM strings. */
 export interface TlsOptions {
-  /** Certificate of the authority that signed the servers' certificates. Default: those that the system trusts. */
+  /** The CA certificate that signed the servers' certificates. Default: the system's trusted CAs. */
   ca?: string | undefined
   /** The client's own certificate. Servers ask for one unless they have `ssl.clientAuth=none`. */
   cert?: string | undefined

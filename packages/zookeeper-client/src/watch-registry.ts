@@ -56,7 +56,7 @@ const removedEvents: Record<WatchKind, RemovedEvent> = {
   persistentRecursive: 'PersistentWatchRemoved',
 }
 
-/** Size at which a setWatches request is split, so that servers do not refuse it as too long. */
+/** Size at which a setWatches request is split, so that servers do not reject it as too long. */
 const maxBatchBytes = 128 * 1024
 
 /** The client's watches and their listeners. Paths do not include the chroot. */

@@ -65,21 +65,21 @@ type Data = Buffer | string | null
  *     await using zk = await ZooKeeper.connect('127.0.0.1:2181')
  *     await zk.create('/hello', 'world')
  *
- * Requests are sent and answered in the order of the calls, without waiting for each other. Failed requests reject with a
- * ZooKeeperError. CONNECTIONLOSS means that the connection broke before the response, so a write may or may not have happened.
- * The client reconnects by itself and keeps session and watches.
+ * Requests are sent and answered in the order of the calls, pipelined. Failed requests reject with a ZooKeeperError. CONNECTIONLOSS
+ * means that the connection broke before the response, so a write may or may not have happened. The client reconnects by itself and
+ * keeps session and watches.
  *
- * When the state becomes `expired`, the session and its ephemeral znodes are gone. A client from `connect` then begins a new
+ * When the state becomes `expired`, the session and its ephemeral znodes are gone. A client from `connect` then starts a new
  * session; any other cannot be used any more.
  *
  * A watch listener is called before any response that shows the change.
  */
 export class ZooKeeper extends SessionClient {
-  /** Known after the first refusal. */
+  /** Known after the server first rejects create2. */
   #lacksCreate2 = false
 
   /**
-   * Creates a client and waits until it is connected. Rejects if that takes longer than `withinMs` (default: 10 s).
+   * Creates a client and waits until it is connected. Rejects if that takes longer than `timeoutMs` (default: 10 s).
    *
    *     await using zk = await ZooKeeper.connect('host1:2181,host2:2181,host3:2181')
    */
@@ -125,7 +125,7 @@ export class ZooKeeper extends SessionClient {
       if (!isUnknown || op !== opCode.create2) throw error
       this.#lacksCreate2 = true
       // After this answer, the server closes the connection, and it is uncertain whether it still reads requests from it.
-      this.reconnect('ZooKeeper 3.4 does not know the request')
+      this.reconnect('ZooKeeper 3.4 does not support the request')
       return this.#createWithoutStat(path, body)
     }
   }
@@ -249,7 +249,7 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Returns the permissions of a znode.
+   * Returns the ACL of a znode.
    *
    *     const { acl } = await zk.getAcl('/app')
    */
@@ -271,7 +271,7 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Carries out all operations, or none of them and rejects with a MultiError.
+   * Applies all operations atomically. If one fails, none is applied, and it rejects with a MultiError.
    *
    *     await zk.multi([
    *       { op: 'check', path: '/leader', version: 3 },
@@ -334,7 +334,7 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Changes the members of the ensemble, and returns the new configuration.
+   * Reconfigures the ensemble, and returns the new configuration.
    *
    *     await zk.reconfig({ joining: 'server.4=10.0.0.4:2888:3888;2181', leaving: '1' })
    */
@@ -393,8 +393,8 @@ export class ZooKeeper extends SessionClient {
    * Adds a watch that stays until it is removed. `persistent` reports changes of the znode and its list of children,
    * `persistent-recursive` those of the whole subtree.
    *
-   * Changes while the client is disconnected are not reported later, unlike for watches that fire once. Read again whenever
-   * the state becomes `connected`.
+   * Changes while the client is disconnected are not reported later, unlike for one-shot watches. Read again whenever the state
+   * becomes `connected`.
    *
    *     await zk.addWatch('/app', 'persistent-recursive', event => console.log(event.type, event.path))
    */
@@ -447,8 +447,8 @@ export class ZooKeeper extends SessionClient {
   }
 
   /**
-   * Yields the data of a znode, and again whenever it has changed; null while the znode does not exist. Changes that arrive
-   * faster than you read them are combined. Ends when the client is closed or `signal` aborts.
+   * Yields the data of a znode, and again whenever it has changed; null while the znode does not exist. Changes that arrive faster
+   * than you read them are coalesced. Ends when the client is closed or `signal` aborts.
    *
    *     for await (const value of zk.followData('/motd')) console.log(value?.data?.toString())
    */

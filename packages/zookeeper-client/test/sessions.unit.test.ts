@@ -415,7 +415,7 @@ test('a failed multi reports the result of each operation', () => {
   assert.deepEqual([error.code, error.path, error.failedIndex], [errorCode.NODEEXISTS, '/b', 1])
   assert.match(
     error.message,
-    /operation 2 of 3 \(create\) failed, so none was carried out: OK, NODEEXISTS, RUNTIMEINCONSISTENCY/,
+    /operation 2 of 3 \(create\) failed, so none was applied: OK, NODEEXISTS, RUNTIMEINCONSISTENCY/,
   )
 })
 

@@ -1,15 +1,15 @@
 import { type Clock, type Log, sleep } from '@vivarium/platform'
 
 const pauseMs = 1_000
-/** The log repeats this often that a name has no address. */
+/** Interval at which the warning about an unresolvable host name is repeated. */
 const sayEvery = 30
 
-/** Errors for a name without an address. It may get one later: a container often starts before others can find it. */
+/** Errors for a host name that does not resolve. It may resolve later: a container often starts before its DNS record exists. */
 const nameless: ReadonlySet<string> = new Set(['ENOTFOUND', 'EAI_AGAIN'])
 
 /**
- * Repeats `listen` every second while the server's own name has no address. After other errors, gives up after `tries` attempts (0:
- * never). Rejects with the last error.
+ * Retries `listen` every second while the server's own host name does not resolve. After other errors, gives up after `tries`
+ * attempts (0: never). Rejects with the last error.
  */
 export async function listenPatiently<T>(
   listen: () => Promise<T>,
@@ -23,10 +23,10 @@ export async function listenPatiently<T>(
       const { code = '' } = ((error as Error).cause ?? error) as NodeJS.ErrnoException
       const isNameless = nameless.has(code)
       if (isOver() || (!isNameless && attempt === tries)) throw error
-      if (!isNameless) log.warn(`Cannot listen for ${key} yet, trying again: ${(error as Error).message}`)
+      if (!isNameless) log.warn(`Cannot listen for ${key} yet, retrying: ${(error as Error).message}`)
       else if (attempt % sayEvery === 1)
         log.warn(
-          `${host} has no address yet, so this server cannot listen there (${key}). Waiting until the DNS or /etc/hosts knows the name`,
+          `${host} does not resolve yet, so this server cannot listen there (${key}). Waiting for DNS or /etc/hosts to resolve it`,
         )
     }
     await sleep(clock, pauseMs)

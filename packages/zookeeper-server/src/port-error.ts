@@ -6,7 +6,7 @@ const problems: Record<string, readonly [problem: string, fix: (key: string, fil
     (key, file) => `stop that program, or change ${key} in ${file}`,
   ],
   EACCES: [
-    'needs more rights than this user has',
+    'needs more privileges than this user has',
     (key, file) => `choose a port above 1023 for ${key} in ${file}`,
   ],
   EADDRNOTAVAIL: [

@@ -32,7 +32,7 @@ import { ConfigurationFiles, versionInName } from './members/configuration-files
 import { keys } from './settings-keys.ts'
 import { isTlsKey, readTls, type TlsSettings } from './tls-settings.ts'
 
-/** The settings of a ZooKeeper server, read and checked. */
+/** The settings of a ZooKeeper server, parsed and validated. */
 export interface ServerSettings {
   /** The name of the file, for messages. */
   file: string
@@ -40,7 +40,7 @@ export interface ServerSettings {
   /** Absolute paths. */
   dataDir: string
   dataLogDir: string
-  /** The same folders without duplicates, with the settings that name them. */
+  /** The same directories without duplicates, with the settings that name them. */
   directories: readonly DirectorySetting[]
   client: { host: string; port: number; key: string } | null
   /** The port for clients that use TLS. */
@@ -63,7 +63,7 @@ export interface ServerSettings {
   minSessionTimeoutMs: number
   maxSessionTimeoutMs: number
   logins: ClientLogins
-  /** null if the members of the ensemble do not log in to each other. */
+  /** null if quorum peers do not authenticate to each other. */
   memberLogins: MemberLoginSettings | null
   /** The enabled words; null: all. */
   fourLetterWords: ReadonlySet<string> | null
@@ -124,9 +124,7 @@ async function checkSettings(
   for (const key of ['autopurge.snapRetainCount', 'snapCount', 'commitLogCount'] as const) {
     const given = properties.get(key)
     if (given !== undefined && Number(given.value) < values[key])
-      warnings.push(
-        `${given.where}: ${key}=${given.value} counts as ${values[key]}, the least that is possible`,
-      )
+      warnings.push(`${given.where}: ${key}=${given.value} is raised to the minimum, ${values[key]}`)
   }
   if (values.dataDir === null) throw missingKey('dataDir', '/some/folder', file, properties)
   const dataDir = resolve(values.dataDir)
@@ -236,7 +234,7 @@ async function readQuorum(
       key: 'myid',
       where: myidFile,
       problem: 'file is missing',
-      fix: `write this server's number into it, one of ${members.peers.map(p => p.sid).join(', ')}`,
+      fix: `write this server's id into it, one of ${members.peers.map(p => p.sid).join(', ')}`,
     })
   }
   if (!/^\d{1,18}$/.test(text)) {
@@ -245,7 +243,7 @@ async function readQuorum(
       value: text,
       where: myidFile,
       problem: 'is not a number',
-      fix: "write this server's number into it",
+      fix: "write this server's id into it",
     })
   }
   const sid = BigInt(text)
@@ -266,8 +264,8 @@ async function readQuorum(
 }
 
 /**
- * Refuses wildcard addresses if servers tell each other the members: each server would take 0.0.0.0 for itself, so none would find
- * the leader.
+ * Rejects wildcard addresses if the configuration is exchanged between servers: each would take 0.0.0.0 for itself, so none would
+ * find the leader.
  */
 function refuseWildcards({ peers }: Configuration, file: string): void {
   const peer = peers.find(({ endpoints }) => endpoints.some(({ host }) => isWildcard(host)))
@@ -276,8 +274,9 @@ function refuseWildcards({ peers }: Configuration, file: string): void {
     key: `server.${peer.sid}`,
     value: peer.endpoints[0]!.host,
     where: file,
-    problem: 'is no address for the other servers, and with reconfigEnabled=true they get it from this one',
-    fix: 'write the name under which they reach it, and set quorumListenOnAllIPs=true',
+    problem:
+      'is not an address that the other servers can reach, and with reconfigEnabled=true they get it from this one',
+    fix: 'use the host name by which they reach it, and set quorumListenOnAllIPs=true',
   })
 }
 

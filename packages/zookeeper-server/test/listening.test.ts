@@ -13,7 +13,7 @@ const failing = (code: string) => Object.assign(new Error(code), { code })
 /** Pauses take no time. */
 const clock = { ...nodeClock, after: (_: number, task: () => void) => nodeClock.after(0, task) }
 
-test('a server whose own name has no address yet waits for one, and logs that', async () => {
+test('a server whose own host name does not resolve yet waits for it, and logs that', async () => {
   let attempts = 0
   const network: Network = {
     ...nodeNetwork,
@@ -25,7 +25,7 @@ test('a server whose own name has no address yet waits for one, and logs that', 
   const config = { clientPortAddress: 'zookeeper-0.zookeeper' }
   await using server = await startServer({ config, world: { network, clock } })
   assert.equal(attempts, 4)
-  const said = server.lines.filter(line => line.includes('zookeeper-0.zookeeper has no address yet'))
+  const said = server.lines.filter(line => line.includes('zookeeper-0.zookeeper does not resolve yet'))
   assert.equal(said.length, 1)
 })
 
@@ -52,7 +52,7 @@ test('if a server’s own name leads the others to themselves, the log names it 
     )
   assert.equal(
     problem('host1', '127.0.1.1', 'host2', 'host3'),
-    'server.1: host1 is 127.0.1.1 on this machine, so no other server reaches this one at host1:3888. Fix: set quorumListenOnAllIPs=true, or correct /etc/hosts',
+    'server.1: host1 resolves to 127.0.1.1 on this machine, so no other server can reach this one at host1:3888. Fix: set quorumListenOnAllIPs=true, or correct /etc/hosts',
   )
   assert.equal(problem('host1', '10.0.0.1', 'host2'), null)
   assert.equal(problem('host1', '127.0.1.1', 'host1', 'localhost'), null)
@@ -77,6 +77,6 @@ test('0.0.0.0 in a server line is refused if servers send each other their lines
   await writeFile(file, lines(true).join('\n'))
   await assert.rejects(
     readSettings(nodeDisk, file),
-    /server\.1=0\.0\.0\.0 is no address for the other servers.*Fix: write the name under which they reach it/,
+    /server\.1=0\.0\.0\.0 is not an address that the other servers can reach.*Fix: use the host name by which they reach it/,
   )
 })

@@ -97,7 +97,7 @@ test('an incomplete snapshot is refused with the reason, and clients are not aff
   const bodies: [Buffer<ArrayBuffer>, RegExp][] = [
     [Buffer.alloc(0), /not a ZooKeeper snapshot/],
     [Buffer.from('<html>Not Found</html>'), /not a ZooKeeper snapshot/],
-    [snapshot.subarray(0, -1), /its end is missing/],
+    [snapshot.subarray(0, -1), /it is truncated/],
     [gzipSync(snapshot).subarray(0, -20), /unexpected end of file/],
     [damaged, /the checksum does not match/],
   ]

@@ -141,8 +141,8 @@ test('numbers and words that Apache’s servers accept have the same meaning', a
     [3, 0, 0, 'observer', 0xfffff, 2],
   )
   assert.deepEqual(warnings, [
-    'zoo.cfg:2: autopurge.snapRetainCount=1 counts as 3, the least that is possible',
-    'zoo.cfg:7: snapCount=1 counts as 2, the least that is possible',
+    'zoo.cfg:2: autopurge.snapRetainCount=1 is raised to the minimum, 3',
+    'zoo.cfg:7: snapCount=1 is raised to the minimum, 2',
   ])
 })
 

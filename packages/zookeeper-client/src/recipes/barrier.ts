@@ -11,7 +11,7 @@ import { createBelowContainers, ensure, ignore, remove } from './places.ts'
  *     await migrate()
  *     await lowerBarrier(zk, '/barriers/migration')
  *
- * Java programs share it through Curator's `DistributedBarrier`.
+ * Compatible with Curator's `DistributedBarrier`.
  */
 export function raiseBarrier(zk: ZooKeeper, path: string): Promise<void> {
   return ensure(zk, path, null)
@@ -40,7 +40,7 @@ export async function awaitBarrier(
  *
  *     await enterDoubleBarrier(zk, '/barriers/benchmark', 'client-7', 10)
  *
- * Java programs take part through `enter` of Curator's `DistributedDoubleBarrier`.
+ * Compatible with `enter` of Curator's `DistributedDoubleBarrier`.
  */
 export function enterDoubleBarrier(
   zk: ZooKeeper,

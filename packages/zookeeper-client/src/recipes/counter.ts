@@ -4,12 +4,12 @@ import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers } from './places.ts'
 
 /**
- * Adds to a counter and returns the new value. The counter begins at 0. Rejects with CONNECTIONLOSS if the connection broke and
- * it is unknown whether the value was added.
+ * Adds to a counter and returns the new value. The counter starts at 0. Rejects with CONNECTIONLOSS if the connection broke and it
+ * is unknown whether the value was added.
  *
  *     const invoiceNumber = await addToCounter(zk, '/counters/invoices', 1n)
  *
- * Java programs share it through Curator's `DistributedAtomicLong`.
+ * Compatible with Curator's `DistributedAtomicLong`.
  */
 export async function addToCounter(zk: ZooKeeper, path: string, amount: bigint): Promise<bigint> {
   for (;;) {
@@ -40,7 +40,7 @@ export async function readCounter(zk: ZooKeeper, path: string): Promise<bigint> 
   }
 }
 
-/** Returns false if another client was faster. */
+/** Returns false if another client won the race. */
 async function create(zk: ZooKeeper, path: string, value: bigint): Promise<boolean> {
   try {
     await createBelowContainers(zk, path, encode(value), 'persistent')

@@ -4,12 +4,12 @@ import { Presence } from './presence.ts'
 import { watchedChildren } from './watched-children.ts'
 
 /**
- * Makes this program a member of a group until it closes the returned presence or dies.
+ * Makes this program a member of a group until it closes the returned `Presence` or its process exits.
  *
  *     await using membership = await joinGroup(zk, '/groups/workers', 'worker-7', 'idle')
  *     await membership.update('busy')
  *
- * Java programs take part through Curator's `GroupMember`.
+ * Compatible with Curator's `GroupMember`.
  */
 export function joinGroup(zk: ZooKeeper, path: string, name: string, data = ''): Promise<Presence> {
   return Presence.create(zk, `${path}/${name}`, data)

@@ -8,8 +8,8 @@ import { awaitTurn, type Place, remove, takePlace } from './places.ts'
 /** Something that a client holds until it releases it or its session ends: a lock, a lease, the leadership. */
 export class Held implements AsyncDisposable {
   /**
-   * Fencing token: greater than those of all earlier holders. Send it along with every write to a store that remembers the
-   * greatest one and refuses smaller ones. Then a holder that was cut off without noticing can do no harm.
+   * Fencing token: greater than those of all earlier holders. Send it along with every write to a store that remembers the highest
+   * token and rejects lower ones. Then a holder that was partitioned away without noticing can do no harm.
    */
   readonly token: bigint
   /** Aborts when this is lost: its znode was deleted, the session has ended, or no server has been reached for too long. */
@@ -31,7 +31,7 @@ export class Held implements AsyncDisposable {
     void this.#watch()
   }
 
-  /** If an operator deletes the znode, the next client in line takes over at once. */
+  /** If an operator deletes the znode, the next client in line takes over immediately. */
   readonly #watch = async (): Promise<void> => {
     if (this.#isReleased || this.signal.aborted) return
     try {
@@ -56,7 +56,7 @@ export class Held implements AsyncDisposable {
   #lose(cause: string): void {
     clearTimeout(this.#alarm)
     this.#stopListening()
-    this.#lost.abort(new Error(`${this.#place.parent} is held no longer: ${cause}`))
+    this.#lost.abort(new Error(`${this.#place.parent} is no longer held: ${cause}`))
   }
 
   /** Releases it for the next client. Does not wait for a server: the znode is then deleted after reconnecting, or with the session. */
@@ -74,13 +74,13 @@ export class Held implements AsyncDisposable {
 
 /** Options for waiting until others have released it. */
 export interface WaitOptions {
-  /** Gives up after this time with a TimeoutError, also if no server is reachable. Default: waits for ever. */
+  /** Rejects with a TimeoutError after this time, even if no server is reachable. Default: waits forever. */
   timeoutMs?: number
   /** @deprecated Use `timeoutMs`. */
   withinMs?: number
-  /** Gives up when it aborts. */
+  /** Cancels the wait. */
   signal?: AbortSignal
-  /** Name of the holder, for people who look at the znodes. */
+  /** Name of the holder, for operators who inspect the znodes. */
   owner?: string
 }
 
@@ -91,8 +91,8 @@ export function deadlineOf({ withinMs, timeoutMs = withinMs, signal }: WaitOptio
 }
 
 /**
- * Joins the queue and waits for its turn, again if the session expires meanwhile. `blocker` returns the place that must leave
- * before the client's own.
+ * Joins the queue and waits for its turn; rejoins if the session expires in the meantime. `blocker` returns the queue node that
+ * must go before the client's own.
  */
 export async function acquire(
   zk: ZooKeeper,
@@ -106,7 +106,7 @@ export async function acquire(
     for (;;) {
       const place = await takePlace(zk, path, placeKind, options.owner ?? '')
       try {
-        // If the session has expired during the wait, the place is gone.
+        // If the session has expired during the wait, the queue node is gone.
         if (await awaitTurn(zk, place, names => blocker(names, place.name), signal))
           return new Held(zk, place)
       } catch (error) {

@@ -4,16 +4,16 @@ import { inOrder, namesBelow } from './places.ts'
 
 const kind = 'latch-'
 
-/** The time for which a candidate leads. `signal` aborts when it is over. */
+/** A leadership term. `signal` aborts when it ends. */
 export type Term = Held
 
 /**
- * Stands for election, and yields a term whenever it is won. Leaving the loop lets the next candidate lead.
+ * Takes part in a leader election, and yields a term whenever this candidate wins. Leaving the loop lets the next candidate lead.
  *
  *     for await (const term of leadershipOf(zk, '/elections/billing', 'billing-1'))
  *       while (!term.signal.aborted) await bill({ fencingToken: term.token })
  *
- * Java programs take part through Curator's `LeaderLatch`.
+ * Compatible with Curator's `LeaderLatch`.
  */
 export async function* leadershipOf(
   zk: ZooKeeper,

@@ -5,14 +5,14 @@ import { inOrder } from './places.ts'
 const kind = 'lock-'
 
 /**
- * Waits for a lock that one client at a time can hold. Clients get it in the order of their requests.
+ * Acquires a distributed exclusive lock. Clients get it in the order of their requests.
  *
  *     {
  *       await using lock = await acquireLock(zk, '/locks/report')
  *       await writeReport({ fencingToken: lock.token, signal: lock.signal })
  *     }
  *
- * Java programs share it through Curator's `InterProcessMutex`.
+ * Compatible with Curator's `InterProcessMutex`.
  */
 export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, kind, options, (names, own) => {

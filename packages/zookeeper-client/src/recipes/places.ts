@@ -3,7 +3,7 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { isCode, isOver, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 
-// Znodes are laid out as by the recipes of Apache Curator, so that programs in Java and TypeScript can share them.
+// Znodes are laid out as in Apache Curator's recipes, so that Java and TypeScript programs can share them.
 
 /** Creates a znode and its missing parents as containers, which ZooKeeper deletes once they are empty again. */
 export async function createBelowContainers(
@@ -46,12 +46,12 @@ export function ignore(code: number): (error: unknown) => void {
   }
 }
 
-/** A place in a queue of clients. It is an ephemeral, numbered znode. */
+/** A client's node in a wait queue: an ephemeral sequential znode. */
 export interface Place {
   parent: string
   name: string
   path: string
-  /** Grows from place to place. */
+  /** Increases from node to node. */
   czxid: bigint
 }
 
@@ -91,7 +91,7 @@ export async function namesBelow(zk: ZooKeeper, parent: string): Promise<string[
   }
 }
 
-/** Sorts places by their numbers, which follow one of the `kinds` in their names. */
+/** Sorts queue nodes by their sequence numbers, which follow one of the `kinds` in their names. */
 export function inOrder(names: readonly string[], ...kinds: readonly string[]): string[] {
   const numberOf = (name: string) => {
     const kind = kinds.find(one => name.includes(one))
@@ -101,8 +101,8 @@ export function inOrder(names: readonly string[], ...kinds: readonly string[]): 
 }
 
 /**
- * Waits until it is the turn of a place. `blocker` chooses from the names of all places the one to wait for, or null if it is
- * the place's turn. Returns false if the place has disappeared, because the session has expired.
+ * Waits for a queue node's turn. From the names of all nodes, `blocker` picks the one to wait for, or null if it is this node's
+ * turn. Returns false if the node has disappeared because the session expired.
  */
 export async function awaitTurn(
   zk: ZooKeeper,

@@ -4,14 +4,14 @@ import { isCode, isOver } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers, remove } from './places.ts'
 
-/** An ephemeral znode that the client creates again in a new session when the old one has expired. */
+/** An ephemeral znode that the client re-creates in a new session when the old one has expired. */
 export class Presence implements AsyncDisposable {
   readonly path: string
   readonly #zk: ZooKeeper
   readonly #stopListening: () => void
   #data: string
   #isClosed = false
-  /** Changes are made one after another. */
+  /** Changes are applied sequentially. */
   #last: Promise<void> = Promise.resolve()
 
   private constructor(zk: ZooKeeper, path: string, data: string) {
@@ -20,7 +20,7 @@ export class Presence implements AsyncDisposable {
     this.#data = data
     this.#stopListening = zk.onState(state => {
       if (state !== 'connected') return
-      // If the client has ended, no znode is needed; otherwise it tries again after the next connection.
+      // If the client is closed, no znode is needed; otherwise it retries after reconnecting.
       this.#next().catch(() => {})
     })
   }

@@ -11,15 +11,15 @@ const kind = 'qn-'
  *
  *     await addToQueue(zk, '/queues/mails', 'hello')
  *
- * Java programs share the queue through Curator's `SimpleDistributedQueue`.
+ * Compatible with Curator's `SimpleDistributedQueue`.
  */
 export async function addToQueue(zk: ZooKeeper, path: string, item: Buffer | string): Promise<void> {
   await createBelowContainers(zk, `${path}/${kind}`, item, 'persistent-sequential')
 }
 
 /**
- * Takes items out of a queue, the oldest first, and waits for more. Each item goes to one client. If that client dies before it
- * has processed the item, the item is lost.
+ * Takes items out of a queue, oldest first, and waits for more. Each item goes to one client. If that client crashes before it has
+ * processed the item, the item is lost.
  *
  *     for await (const item of takeFromQueue(zk, '/queues/mails')) await send(item.toString())
  */
@@ -36,7 +36,7 @@ export async function* takeFromQueue(
     }
 }
 
-/** Returns null if another client was faster. */
+/** Returns null if another client won the race. */
 async function take(zk: ZooKeeper, path: string): Promise<Buffer | null> {
   try {
     const { data } = await persist(zk, () => zk.getData(path))

@@ -6,11 +6,11 @@ const reading = '__READ__'
 const writing = '__WRIT__'
 
 /**
- * Waits until there is no writer. Any number of clients can read at the same time.
+ * Acquires a shared lock: waits until there is no writer. Any number of clients can read at the same time.
  *
  *     await using lock = await acquireReadLock(zk, '/locks/catalogue')
  *
- * Java programs share it through Curator's `InterProcessReadWriteLock`.
+ * Compatible with Curator's `InterProcessReadWriteLock`.
  */
 export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
   return acquire(zk, path, reading, options, (names, own) => {
@@ -20,7 +20,7 @@ export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOption
 }
 
 /**
- * Waits until there are no readers and no writer.
+ * Acquires an exclusive lock: waits until there are no readers and no writer.
  *
  *     await using lock = await acquireWriteLock(zk, '/locks/catalogue')
  */

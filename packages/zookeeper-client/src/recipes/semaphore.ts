@@ -5,11 +5,11 @@ import { acquireLock } from './lock.ts'
 import { remove, takePlace } from './places.ts'
 
 /**
- * Waits for one of `count` leases. All clients must give the same count.
+ * A distributed semaphore: waits for one of `count` leases. All clients must pass the same count.
  *
  *     await using lease = await acquireLease(zk, '/leases/printer', 3)
  *
- * Java programs share it through Curator's `InterProcessSemaphoreV2`.
+ * Compatible with Curator's `InterProcessSemaphoreV2`.
  */
 export async function acquireLease(
   zk: ZooKeeper,
@@ -23,7 +23,7 @@ export async function acquireLease(
 }
 
 async function takeLease(zk: ZooKeeper, path: string, count: number, waiting: WaitOptions): Promise<Held> {
-  // One client at a time waits for a lease. Therefore clients get leases in the order of their requests.
+  // Only one client at a time waits for a lease, so clients get leases in the order of their requests.
   await using _ = await acquireLock(zk, `${path}/locks`, waiting)
   for (;;) {
     const place = await takePlace(zk, `${path}/leases`, 'lease-', waiting.owner ?? '')

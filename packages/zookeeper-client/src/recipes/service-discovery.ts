@@ -6,7 +6,7 @@ import { namesBelow } from './places.ts'
 import { Presence } from './presence.ts'
 import { watchedChildren } from './watched-children.ts'
 
-/** A running copy of a service. */
+/** A running instance of a service. */
 export interface ServiceInstance<Payload = unknown> {
   name: string
   /** Identifies this instance among those of the service. Default: random. */
@@ -18,13 +18,13 @@ export interface ServiceInstance<Payload = unknown> {
 }
 
 /**
- * A directory of services and their addresses.
+ * Service discovery: a directory of services and their addresses.
  *
  *     const services = new ServiceDirectory(zk, '/services')
  *     await using registration = await services.register({ name: 'billing', address: '10.0.0.7', port: 8080 })
  *     const { address, port } = await services.find('billing')
  *
- * Java programs share it through Curator's `ServiceDiscovery`.
+ * Compatible with Curator's `ServiceDiscovery`.
  */
 export class ServiceDirectory<Payload = unknown> {
   readonly #zk: ZooKeeper
@@ -35,7 +35,7 @@ export class ServiceDirectory<Payload = unknown> {
     this.#path = path
   }
 
-  /** Registers a service until the returned presence is closed or this program ends. */
+  /** Registers a service until the returned `Presence` is closed or this process exits. */
   register(
     service: Pick<ServiceInstance<Payload>, 'name' | 'address' | 'port'> & Partial<ServiceInstance<Payload>>,
   ): Promise<Presence> {
@@ -65,7 +65,7 @@ export class ServiceDirectory<Payload = unknown> {
   }
 
   /**
-   * Yields all instances of a service, and again whenever one starts or ends.
+   * Yields all instances of a service, and again whenever one starts or stops.
    *
    *     for await (const instances of services.follow('billing')) balancer.use(instances)
    */

@@ -5,10 +5,10 @@ import type { ZooKeeper } from '../zookeeper.ts'
 import { ensure } from './places.ts'
 import { watchedChildren } from './watched-children.ts'
 
-/** A setting: text, a number or a boolean. */
+/** A setting: a string, a number or a boolean. */
 export type Setting = string | number | boolean
 
-/** The general types of some defaults: `{ batchSize: 10 }` allows any number for `batchSize`. */
+/** The widened types of the defaults: `{ batchSize: 10 }` allows any number for `batchSize`. */
 export type SettingsOf<D extends Record<string, Setting>> = {
   readonly [K in keyof D]: D[K] extends string ? string : D[K] extends number ? number : boolean
 }
@@ -33,7 +33,7 @@ export class SharedConfig<D extends Record<string, Setting>> implements AsyncDis
   #following: Promise<void> = Promise.resolve()
   #isFollowing = true
   #readAgain = (): void => {}
-  /** Calls of `set` that wait for a reading which has not begun yet. */
+  /** Calls of `set` that are waiting for the next read to start. */
   readonly #waiting: (() => void)[] = []
 
   private constructor(zk: ZooKeeper, path: string, defaults: D) {

@@ -13,7 +13,7 @@ type Fields = { readonly [key: string]: Json }
 interface Command {
   /** Other names of the command, including its four-letter word. */
   readonly aliases: readonly string[]
-  /** Whether a server without a quorum refuses it. */
+  /** Whether a server without a quorum rejects it. */
   readonly needsServing: boolean
   readonly answer: (view: AdminView) => Fields | Promise<Fields>
 }
@@ -28,7 +28,7 @@ function always(answer: Command['answer'], ...aliases: string[]): Command {
   return { aliases, needsServing: false, answer }
 }
 
-/** The commands of Apache's AdminServer. An answer with an `error` also has the status 200. */
+/** The commands of Apache's AdminServer. A response with an `error` also has status 200. */
 const commands: Readonly<Record<string, Command>> = {
   configuration: command(
     async view => {
@@ -92,7 +92,7 @@ const commands: Readonly<Record<string, Command>> = {
     () => ({ error: 'This server has no trace mask: change log levels instead' }),
     'stmk',
   ),
-  snapshot: command(() => ({ error: 'Ask for it over HTTP' }), 'snap'),
+  snapshot: command(() => ({ error: 'Request it over HTTP' }), 'snap'),
   stat_reset: command(view => {
     view.resetStats()
     return {}
@@ -152,7 +152,7 @@ const byName = new Map(
   ),
 )
 
-/** Answers one of Apache's commands, and uses Apache's words if it cannot. */
+/** Runs one of Apache's commands, and reports errors in Apache's words. */
 export async function answerCommand(asked: string, view: AdminView): Promise<Fields> {
   const name = byName.get(asked)
   if (name === undefined) return { command: asked, error: `Unknown command: ${asked}` }

@@ -9,7 +9,7 @@ type Word = (view: AdminView) => string | Promise<string>
 
 const notServing = 'This ZooKeeper instance is not currently serving requests\n'
 
-/** Words that are answered even if the server does not serve clients. */
+/** Four-letter words that are served even while the server is not serving clients. */
 const always: Record<string, Word> = {
   ruok: () => 'imok',
   isro: view => {
@@ -81,7 +81,7 @@ export function isFourLetterWord(word: string): boolean {
   return known.has(word)
 }
 
-/** Answers a word, if `whitelist` permits it (null: all). */
+/** Runs a four-letter word, if `whitelist` permits it (null: all). */
 export function answerWord(
   word: string,
   view: AdminView,

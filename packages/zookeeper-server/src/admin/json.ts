@@ -7,7 +7,7 @@ export class NumberText {
   }
 }
 
-/** Values of AdminServer's answers. Session ids and zxids are `bigint`, because they exceed what a `number` holds exactly. */
+/** Values in AdminServer responses. Session ids and zxids are `bigint`, because they exceed what a `number` holds exactly. */
 export type Json =
   | null
   | boolean

@@ -29,19 +29,18 @@ export class RestoreCommand {
   async #answer(request: CommandRequest, snapshot: AsyncIterable<Buffer>): Promise<CommandAnswer> {
     const refusal = this.#door.refusalOf(request)
     if (refusal !== null) return refusal
-    // A restored member of Apache's ensembles differs from the others from then on, and loses the restored znodes at its next
-    // start.
+    // In Apache ZooKeeper, a restored ensemble member diverges from the others, and loses the restored znodes at its next restart.
     if (this.#isMember)
       return this.#door.refuse(
         409,
-        'This server is a member of an ensemble, whose members would differ from then on. Nothing has changed. ' +
+        'This server is a member of an ensemble, whose members would diverge. Nothing has changed. ' +
           'Stop all members, leave nothing but the snapshot in version-2 of each dataDir, under the name snapshot.<last_zxid>, and start them',
       )
     if (this.#isBusy) return this.#door.refuse(429, 'Another snapshot is being restored')
     this.#isBusy = true
     try {
       const zxid = await this.#server.restore(snapshot)
-      // A refused snapshot does not start the interval, so that the right one can follow at once.
+      // A rejected snapshot does not start the rate-limit interval, so that the right one can follow immediately.
       this.#door.used()
       return this.#door.done({ last_zxid: zxid })
     } catch (error) {

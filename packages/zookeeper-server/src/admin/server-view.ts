@@ -26,18 +26,20 @@ export class ServerView implements AdminView {
     return this.#parts.clients.role !== null
   }
 
-  /** Reasons why clients cannot use this server now. Empty if they can. */
+  /** Reasons why this server is not ready for clients. Empty if it is. */
   notReadyBecause(): string[] {
     const { peer } = this.#parts
     if (this.isServing()) return []
-    if (peer === null) return ['The server is reading its database.']
-    return [peer.missingQuorum ?? 'The server is electing a leader, or copying its database.']
+    if (peer === null) return ['The server is loading its database.']
+    return [peer.missingQuorum ?? 'The server is electing a leader, or syncing with it.']
   }
 
   /** Describes each problem that an operator should look at. */
   problems(): string[] {
     if (this.#parts.peer?.isDamaged !== true) return []
-    return ['Data on disk is damaged. The server does not vote until it has what is lost from the others.']
+    return [
+      'Data on disk is corrupt. The server does not vote until it has recovered the lost data from its peers.',
+    ]
   }
 
   connections(): readonly ClientConnection[] {

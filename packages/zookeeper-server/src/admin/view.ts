@@ -33,7 +33,7 @@ export interface AdminView {
   connections(): readonly ClientConnection[]
   watches(): Watches
   sessions(): {
-    /** Session ids by the time when they expire, in ms since 1970; null on learners, which do not expire sessions. */
+    /** Session ids by expiry time, in epoch milliseconds; null on learners, which do not expire sessions. */
     expiring: Map<number, bigint[]> | null
     sessions: ReadonlyMap<bigint, number>
     ephemerals: ReadonlyMap<bigint, ReadonlySet<string>>

@@ -7,9 +7,8 @@ export type Admission = 'global' | 'local' | 'renewed'
 const resolution = 1_000_000
 
 /**
- * Limits the rate of new sessions with a bucket of tokens that is refilled steadily. Optionally also refuses clients at random,
- * with a probability that rises while the bucket is empty (BLUE), to spread out a storm of reconnecting clients. Source: the
- * settings `connection_throttle_*`.
+ * Limits the rate of new sessions with a token bucket. Optionally also drops clients at random, with a probability that rises while
+ * the bucket is empty (BLUE), to spread out a reconnect storm. Source: the settings `connection_throttle_*`.
  */
 export class ConnectionThrottle {
   readonly #values: ServerSettings['values']
@@ -57,8 +56,8 @@ export class ConnectionThrottle {
   }
 
   /**
-   * Draws whether to refuse a client. At intervals, raises the probability if the bucket is empty, and lowers it if the bucket is
-   * nearly full.
+   * Decides at random whether to drop a client. At intervals, raises the probability if the bucket is empty, and lowers it if the
+   * bucket is nearly full.
    */
   #isUnlucky(nowMs: number): boolean {
     const values = this.#values

@@ -25,7 +25,7 @@ export class ReplyWriters {
 
 /**
  * Sends a client its replies in the order in which they are written. Each event is sent before the first reply that could show its
- * change. Everything written in one turn of the event loop is sent together.
+ * change. Everything written in one event-loop tick is sent together.
  */
 export class ReplyStream {
   /** Number of sent frames, for `cons`. */
@@ -119,7 +119,7 @@ export class ReplyStream {
     const out = this.#out
     if (out === null) return
     this.#onLeaving()
-    // Copy the bytes: the socket may keep them after this turn, and the writer is reused.
+    // Copy the bytes: the socket may keep them after this tick, and the writer is reused.
     const bytes = Buffer.from(out.written())
     this.#out = null
     this.#writers.release(out)

@@ -12,12 +12,12 @@ interface Waiting {
 }
 
 /**
- * Limits the number of requests in process (`request_throttle_max_requests`). The others wait in order. A request that has waited
- * too long (`throttled_op_wait_time`) is refused with THROTTLEDOP, and one whose client has left is dropped.
+ * Limits the number of requests in flight (`request_throttle_max_requests`). The others wait in order. A request that has waited
+ * too long (`throttled_op_wait_time`) is rejected with THROTTLEDOP, and one whose client has disconnected is dropped.
  */
 export class RequestThrottle {
   readonly #values: ServerSettings['values']
-  /** Number of requests in process at the same time; 0: no limit. */
+  /** Maximum number of requests in flight; 0: no limit. */
   readonly #most: number
   readonly #stats: ServerStats
   readonly #nowMs: () => number
@@ -55,7 +55,7 @@ export class RequestThrottle {
     return true
   }
 
-  /** Call it when the request was answered, or its client has left. */
+  /** Call it when the request was answered, or its client has disconnected. */
   finished(operation: PendingOperation): void {
     if (this.#most <= 0 || !this.#inProcess.delete(operation)) return
     while (this.#waiting.length > 0 && this.#hasRoom()) this.#next(this.#waiting.shift()!)
@@ -84,7 +84,7 @@ export class RequestThrottle {
       connection.requests.settled(operation, errorCode.THROTTLEDOP)
       return
     }
-    // If the client has left, `finished` will not be called for this request.
+    // If the client has disconnected, `finished` will not be called for this request.
     if (connection.hasSession) this.#inProcess.add(operation)
     this.#process(connection, operation)
   }

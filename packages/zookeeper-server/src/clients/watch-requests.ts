@@ -15,7 +15,7 @@ import type { Watcher, Watches, WatchMode } from '../tree/watches.ts'
 export interface WatchContext {
   readonly tree: DataTree
   readonly watches: Watches
-  /** The client's connection. Its watches end with it. */
+  /** The client's connection. Its watches are removed when it closes. */
   readonly watcher: Watcher
 }
 

@@ -80,7 +80,7 @@ export class ConfigurationFiles {
         fix:
           code === 'ENOSPC' || code === 'EDQUOT'
             ? 'free some space'
-            : `let this user write in ${dirname(path)}, or set reconfigEnabled=false`,
+            : `give this user write access to ${dirname(path)}, or set reconfigEnabled=false`,
       })
     }
   }

@@ -9,7 +9,7 @@ export interface Peer {
   /** Addresses for the other servers: at least one, in the order of the hosts (`multiAddress.enabled`). */
   endpoints: readonly Endpoint[]
   isObserver: boolean
-  /** null if `clientPort` is set in a line of its own. */
+  /** null if `clientPort` is set on a separate line. */
   client: Address | null
 }
 
@@ -47,8 +47,8 @@ export function peerOf(configuration: Configuration, sid: Sid): Peer | null {
 }
 
 /**
- * Whether a leader must step down in another configuration, because it is no voter there, or its learners must connect to another
- * address.
+ * Whether a leader must step down in another configuration, because it is not a voter there, or its learners must connect to
+ * another address.
  */
 export function isDisplaced(before: Peer | null, after: Peer | null): boolean {
   if (before === null || after === null || after.isObserver) return true
@@ -75,7 +75,7 @@ export function isSuccessor(next: Configuration, current: Configuration): boolea
   return next.version > current.version && memberLines(next).join() !== memberLines(current).join()
 }
 
-/** The members as clients read them, in the order of their numbers. Source: QuorumVerifier.toString. */
+/** The members as clients read them, in the order of their ids. Source: QuorumVerifier.toString. */
 export function configurationText(configuration: Configuration): string {
   return [...memberLines(configuration), `version=${formatZxid(configuration.version)}`].join('\n')
 }
@@ -149,8 +149,8 @@ export function readConfiguration(
           key,
           value,
           where,
-          problem: "is not a list of servers' numbers",
-          fix: `write them with colons between, like ${key}=1:2:3`,
+          problem: 'is not a list of server ids',
+          fix: `separate them with colons, like ${key}=1:2:3`,
         })
       groups.set(
         numberOf(key, where),
@@ -159,7 +159,7 @@ export function readConfiguration(
     }
     if (kind === 'weight') {
       if (!/^\d{1,9}$/.test(value))
-        throw new ConfigError({ key, value, where, problem: 'is not a weight', fix: 'give a whole number' })
+        throw new ConfigError({ key, value, where, problem: 'is not a weight', fix: 'use an integer' })
       weights.set(numberOf(key, where), Number(value))
     }
   }
@@ -182,7 +182,7 @@ export function readConfiguration(
 function numberOf(key: string, where: string): bigint {
   const [kind, number = ''] = key.split('.')
   if (!/^\d{1,18}$/.test(number))
-    throw new ConfigError({ key, where, problem: 'has no number', fix: `write ${kind}.1, ${kind}.2 …` })
+    throw new ConfigError({ key, where, problem: 'has no id', fix: `write ${kind}.1, ${kind}.2 …` })
   return BigInt(number)
 }
 

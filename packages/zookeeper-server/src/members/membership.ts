@@ -9,7 +9,7 @@ import type { ConfigurationFiles } from './configuration-files.ts'
 export class Membership {
   #committed: Configuration
   #lastSeen: Configuration
-  /** null if `reconfigEnabled` is off. Then the members are always those in the operator's file. */
+  /** null if `reconfigEnabled` is false. Then the members are always those in the operator's file. */
   readonly #files: ConfigurationFiles | null
   #writing: Promise<void> = Promise.resolve()
   readonly #onFailure: (error: Error) => void

@@ -12,8 +12,8 @@ import {
 const staggerMs = 250
 
 /**
- * Connects to the first address that answers. Tries one after another, and moves on at once if a connection is refused. Rejects
- * with an error that names each address if none answers.
+ * Connects to the first address that accepts the connection. Tries one after another, and moves on immediately if a connection is
+ * refused. Rejects with an error that names each address if all fail.
  */
 export function connectToAny<A extends Address>(
   { network, clock }: { network: Network; clock: Clock },

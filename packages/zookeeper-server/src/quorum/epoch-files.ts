@@ -35,10 +35,10 @@ export class EpochFiles {
     const fix =
       'restore both epoch files and the log from the same backup, or empty this data directory except for myid: the server then copies everything from the others'
     if (files.#current < epochOfData && files.#accepted >= epochOfData) {
-      // The server stopped after it had adopted a leader's history, but before it stored that leader's epoch. Its data is the
-      // beginning of that history, so it counts as a follower in the epoch of its last transaction.
+      // The server stopped after it had adopted a leader's history, but before it stored that leader's epoch. Its data is a prefix
+      // of that history, so it counts as a follower in the epoch of its last transaction.
       log.warn(
-        `The file currentEpoch says ${files.#current}, but the last transaction is of epoch ${epochOfData}: correcting the file`,
+        `The file currentEpoch says ${files.#current}, but the last transaction is from epoch ${epochOfData}: correcting the file`,
       )
       await files.setCurrent(epochOfData)
     }

@@ -17,14 +17,14 @@ import { ObserverMaster } from './observer-master.ts'
 import { PeerStream } from './peer-stream.ts'
 
 /**
- * Pause before the first retry, because a leader that was just elected may not listen yet. Pauses double up to the configured
+ * Backoff before the first retry, because a newly elected leader may not be listening yet. It doubles up to the configured
  * interval.
  */
 const firstRetryMs = 5
 const connectTries = 5
 const endOfSnapshot = 'BenWasHere'
 
-/** Carries out the effects of zab's Learner while this server follows or observes a leader. */
+/** Executes the effects of zab's Learner while this server follows or observes a leader. */
 export class Following implements Upstream, LogListener {
   readonly #context: MemberContext
   readonly #epochs: EpochFiles
@@ -127,7 +127,7 @@ export class Following implements Upstream, LogListener {
     return this.#observers === null ? [] : [['synced_observers', this.#observers.synced]]
   }
 
-  /** Connects to the first of `masters` that answers, and learns from it. Rejects with the reason when that ends. */
+  /** Connects to the first of `masters` that accepts the connection, and follows it. Rejects with the reason when that ends. */
   async run(masters: readonly Master[]): Promise<never> {
     const { tickMs, initLimit, syncLimit, myId, membership } = this.#context
     const stream = await this.#connect(masters)
@@ -147,7 +147,7 @@ export class Following implements Upstream, LogListener {
         this.#pong(packet.zxid)
       } else if (packet.type === packetType.REVALIDATE) {
         if (packet.data === null || packet.data.length < 9)
-          throw new MalformedBytesError('a REVALIDATE without verdict')
+          throw new MalformedBytesError('a REVALIDATE without a result')
         this.#revalidated(packet.data.readBigInt64BE(0), packet.data[8] !== 0)
       } else {
         const isLeaving =
@@ -311,7 +311,7 @@ export class Following implements Upstream, LogListener {
     for (const { entry } of this.#learner.uncommitted) database.applyTentatively(entry as Buffer)
   }
 
-  // ---- the way to the leader ------------------------------------------------------------------------------------------------
+  // ---- requests to the leader ------------------------------------------------------------------------------------------------
 
   forward({ sessionId, xid, opCode, body, authInfo }: ForwardedRequest): void {
     assert(this.#stream !== null, 'a learner serves only while it has a leader')

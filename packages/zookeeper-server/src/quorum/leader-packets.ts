@@ -62,7 +62,7 @@ export function entryOf(zxid: bigint, data: Buffer | null): Buffer {
   const held = readInt64(data, 12)
   if (held !== zxid)
     throw new LearnerError(
-      `the leader sent proposal 0x${formatZxid(zxid)} with transaction 0x${formatZxid(held)} in it`,
+      `the leader sent proposal 0x${formatZxid(zxid)} containing transaction 0x${formatZxid(held)}`,
     )
   return data
 }

@@ -26,7 +26,7 @@ import type { MemberContext } from './member.ts'
 
 /** The last counter of an epoch. As in Apache's leader, no transaction gets it. */
 const lastCounter = 0xffff_ffffn
-/** Largest number of bytes that may wait for a learner. */
+/** Maximum number of bytes queued for a learner. */
 const maxQueuedBytes = 256 * 1024 * 1024
 
 /** Sizes of proposals in bytes; −1 if there was none. */
@@ -38,7 +38,7 @@ export interface ProposalSizes {
 
 export const noProposals: Readonly<ProposalSizes> = { last: -1, min: -1, max: -1 }
 
-/** Carries out the effects of zab's Leader while this server leads. */
+/** Executes the effects of zab's Leader while this server leads. */
 export class Leading implements Quorum, LearnerMaster, LogListener {
   readonly #context: MemberContext
   readonly #epochs: EpochFiles
@@ -133,7 +133,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     return this.#leader
   }
 
-  /** Leads until a reason to stop occurs, and returns that. */
+  /** Leads until there is a reason to stop, and returns that reason. */
   async run(): Promise<string> {
     const { clock, network, own, myId, tickMs, syncLimit, listenOnAll, log } = this.#context
     this.#listeners = await listenOnAny(
@@ -321,7 +321,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
     this.#leader.afterOutstanding(onSynced)
   }
 
-  /** Sends one ping for all syncs of a turn of the event loop. */
+  /** Sends one ping for all syncs of an event-loop tick. */
   #pingThisTurn(): void {
     if (this.#isPingQueued) return
     this.#isPingQueued = true

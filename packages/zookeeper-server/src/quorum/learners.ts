@@ -48,7 +48,7 @@ export class Learners {
     const { sid } = handler
     const older = this.#handlers.get(sid)
     if (older !== undefined) {
-      older.stream.close(new Error('the learner connected anew'))
+      older.stream.close(new Error('the learner reconnected'))
       this.#onGone(sid)
     }
     this.#handlers.set(sid, handler)

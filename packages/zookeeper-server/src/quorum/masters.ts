@@ -9,7 +9,7 @@ export interface Master extends Address {
 
 /**
  * Returns the servers to which a follower or an observer may connect: the leader or, with `observerMasterPort`, any other voter.
- * Each `turn` begins with another one.
+ * Each `turn` starts with a different one.
  */
 export function mastersUnder(
   leader: Peer,

@@ -14,7 +14,7 @@ export interface MemberContext extends RoleContext, MemberLimits {
   activate(configuration: Configuration, nextLeader: Sid | null): boolean
   readonly clients: Clients
   readonly network: Network
-  /** Whether this server needs a whole database, because it could not truncate its log for a leader. */
+  /** Whether this server needs a full snapshot, because it could not truncate its log for a leader. */
   readonly needsDatabase: boolean
   databaseNeeded(isNeeded: boolean): void
   /** Call it when this server's epoch is established. Servers that join later must be told. */

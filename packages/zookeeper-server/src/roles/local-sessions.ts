@@ -9,7 +9,7 @@ import { expireSessions } from './session-expiry.ts'
 
 interface Events {
   expired(id: bigint): void
-  /** Makes the session global before the client's next request is ordered. */
+  /** Upgrades the session to a global one before the client's next request is ordered. */
   upgrade(connection: ClientConnection, session: Session): void
 }
 
@@ -79,7 +79,7 @@ export class LocalSessions {
   }
 }
 
-/** Whether a request creates ephemeral znodes. Returns false for malformed requests, which the leader will refuse. */
+/** Whether a request creates ephemeral znodes. Returns false for malformed requests, which the leader will reject. */
 function makesEphemeral({ opCode: code, body }: PendingOperation): boolean {
   const isEphemeral = (create: Buffer) => {
     const flags = create.length < 4 ? 0 : create.readInt32BE(create.length - 4)

@@ -3,7 +3,8 @@ import { type ConnectRequest, formatZxid } from '@vivarium/zookeeper-protocol'
 import type { ServerSettings } from '../settings.ts'
 
 /**
- * Whether a client has seen newer transactions than this server has. It must find another server, or it would read old data again.
+ * Whether a client has seen newer transactions than this server has. It must find another server, or its reads would go back in
+ * time.
  */
 export function hasSeenMore(
   { sessionId, lastZxidSeen }: ConnectRequest,
@@ -19,7 +20,7 @@ export function hasSeenMore(
   return true
 }
 
-/** Returns the session timeout for a client that asks for `askedMs`. */
+/** Negotiates the session timeout for a client that requests `askedMs`. */
 export function grantedTimeoutMs(askedMs: number, settings: ServerSettings): number {
   return Math.min(Math.max(askedMs, settings.minSessionTimeoutMs), settings.maxSessionTimeoutMs)
 }

@@ -8,7 +8,7 @@ export interface Session {
   /** End of the interval in which the session expires if its client stays silent. */
   expiresAtMs: number
   /**
-   * The connection of the client, or of the learner that has it. Requests from elsewhere are refused, because the session has
+   * The connection of the client, or of the learner that has it. Requests from elsewhere are rejected, because the session has
    * moved.
    */
   owner: unknown
@@ -83,7 +83,7 @@ export class SessionTracker {
       const together = this.#expiring.get(this.#nextExpiryMs) ?? new Set()
       for (const session of together) {
         if (expired.length === most) return expired
-        assert(session.expiresAtMs === this.#nextExpiryMs, 'a session stands in the interval it expires in')
+        assert(session.expiresAtMs === this.#nextExpiryMs, 'a session is in the bucket for its expiry time')
         session.isClosing = true
         expired.push(session)
         together.delete(session)
@@ -99,7 +99,7 @@ export class SessionTracker {
   }
 }
 
-/** Creates session ids: consecutive numbers whose start contains the server's id and the time. */
+/** Creates session ids: consecutive numbers whose initial value encodes the server id and the time. */
 export class SessionIds {
   #next: bigint
 

@@ -2,7 +2,7 @@ import { basename, join } from 'node:path'
 import type { Disk } from '@vivarium/platform'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 
-/** The folder of format version 2 inside dataDir and dataLogDir. */
+/** The directory of format version 2 inside dataDir and dataLogDir. */
 export function versionFolder(directory: string): string {
   return join(directory, 'version-2')
 }
@@ -18,7 +18,7 @@ export function snapshotName(zxid: bigint): string {
 export interface NamedFile {
   path: string
   name: string
-  /** The zxid in the name: the first transaction of a log, or the last one that a snapshot is certain to hold. */
+  /** The zxid in the name: the first transaction of a log, or the last one that a snapshot is guaranteed to hold. */
   zxid: bigint
 }
 

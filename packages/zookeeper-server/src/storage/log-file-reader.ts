@@ -43,18 +43,18 @@ export interface LogRecord {
 }
 
 /**
- * Reads the records of one log file in order, one batch for each read from the disk. A place where no whole record begins
- * is either the end of the log or damage. A record that may have been acknowledged is never skipped:
+ * Reads the records of one log file in order, one batch per disk read. A position where no complete record starts is either the end
+ * of the log or corruption. A record that may have been acknowledged is never skipped:
  *
- * | found                                                  | left by                                  | done           |
+ * | found                                                  | left by                                  | result         |
  * |--------------------------------------------------------|------------------------------------------|----------------|
- * | zeros, or nothing                                      | room made ahead of the records           | the log ends   |
+ * | zeros, or nothing                                      | preallocation                            | the log ends   |
  * | part of a record, then zeros or nothing                | power loss during a write                | the log ends   |
- * | either of them, but a later record follows              | disk that lost what it had               | DamagedLog     |
- * | whole record with a wrong length or end mark           | turned bits                              | DamagedLog     |
- * | record with a wrong checksum, or an impossible length  | turned bits                              | DamagedLog     |
- * | newest file without a whole header                     | crash when the file was begun            | no records     |
- * | older file without a whole header, other kind of file  | disk that lost what it had, or people    | DataError      |
+ * | either of them, but a later record follows             | disk that lost synced data               | DamagedLog     |
+ * | complete record with a wrong length or end mark        | flipped bits                             | DamagedLog     |
+ * | record with a wrong checksum, or an impossible length  | flipped bits                             | DamagedLog     |
+ * | newest file without a complete header                  | crash while the file was being created   | no records     |
+ * | older file without a complete header, or a foreign one | disk that lost synced data, or an operator | DataError    |
  */
 export async function* readLogFile(disk: Disk, path: string, isNewest: boolean): AsyncGenerator<LogRecord[]> {
   const file = await disk.open(path, 'read')
@@ -113,7 +113,7 @@ class RecordReader {
     return true
   }
 
-  /** Returns the complete records in the buffer, up to the first damaged one. */
+  /** Returns the complete records in the buffer, up to the first corrupt one. */
   takeWhole(): { records: LogRecord[]; damage: DamagedLog | null } {
     const records: LogRecord[] = []
     for (let length = this.#wholeLength(); length !== null; length = this.#wholeLength()) {
@@ -129,7 +129,7 @@ class RecordReader {
     return { records, damage: null }
   }
 
-  /** The length in the next record's head, which may be wrong; null if it has not been read yet. */
+  /** The length in the next record's header, which may be wrong; null if it has not been read yet. */
   #claimedLength(): number | null {
     return this.#bytes.length < recordHeadBytes ? null : this.#bytes.readInt32BE(8)
   }
@@ -150,7 +150,7 @@ class RecordReader {
   }
 
   /**
-   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a wrong length does not take
+   * Reads until the buffer has `length` bytes. If the file is too short, reads nothing, so that a wrong length does not allocate
    * memory.
    */
   async #read(length: number): Promise<void> {

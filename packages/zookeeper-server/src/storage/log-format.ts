@@ -17,7 +17,7 @@ export const beforeAt = 8
 /** A record begins with its checksum, as 64 bits, and the length of its transaction. */
 export const recordHeadBytes = 12
 export const endOfRecord = 0x42
-/** Bytes of a record in addition to its transaction: head and end mark. */
+/** Bytes of a record in addition to its transaction: header and end mark. */
 export const recordOverheadBytes = recordHeadBytes + 1
 /** No transaction is shorter than its header. */
 export const minEntryBytes = 32

@@ -2,15 +2,15 @@ import type { DiskFile } from '@vivarium/platform'
 
 /** Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this size. */
 const mostBytesAhead = 1024 * 1024
-/** Apache's rule (FilePadding): the file is extended when less space is left. */
+/** Apache's rule (FilePadding): the file is extended when less space than this is left. */
 const leastBytesLeft = 4096
 
 /**
- * Extends a log file before records need the space. The file grows in large steps, as in Apache, so that a sync need
- * not store a new length. Zeros are written ahead of the records to allocate blocks: a sync that must allocate them waits
- * for the file system's journal, too (PostgreSQL has wal_init_zero for this).
+ * Preallocates a log file ahead of its records. The file grows in large steps, as in Apache, so that a sync need not store a new
+ * length. Zeros are written ahead of the records to allocate blocks: a sync that must allocate them waits for the file system's
+ * journal, too (PostgreSQL has wal_init_zero for this).
  *
- * Zeros and records are never written to the same place at the same time. Each have their own handle, because the system reports
+ * Zeros and records are never written to the same range at the same time. Each has its own file handle, because the kernel reports
  * a failed write once to every handle, so neither can miss an error.
  */
 export class LogPadding {

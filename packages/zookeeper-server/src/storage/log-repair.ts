@@ -20,12 +20,12 @@ import { namedBefore, readLog } from './txn-log-reader.ts'
 /** A part of a log file whose records are lost. */
 export interface LogDamage {
   readonly path: string
-  /** The damage ends at `end`, where the next record or the padding begins. */
+  /** The corruption ends at `end`, where the next record or the padding begins. */
   readonly start: number
   readonly end: number
   /** Whether only padding follows. Then the length of the last lost record may be unknown. */
   readonly isAtEnd: boolean
-  /** The transactions before and after the damage, in this file or the next; null if none follows. */
+  /** The transactions before and after the corruption, in this file or the next; null if none follows. */
   readonly before: bigint
   readonly after: bigint | null
   /** The last lost transaction, if it is known. */
@@ -35,7 +35,7 @@ export interface LogDamage {
 /** Number of bytes that are read at once. */
 const chunkBytes = 1024 * 1024
 
-/** Finds the end of the damage that was found while reading the log. */
+/** Finds the end of the corruption that was found while reading the log. */
 export async function damageOf(disk: Disk, met: DamagedLog): Promise<LogDamage> {
   const { path, position: start } = met
   const before = met.before ?? zxidIn(path)! - 1n
@@ -56,7 +56,7 @@ export async function damageOf(disk: Disk, met: DamagedLog): Promise<LogDamage> 
 }
 
 /**
- * Returns the last transaction of the damaged part; null if unknown. Within an epoch, zxids are consecutive. If a new epoch
+ * Returns the last transaction of the corrupt part; null if unknown. Within an epoch, zxids are consecutive. If a new epoch
  * follows, the header of its file may name the transaction before it.
  */
 function lastBetween(before: bigint, after: bigint | null, named: bigint): bigint | null {
@@ -108,16 +108,16 @@ export async function recordsBehind(
       }
     }
   } catch (error) {
-    // The records before the damage in this log are valid.
+    // The records before the corruption in this log are valid.
     if (!(error instanceof DataError)) throw error
   }
   return out.written()
 }
 
 /**
- * Replaces damaged records with those of another server's log. Returns false and changes nothing unless these are certainly the
- * lost ones. They must fill the gap exactly if something follows it. And either their zxids are the only possible ones, or the
- * remains of each damaged record match.
+ * Replaces corrupt records with those of another server's log. Returns false and changes nothing unless these are provably the lost
+ * ones: they must fill the gap exactly if something follows it, and either their zxids are the only possible ones, or the remains
+ * of each corrupt record match.
  */
 export async function repairLog(disk: Disk, damage: LogDamage, records: Buffer): Promise<boolean> {
   const file = await disk.open(damage.path, 'read-write')
@@ -153,7 +153,7 @@ function fittingRecords(damage: LogDamage, left: Buffer, records: Buffer): Buffe
   return records.subarray(0, at)
 }
 
-/** Returns a complete record of another server; null if there is none or it is damaged. */
+/** Returns a complete record of another server; null if there is none or it is corrupt. */
 function recordAt(records: Buffer, at: number): Buffer | null {
   if (records.length - at < recordHeadBytes) return null
   const length = records.readInt32BE(at + 8)
@@ -166,12 +166,12 @@ function recordAt(records: Buffer, at: number): Buffer | null {
 /** Positions of the checksum and the zxid in a record. */
 const checksum = [4, 8] as const
 const zxidOf = [recordHeadBytes + zxidAt, recordHeadBytes + zxidAt + 8] as const
-/** Most bytes that may differ in a record with some flipped bits. */
+/** Maximum number of bytes that may differ in a record with some flipped bits. */
 const turnedBytes = 8
 
 /**
- * Whether the remains of a damaged record can only be of this one. Records are often similar, so a small difference proves nothing
- * if it includes the zxid and the checksum.
+ * Whether the remains of a corrupt record can only belong to this one. Records are often similar, so a small difference proves
+ * nothing if it includes the zxid and the checksum.
  */
 function resembles(record: Buffer, left: Buffer): boolean {
   const isSame = ([start, end]: readonly [number, number]) =>

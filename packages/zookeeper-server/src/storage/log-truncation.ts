@@ -21,8 +21,8 @@ export async function truncateLog(
   if (cut?.isFound !== true && !mayLackIt) {
     throw new DataError(
       last?.path ?? folder,
-      `cannot cut the log after transaction 0x${formatZxid(zxid)}, which it does not contain`,
-      'no action needed: the leader sends its whole database instead',
+      `cannot truncate the log after transaction 0x${formatZxid(zxid)}, which it does not contain`,
+      'no action needed: the leader sends a full snapshot instead',
     )
   }
   for (const file of files.toReversed()) if (file.zxid > zxid) await disk.remove(file.path)

@@ -32,19 +32,19 @@ export interface Recovered {
 }
 
 /**
- * Loads the newest complete snapshot into `tree` and replays the log after it. Throws a DataError if the files cannot
- * be trusted. `log-file-reader.ts` lists the states of a single log file; these are the states of a data directory:
+ * Loads the newest complete snapshot into `tree` and replays the log after it. Throws a DataError if the files cannot be trusted.
+ * `log-file-reader.ts` lists the states of a single log file; these are the states of a data directory:
  *
- * | found                                         | left by                                       | done                       |
+ * | found                                         | left by                                       | result                     |
  * |-----------------------------------------------|-----------------------------------------------|----------------------------|
  * | nothing                                       | first start                                   | the tree begins empty      |
- * | snapshot, and a log that continues after it   | any stop                                      | loaded and replayed        |
- * | snapshot that is incomplete or damaged        | disk that lost what it had                    | the one before it is taken |
+ * | snapshot, and a log that continues after it   | any shutdown                                  | loaded and replayed        |
+ * | snapshot that is incomplete or corrupt        | disk that lost synced data                    | the previous one is used   |
  * | … and the log lacks its last transaction      | the same, and a lost log                      | DataError                  |
- * | log without a snapshot                        | upgrade from ZooKeeper 3.4, or people         | see `snapshot.trust.empty` |
+ * | log without a snapshot                        | upgrade from ZooKeeper 3.4, or an operator    | see `snapshot.trust.empty` |
  * | log that lacks transactions                   | disk that lost a file or the end of one       | DamagedLog, DataError      |
- * | log that has transactions twice               | Apache's follower that synchronised again     | each is applied once       |
- * | log that ends before the snapshot             | crash after another database was saved        | `isLogStale`: it must go   |
+ * | log that has transactions twice               | an Apache follower that resynced              | each is applied once       |
+ * | log that ends before the snapshot             | crash after another database was saved        | `isLogStale`: removed      |
  */
 export async function recover(
   world: { disk: Disk; clock: Clock; log: Log },
@@ -234,15 +234,16 @@ async function loadSnapshot(
     }
   }
   if (files.length > 0) {
-    throw lastError ?? new DataError(folder, 'every snapshot in this folder is incomplete', restoreFromBackup)
+    throw (
+      lastError ?? new DataError(folder, 'every snapshot in this directory is incomplete', restoreFromBackup)
+    )
   }
   return { sessions: null, unusable }
 }
 
 /**
- * Writes a log again, up to the end of its last record. After an interrupted or failed write, records may be only in the system's
- * memory, and this server is about to rely on them. A sync does not help: after a failed one, the system marks those pages as
- * clean.
+ * Rewrites a log, up to the end of its last record. After an interrupted or failed write, records may be only in the page cache,
+ * and this server is about to rely on them. A sync does not help: after a failed one, the kernel marks those pages as clean.
  */
 export async function rewriteLog(
   disk: Disk,

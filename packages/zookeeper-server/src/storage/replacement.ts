@@ -6,12 +6,12 @@ import { packers, packingOfContent } from './snapshot-packing.ts'
 import { looksWhole, readSnapshot } from './snapshot-reader.ts'
 import { writeSnapshot } from './snapshot-writer.ts'
 
-/** A snapshot from outside that cannot be restored. */
+/** An uploaded snapshot that cannot be restored. */
 export class UnusableSnapshot extends Error {
   override name = 'UnusableSnapshot'
 }
 
-/** Folder for unfinished restores. It is inside the snapshot folder, so that one rename can complete a restore. */
+/** Directory for unfinished restores. It is inside the snapshot directory, so that one rename can complete a restore. */
 export function restoringFolder(snapshots: string): string {
   return join(snapshots, 'restoring')
 }
@@ -30,7 +30,7 @@ export async function receiveSnapshot(
     const head = await store(disk, folder, path, snapshot)
     const file = { path, name: `received${packers[packingOfContent(head)].suffix}`, zxid: 0n }
     if (!(await looksWhole(disk, file)))
-      throw new UnusableSnapshot('This is not a ZooKeeper snapshot, or its end is missing')
+      throw new UnusableSnapshot('This is not a ZooKeeper snapshot, or it is truncated')
     await readSnapshot(disk, file, tree).catch(error => {
       throw new UnusableSnapshot(error instanceof DataError ? error.problem : (error as Error).message)
     })
@@ -69,7 +69,7 @@ async function store(
 
 /**
  * Writes `tree` to `folder` as a snapshot that is newer than transaction `last`. Leaves out sessions and their ephemeral znodes:
- * clients must notice the restore, and old locks must not return.
+ * clients must notice the restore, and old locks must not reappear.
  */
 export async function prepareReplacement(
   disk: Disk,

@@ -57,7 +57,7 @@ export const packers: Record<SnapshotPacking, Packer> = {
           throw new DataError(
             path,
             `the snappy block at position ${at} has an impossible length of ${length} bytes`,
-            'move the file away; the server then starts from the next older snapshot',
+            'move the file elsewhere; the server then starts from the previous snapshot',
           )
         blocks.push((await uncompress(bytes.subarray(at, at + length))) as Buffer)
         at += length

@@ -14,7 +14,7 @@ const maxDataBytes = 256 * 1024 * 1024
 
 /**
  * Reads a database (sessions, ACLs, znodes, end mark) and replaces the contents of `tree` with it. Returns the sessions with their
- * timeouts. Rejects if the stream ends early or is no valid snapshot.
+ * timeouts. Rejects if the stream ends early or is not a valid snapshot.
  */
 export async function deserializeDatabase(source: ByteSource, tree: DataTree): Promise<Map<bigint, number>> {
   const input = new StreamReader(source)
@@ -130,7 +130,7 @@ export async function readSnapshot(
     new DataError(
       file.path,
       problem,
-      'move the file away; the server then starts from the next older snapshot',
+      'move the file elsewhere; the server then starts from the previous snapshot',
       { cause },
     )
   const open = await disk.open(file.path, 'read')
@@ -140,7 +140,7 @@ export async function readSnapshot(
     try {
       const header = await source.read(fileHeaderBytes)
       if (header.readInt32BE(0) !== snapshotMagic || header.readInt32BE(4) !== snapshotVersion)
-        throw new Error('the file does not start with the mark of a snapshot')
+        throw new Error('the file does not start with the snapshot magic number')
     } catch (error) {
       throw fail('this is not a ZooKeeper snapshot', error)
     }
@@ -149,7 +149,7 @@ export async function readSnapshot(
       sessions = await deserializeDatabase(source, tree)
     } catch (error) {
       throw fail(
-        `the snapshot is damaged near position ${source.position}: ${(error as Error).message}`,
+        `the snapshot is corrupt near position ${source.position}: ${(error as Error).message}`,
         error,
       )
     }
@@ -225,8 +225,8 @@ class CheckedSource implements ByteSource {
   }
 
   async #readLater(length: number): Promise<Buffer> {
-    // A wrong length must not take memory for bytes that do not exist.
-    if (length > this.#content.sizeBytes - this.position) throw new Error('the file ends early')
+    // A wrong length must not allocate memory for bytes that do not exist.
+    if (length > this.#content.sizeBytes - this.position) throw new Error('the file is truncated')
     this.#checksumBefore = this.checksum()
     const held = this.#buffer.subarray(this.#offset)
     const left = this.#content.sizeBytes - this.#end
@@ -237,7 +237,7 @@ class CheckedSource implements ByteSource {
     this.#buffer = buffer.subarray(0, held.length + count)
     this.#offset = 0
     this.#end += count
-    if (length > this.#buffer.length) throw new Error('the file ends early')
+    if (length > this.#buffer.length) throw new Error('the file is truncated')
     return this.read(length)
   }
 

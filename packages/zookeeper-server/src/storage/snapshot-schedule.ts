@@ -1,9 +1,9 @@
 import type { Random } from '@vivarium/platform'
 
 export interface SnapshotLimits {
-  /** A log file ends after a random number of transactions between half of this and this (`snapCount`). */
+  /** The log rolls after a random number of transactions, between half this value and this value (`snapCount`). */
   txns: number
-  /** A log file also ends between half of this size and this size (`snapSizeLimitInKb`); 0 or less: no limit. */
+  /** The log also rolls at a random size between half this value and this value (`snapSizeLimitInKb`); 0 or less: no limit. */
   bytes: number
   /** The next snapshot is due when the log after the last one has this many transactions per znode (`snapLogFactor`). */
   txnsPerZnode: number
@@ -21,11 +21,11 @@ interface Logged {
 }
 
 /**
- * Decides when the log begins a new file, and when a snapshot is written. Partly random, so that the servers of an ensemble do not
- * do it all at the same time.
+ * Decides when the log rolls, and when a snapshot is written. Partly random, so that the servers of an ensemble do not all do it at
+ * once.
  *
- * Apache's servers write a snapshot with each file. With a million znodes, they write all of them again after a twentieth
- * has changed. Here, a large database waits until the log has grown to a similar size.
+ * Apache's servers write a snapshot with each file. With a million znodes, they write all of them again after a twentieth has
+ * changed. Here, a large database waits until the log has grown to a similar size.
  */
 export class SnapshotSchedule {
   readonly #limits: SnapshotLimits
@@ -87,7 +87,7 @@ export class SnapshotSchedule {
     }
   }
 
-  /** Call it after a start, with the size of the log after the newest snapshot. */
+  /** Call it at startup, with the size of the log after the newest snapshot. */
   replayed({ txns, bytes }: { txns: number; bytes: number }): void {
     this.#sinceSnapshot.txns = txns
     this.#sinceSnapshot.bytes = bytes

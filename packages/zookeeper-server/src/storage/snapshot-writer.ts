@@ -65,8 +65,8 @@ function writeAcls(out: ByteWriter, tree: DataTree): void {
 }
 
 /**
- * Writes a snapshot file in Apache's format. It is synced and gets its final name with a rename, so that a file of that name is
- * complete. Resolves with its path.
+ * Writes a snapshot file in Apache's format. It is synced and then renamed, so that a file of that name is complete. Resolves with
+ * its path.
  */
 export async function writeSnapshot(
   disk: Disk,
@@ -151,7 +151,7 @@ class SealedWriter {
     this.#head = Buffer.alloc(0)
   }
 
-  /** Syncs at intervals. A single sync at the end would keep the disk busy for long, and the log would have to wait. */
+  /** Syncs at intervals. A single sync at the end would keep the disk busy for a long time, and the log would have to wait. */
   async syncNowAndThen(): Promise<void> {
     if (this.#position - this.#syncedPosition < unsyncedBytes) return
     this.#syncedPosition = this.#position

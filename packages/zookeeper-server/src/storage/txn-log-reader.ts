@@ -15,10 +15,9 @@ export interface LogBatch {
 }
 
 /**
- * Returns all transactions from `fromZxid` on, over all files, in batches. Returns each only once, although a follower of Apache's
- * logs transactions again when it synchronises again (ZOOKEEPER-4541); `repeated` counts these. `newest` is the newest transaction
- * read so far, which may be before `fromZxid`. `end` is the end of the batch in its file. `isStart`: the log is not being written
- * yet.
+ * Returns all transactions from `fromZxid` on, over all files, in batches. Returns each only once, although an Apache follower logs
+ * transactions again when it resyncs (ZOOKEEPER-4541); `repeated` counts these. `newest` is the newest transaction read so far,
+ * which may be before `fromZxid`. `end` is the end of the batch in its file. `isStart`: the log is not being written yet.
  */
 export async function* readLog(
   disk: Disk,
@@ -108,7 +107,7 @@ export async function namedBefore(disk: Disk, { path, zxid }: NamedFile): Promis
 }
 
 /**
- * Returns files that may have `fromZxid` or later transactions. Leaves out an empty newest file. At a start, such a file is left
+ * Returns files that may have `fromZxid` or later transactions. Leaves out an empty newest file. At startup, such a file is left
  * from a crash and is removed, because later it would look like an older file that lost its header. Otherwise it is just being
  * created.
  */

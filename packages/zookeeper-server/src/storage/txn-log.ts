@@ -13,7 +13,7 @@ export interface TxnLogOptions {
   sync: boolean
   /** Slower syncs are reported (`fsync.warningthresholdms`). */
   slowSyncMs: number
-  /** A file that is larger is followed by a new one (`txnLogSizeLimitInKb`); 0: no limit. */
+  /** The log rolls when a file exceeds this size (`txnLogSizeLimitInKb`); 0: no limit. */
   maxFileBytes: number
 }
 
@@ -104,7 +104,7 @@ export class TxnLog {
     return new Promise(resolve => this.#idle.push(resolve))
   }
 
-  /** Lets the next transaction begin a new file. */
+  /** Makes the next transaction start a new file. */
   roll(): void {
     this.#mustRoll = true
   }
@@ -182,7 +182,7 @@ export class TxnLog {
     const header = Buffer.alloc(logHeaderBytes)
     header.writeInt32BE(logMagic, 0)
     header.writeInt32BE(logVersion, 4)
-    // A database from a leader may end at the start of an epoch, which is no transaction.
+    // A database from a leader may end at the start of an epoch, which is not a transaction.
     header.writeBigInt64BE(counterOf(before) === 0n ? 0n : before, beforeAt)
     await (sync ? file.writeDurably([header], 0) : file.write([header], 0))
     this.#position = logHeaderBytes

@@ -5,7 +5,7 @@ export const quotaRoot = '/zookeeper/quota'
 const limitsName = '/zookeeper_limits'
 const statsName = '/zookeeper_stats'
 
-/** Limits or usage of a subtree, including its top: number of znodes, and bytes of their data. −1: no limit. */
+/** Limits or usage of a subtree, including its root: number of znodes, and bytes of their data. −1: no limit. */
 export interface Quota {
   count: number
   bytes: number

@@ -89,7 +89,7 @@ function readDigest(reader: ByteReader): TreeDigest {
   return { version: reader.int32(), high: reader.uint32(), low: reader.uint32() }
 }
 
-/** Throws a MalformedBytesError if the bytes are no transaction. */
+/** Throws a MalformedBytesError if the bytes are not a transaction. */
 export function decodeEntry(bytes: Buffer): Entry {
   const reader = new ByteReader(bytes)
   const header = txnHeader.read(reader)

@@ -82,8 +82,8 @@ class WatchTable {
   }
 
   /**
-   * Notifies those watchers of `path` (and, for events of the znode itself, recursive ones of its ancestors) that may know, except
-   * `except`.
+   * Notifies the watchers of `path` that are authorized to read it, except `except`. Events of the znode itself also reach
+   * recursive watchers of its ancestors.
    */
   fire(
     type: number,

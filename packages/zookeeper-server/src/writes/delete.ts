@@ -70,11 +70,11 @@ export function deleteOutlived(
   return { type: 'delete', path }
 }
 
-/** Notes that transaction `zxid` deletes a znode, which is there. */
+/** Records that transaction `zxid` deletes an existing znode. */
 export function recordDelete(path: string, zxid: bigint, pending: PendingChanges): void {
   const parentPath = parentOf(path)!
   const parent = pending.get(parentPath)
-  assert(parent !== null, 'a znode that is there has a parent')
+  assert(parent !== null, 'an existing znode has a parent')
   const parentAfter = pending.copyOf(parent)
   parentAfter.childCount--
   parentAfter.pzxid = zxid

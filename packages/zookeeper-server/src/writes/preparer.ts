@@ -28,7 +28,7 @@ import { PendingChanges } from './pending-changes.ts'
 import { Refusal } from './refusal.ts'
 import type { PlacedWrite, WriteOptions, WriteRequest } from './write-request.ts'
 
-/** A transaction with its place in the order, ready to be proposed. */
+/** A transaction with its zxid, ready to be proposed. */
 export interface Prepared extends Entry {
   /** Its bytes. */
   readonly entry: Buffer
@@ -46,8 +46,8 @@ interface PrepareOptions extends WriteOptions {
 
 /**
  * Turns requests into transactions, on the leader or a standalone server. This is the only place where writes are checked, against
- * the tree as it will be after all pending proposals. Every request gets a zxid, even a refused one, and every server can apply the
- * resulting transaction at any later time.
+ * the tree as it will be after all pending proposals. Every request gets a zxid, even a rejected one, and every server can apply
+ * the resulting transaction at any later time.
  */
 export class Preparer {
   readonly #sessions: SessionTracker

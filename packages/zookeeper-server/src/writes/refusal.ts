@@ -1,4 +1,4 @@
-/** The reason for refusing a request, which becomes an error transaction. `code` is one of `errorCode`. */
+/** The reason for rejecting a request, which becomes an error transaction. `code` is one of `errorCode`. */
 export class Refusal extends Error {
   readonly code: number
 

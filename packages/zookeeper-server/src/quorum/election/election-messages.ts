@@ -8,7 +8,7 @@ const maxAddressBytes = 2048
 /** The id of an observer that does not state its own. */
 export const anonymousObserver = 2n ** 63n - 1n
 
-/** An initial message with more addresses than this is refused. */
+/** An initial message with more addresses than this is rejected. */
 const maxAddresses = 32
 
 /** The first message on an election connection. Source: QuorumCnxManager.InitialMessage. */
@@ -87,7 +87,7 @@ export function decodeNotification(sender: Sid, frame: Buffer): Notification {
   const leader = reader.int64()
   const zxid = reader.int64()
   const round = reader.int64()
-  // The oldest format lacks the epoch. The one with 40 bytes has a version field without a meaning.
+  // The oldest format lacks the epoch. The one with 40 bytes has an unused version field.
   const peerEpoch = frame.length >= 36 ? reader.int64() : zxid >> 32n
   const version = frame.length > 40 ? reader.int32() : 0
   return { sender, state: state as PeerState, leader, zxid, round, peerEpoch, version }

@@ -1,6 +1,6 @@
 import type { QuorumRule, Sid } from '@vivarium/zab'
 
-/** Tells an operator why no leader can be elected, or returns null if enough servers are up. */
+/** Explains why no leader can be elected, or returns null if enough servers are up. */
 export function missingQuorum(rule: QuorumRule, isUp: (sid: Sid) => boolean): string | null {
   const voters = [...rule.voters].sort((a, b) => Number(a - b))
   const up = voters.filter(isUp)

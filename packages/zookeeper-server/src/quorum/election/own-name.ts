@@ -3,8 +3,8 @@ import { type Address, formatAddress, type Listener } from '@vivarium/platform'
 const isLocal = (host: string) => /^(localhost|127\.|::1$)/.test(host)
 
 /**
- * Warns if the name of this server leads the others to themselves, as Debian's /etc/hosts does with a machine's own name; null if
- * all is well. `others` are the addresses of the other members.
+ * Warns if this server's host name resolves to a loopback address, as with Debian's default /etc/hosts, so that its peers cannot
+ * reach it; null otherwise. `others` are the addresses of the other members.
  */
 export function misleadingName(
   key: string,
@@ -16,5 +16,5 @@ export function misleadingName(
   const named = listeners.find(({ address }) => !isLocal(address.host))
   if (!areElsewhere || named === undefined || !listeners.every(({ ip }) => ip !== undefined && isLocal(ip)))
     return null
-  return `${key}: ${named.address.host} is ${named.ip} on this machine, so no other server reaches this one at ${formatAddress(named.address)}. Fix: set quorumListenOnAllIPs=true, or correct /etc/hosts`
+  return `${key}: ${named.address.host} resolves to ${named.ip} on this machine, so no other server can reach this one at ${formatAddress(named.address)}. Fix: set quorumListenOnAllIPs=true, or correct /etc/hosts`
 }

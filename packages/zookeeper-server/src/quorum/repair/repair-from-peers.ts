@@ -19,9 +19,9 @@ export interface RepairContext {
 }
 
 /**
- * Repairs a damaged transaction log with records from the other servers' logs. A zxid names one transaction only, so every
- * undamaged copy is correct, even from a server that is not up to date. Repairs one damaged range after another. Resolves to true
- * if the whole log can then be loaded.
+ * Repairs a corrupt transaction log with records from the other servers' logs. A zxid names one transaction only, so every intact
+ * copy is correct, even from a server that is not up to date. Repairs one corrupt range at a time. Resolves to true if the whole
+ * log can then be loaded.
  */
 export async function repairFromPeers(
   database: Database,
@@ -35,7 +35,7 @@ export async function repairFromPeers(
     const place = `${lost} at position ${start} of ${path}, after transaction 0x${formatZxid(before)}`
     if (repairedBefore?.path === path && start < Math.max(repairedBefore.end, repairedBefore.start + 1)) {
       context.log.error(
-        `Damaged again after a repair: ${place}. Replace this disk: it loses what is written to it`,
+        `Corrupt again after a repair: ${place}. Replace this disk: it loses what is written to it`,
       )
       return false
     }

@@ -16,7 +16,7 @@ export class AclTable {
   readonly #byKey = new Map<number, Entry>()
   #nextKey = 1
 
-  /** Returns the key of an ACL, and counts one more znode that uses it. */
+  /** Returns the key of an ACL, and increments its reference count. */
   acquire(acl: readonly Acl[]): number {
     if (isOpen(acl)) return openKey
     const bytes = encode(aclVector, acl as Acl[]).toString('latin1')
@@ -31,12 +31,12 @@ export class AclTable {
     return entry.key
   }
 
-  /** Counts one more znode that uses this key. */
+  /** Increments the reference count of this key. */
   retain(key: number): void {
     if (key !== openKey) this.#byKey.get(key)!.users++
   }
 
-  /** Counts one znode less that uses this key. */
+  /** Decrements the reference count of this key. */
   release(key: number): void {
     const entry = this.#byKey.get(key)
     if (entry === undefined || --entry.users > 0) return

@@ -32,8 +32,9 @@ interface Page {
 }
 
 /**
- * Memory for many small pieces of data outside the JavaScript heap, where they cost the garbage collector nothing. The address of a
- * block is a number. A page has blocks of one size, and an empty page can be reused for any size. Address 0 is never used.
+ * A slab allocator for many small pieces of data outside the JavaScript heap, where they cost the garbage collector nothing. The
+ * address of a block is a number. A page has blocks of one size, and an empty page can be reused for any size. Address 0 is never
+ * used.
  */
 export class Arena {
   readonly #segments: Buffer[] = []
@@ -52,7 +53,7 @@ export class Arena {
 
   /** Returns the address of a block of at least `length` bytes, whose contents are undefined. */
   allocate(length: number): number {
-    assert(length >= 0, 'a length is no less than 0')
+    assert(length >= 0, 'a length is not negative')
     if (length > maxBlockBytes) return this.#allocateLarge(length)
     const sizeClass = sizeClassOf(length)
     const page = this.#withRoom[sizeClass] ?? this.#newPage(sizeClass)
@@ -64,7 +65,7 @@ export class Arena {
       page.freed = this.#segmentOf(page).readInt32LE(startOf(page) + offset)
     }
     assert(offset + page.blockBytes <= pageBytes, 'a block lies within its page')
-    assert(!isInUse(page, offset), 'a block is given out once')
+    assert(!isInUse(page, offset), 'a block is allocated only once')
     toggleInUse(page, offset)
     page.blocksInUse++
     if (!hasRoom(page)) this.#unlink(page)

@@ -77,7 +77,7 @@ export class Rows {
     return isFit ? now : this.#memory.allocate(contentBytes)
   }
 
-  /** Frees the former place of a row's content. */
+  /** Frees the previous block of a row's content. */
   freeContent(row: number, address: number): void {
     if (address !== row + rowUnits) this.#memory.free(address)
   }

@@ -74,7 +74,7 @@ export class ZnodeStore implements Iterable<Znode> {
     const row = this.#find(this.#hasher.ofBytes(bytes, start, length))
     if (row !== 0) return new Znode(this.#memory, row)
     for (let at = start; at < start + length; at++)
-      // If the bytes are no valid UTF-8, look up the text as which they are decoded.
+      // If the bytes are not valid UTF-8, look up the string that they decode to.
       if (bytes[at]! > 0x7f) return this.get(bytes.toString('utf8', start, start + length))
     return undefined
   }
@@ -185,7 +185,7 @@ export class ZnodeStore implements Iterable<Znode> {
     return this.#rows.get(row, field.firstChild) || this.#behind(row, top)
   }
 
-  /** Does the same, but skips the row's descendants. */
+  /** Like `#after`, but skips the row's descendants. */
   #behind(row: number, top: number): number {
     for (let at = row; at !== top && at !== 0; at = this.#rows.get(at, field.parent)) {
       const sibling = this.#rows.get(at, field.nextSibling)

@@ -266,7 +266,7 @@ export class Znode {
     return this.#get(field.isExcludedFromDigest) === 1 ? excludedFromDigest : this.#get(field.pathCrc)
   }
 
-  // ---- bytes as they are sent and stored, without objects between ------------------------------------------------------------
+  // ---- serialisation without intermediate objects ---------------- ------------------------------------------------------------
 
   /** The 68 bytes of `stat`. */
   writeStat(out: ByteWriter): void {
