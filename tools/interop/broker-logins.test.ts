@@ -142,7 +142,7 @@ test('a wrong password is refused with a reason, and delays no other client', { 
     PLAIN: /Invalid username or password/,
     'SCRAM-SHA-256': /invalid credentials with SASL mechanism SCRAM-SHA-256/,
     'SCRAM-SHA-512': /invalid credentials with SASL mechanism SCRAM-SHA-512/,
-    OAUTHBEARER: /the OAuth token is refused: its signature is wrong/,
+    OAUTHBEARER: /the OAuth token was rejected: its signature is wrong/,
   }
   let isOver = false
   const refused = writeAll(({ mechanisms }) =>

@@ -27,7 +27,7 @@ const certificates = [
     name: 'broker',
     hosts: ['a.example', 'b.example', '127.0.0.1'],
     signer: stranger,
-    refusal: /PKIX path validation failed|no authority that both trust/,
+    refusal: /PKIX path validation failed|not signed by a CA that both trust/,
   },
 ]
 

@@ -52,7 +52,8 @@ test('a bucket that is slow, fails and goes away loses no record, and keeps no o
   assert.deepEqual(await readAt(cluster, 0), { errorCode: errorCode.NONE, sizeBytes: 0 })
   const reader = ['-Xmx128m', '-cp', classpath('apache-3.9'), pathOf('Reader.java')]
   const worker = parts.use(new Worker('java', [...reader, broker.address, 'orders', 'readers']))
-  const reportsFailure = () => /Segments wait on the disk, because remote storage failed/.test(broker.output)
+  const reportsFailure = () =>
+    /Segments stay on local disk, because remote storage failed/.test(broker.output)
   await until(reportsFailure, () => `the broker does not report the failure:\n${broker.output}`)
   // Segments that were copied before may still leave the disk.
   assert.ok((await localStart(cluster)) <= recordCount / 2)

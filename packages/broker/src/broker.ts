@@ -31,17 +31,20 @@ export interface BrokerWorld {
   readonly log: Log
   /** Compacts logs in other threads. Default: in this one. */
   readonly compact?: Compact | undefined
-  /** Unpacks and checks compressed batches in another thread. Default: in this one. */
+  /** Decompresses and validates compressed batches in another thread. Default: in this one. */
   readonly inspect?: Inspect | undefined
   /** Replaces the store that the settings name, for simulations. */
   readonly remoteStore?: ObjectStore | undefined
 }
 
-/** The parts of a broker, as they and the handlers see each other. kafka-broker.ts puts them together. */
+/** The parts of a broker, as they and the handlers see each other. kafka-broker.ts wires them together. */
 export interface Broker extends BrokerWorld {
   readonly id: number
   readonly clusterId: string
-  /** czxid of `/brokers/ids/<id>`. It changes with each start, so that requests meant for an earlier run are refused. */
+  /**
+   * The broker epoch: the czxid of `/brokers/ids/<id>`. It changes with each restart, so that requests meant for an earlier run are
+   * fenced.
+   */
   readonly epoch: number
   readonly settings: BrokerSettings
   readonly metrics: BrokerMetrics
@@ -50,12 +53,12 @@ export interface Broker extends BrokerWorld {
   /** Opens a new ZooKeeper session whenever one expires. */
   readonly zookeeper: ZooKeeperSession
   readonly metadata: MetadataCache
-  /** Clients wait here until the broker knows the cluster. */
+  /** Holds client requests until the broker has the cluster metadata. */
   readonly earlyRequests: EarlyRequests
-  /** Extensions that are on because every live broker has them. */
+  /** Features that are enabled because every live broker supports them. */
   readonly features: ClusterFeatures
   readonly replicas: ReplicaManager
-  /** Null if tiered storage is off. */
+  /** Null if tiered storage is disabled. */
   readonly tiered: TieredStorage | null
   readonly fetchSessions: FetchSessions
   readonly controller: Controller
@@ -64,13 +67,13 @@ export interface Broker extends BrokerWorld {
   readonly groups: GroupCoordinator
   /** Keeps the progress of share groups in the partitions of `__share_group_state` that this broker leads. */
   readonly shareStates: ShareStateCoordinator
-  /** Reaches the progress of any share group. */
+  /** The client of the share coordinators. */
   readonly shareStore: ShareStateStore
   readonly sharing: Sharing
   readonly producerIds: ProducerIds
   readonly transactions: TransactionCoordinator
   readonly verification: TransactionVerification
   readonly channels: BrokerChannels
-  /** For requests of the controller and to it. */
+  /** For requests from and to the controller. */
   readonly controlChannels: BrokerChannels
 }

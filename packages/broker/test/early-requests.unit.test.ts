@@ -21,7 +21,7 @@ async function earlyRequests(topics: { exist: boolean | Error }) {
 test('clients are not served before the controller names the topics, however long that takes', async () => {
   const { world, requests } = await earlyRequests({ exist: true })
   requests.told(onlyBrokers)
-  const tooEarly = assert.rejects(requests.wait(100), /no controller has told this broker/)
+  const tooEarly = assert.rejects(requests.wait(100), /no controller has sent the cluster metadata/)
   await world.pass(60_000)
   await tooEarly
   assert.equal(requests.isClusterKnown, false)

@@ -146,7 +146,7 @@ test('a running broker refuses settings that would delete all records or lock ou
       /log\.retention\.ms: it would delete all records of all topics\. Fix: /,
     )
     const closing = await alter(cluster, broker, entity, { 'max.connections.per.ip': '0' })
-    assert.match(closing.errorMessage!, /max\.connections\.per\.ip: it lets nobody connect/)
+    assert.match(closing.errorMessage!, /max\.connections\.per\.ip: it allows no connections/)
   }
   assert.equal(values['log.retention.ms'], 1000)
   // Operators use this setting to empty a topic.

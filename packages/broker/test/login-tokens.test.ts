@@ -72,7 +72,7 @@ test('OAuth tokens that are unsigned, forged, expired or for others are refused'
     .setAudience('kafka')
     .setIssuer('provider')
     .setExpirationTime('1h')
-  assert.match(await logIn(unsigned.encode()), /refused/)
+  assert.match(await logIn(unsigned.encode()), /rejected/)
   assert.match(await logIn(await provider.token({ key: stranger })), /its signature is wrong/)
   assert.match(await logIn(await provider.token({ expires: '-1h' })), /it has expired/)
   assert.match(await logIn(await provider.token({ audience: 'others' })), /another audience/)

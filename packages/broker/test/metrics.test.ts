@@ -158,8 +158,8 @@ test('a broker reports why it is not ready, and problems for the operator', asyn
     () => broker.notReadyBecause().length > 0,
     () => cluster.log(),
   )
-  assert.match(broker.notReadyBecause()[0]!, /lost the connection to the ZooKeeper servers/)
-  assert.match(broker.problems()[0]!, /connection to the ZooKeeper servers is lost/)
+  assert.match(broker.notReadyBecause()[0]!, /lost its connection to ZooKeeper/)
+  assert.match(broker.problems()[0]!, /connection to ZooKeeper is lost/)
   await cluster.startZooKeeper()
   await until(
     () => broker.notReadyBecause().length === 0,

@@ -10,7 +10,10 @@ test('a broker names the setting that keeps consumer groups waiting', async () =
     timeoutMs: 10_000,
   })
   assert.equal(answer.errorCode, errorCode.COORDINATOR_NOT_AVAILABLE)
-  assert.match(answer.errorMessage!, /__consumer_offsets cannot be created: the log of the broker says why/)
+  assert.match(
+    answer.errorMessage!,
+    /__consumer_offsets cannot be created: see the broker log for the reason/,
+  )
   assert.match(
     cluster.log(),
     /Could not create topic __consumer_offsets: .*available brokers: 1\. Fix: start more brokers, or lower offsets\.topic\.replication\.factor/,

@@ -133,7 +133,7 @@ test('a certificate keeps its names unless the settings allow others, however it
   await replaceBy('first', ['a.example'])
   await lookAgain(5000)
   await until(
-    () => cluster.log().includes('lacks the alternative name IP Address:127.0.0.1'),
+    () => cluster.log().includes('lacks the subject alternative name IP Address:127.0.0.1'),
     () => `nothing is said about the new file:\n${cluster.log()}`,
   )
   assert.equal(await certificateName(cluster), 'FIRST')

@@ -154,7 +154,7 @@ test('a broker refuses settings that contradict each other, and names a line tha
       '1048576',
       'leaves log.cleaner.dedupe.buffer.size with 1048576 bytes or less',
     ],
-    ['log.cleaner.threads', '0', 'leaves nobody to compact logs'],
+    ['log.cleaner.threads', '0', 'leaves no cleaner thread to compact logs'],
     [
       'replica.fetch.wait.max.ms',
       '30001',
@@ -166,11 +166,11 @@ test('a broker refuses settings that contradict each other, and names a line tha
       '1000',
       'makes queued.max.request.bytes smaller than socket.request.max.bytes',
     ],
-    ['max.connections.per.ip', '0', 'lets nobody connect'],
+    ['max.connections.per.ip', '0', 'allows no connections'],
     ['connections.max.idle.ms', '100', 'closes idle connections before'],
-    ['group.coordinator.rebalance.protocols', 'consumer', 'lacks classic'],
+    ['group.coordinator.rebalance.protocols', 'consumer', 'must include classic'],
     ['broker.id', '-3', 'is outside 0..1000'],
-    ['log.dirs', ' , ', 'names no folder for records'],
+    ['log.dirs', ' , ', 'names no log directory'],
   ] as const) {
     assert.throws(() => read(key, value), {
       name: 'ConfigError',
@@ -242,14 +242,14 @@ test('without an address for clients, a broker tells them the name of its machin
   assert.deepEqual(nameless.hosts, ['PLAINTEXT localhost:9092'])
   assert.match(
     nameless.warnings.join(),
-    /Only programs on this machine can connect.*kafka1\. Fix: set advertised/,
+    /Only clients on this machine can connect.*kafka1\. Fix: set advertised/,
   )
 })
 
 test('advertised.listeners names only listeners of the broker, at addresses that exist', () => {
   assert.throws(
     () => read('advertised.listeners', 'PLAINTEXT://0.0.0.0:9092'),
-    /connect to 0\.0\.0\.0, which is no address/,
+    /advertises 0\.0\.0\.0, which clients cannot connect to/,
   )
   assert.throws(() => read('advertised.listeners', 'SSL://a:9092'), /names SSL, which is not among listeners/)
 })

@@ -166,7 +166,7 @@ test('records that are deleted before they are done, or run out of deliveries, a
     )
   assert.deepEqual([dropped('deleted'), dropped('delivery_limit')], [2, 1])
   assert.match(cluster.log(), /workers skips 2 unfinished records of jobs-0 between offsets 0 and 2/)
-  assert.match(cluster.log(), /workers gives up offsets 3 to 3 of jobs-0 after 2 deliveries/)
+  assert.match(cluster.log(), /workers is archiving offsets 3 to 3 of jobs-0 after 2 delivery attempts/)
 })
 
 test('a record that is given up waits in the dead-letter topic, and a topic that cannot be used stops nobody', async () => {

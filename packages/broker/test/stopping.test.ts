@@ -38,7 +38,7 @@ test('a stopping broker reports which partitions others take over, and how many 
       [...texts].some(text => pattern.test(text)),
       [...texts].join('\n'),
     )
-  has(/other brokers take over 10 partitions that it leads/)
+  has(/other brokers are taking over 10 partitions that it leads/)
   has(/it has closed \d+ of 20 logs/)
   await until(
     () => [...heir.replicas.partitions()].filter(({ isLeader }) => isLeader).length === count,

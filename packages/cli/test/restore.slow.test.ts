@@ -82,7 +82,7 @@ test('a cluster whose bucket an earlier release wrote delivers every record', as
   )
   const cluster = parts.use(new Cluster({ bootstrapServers: `127.0.0.1:${port}` }))
   assert.deepEqual(await read(cluster, ['orders', 'prices']), records)
-  assert.doesNotMatch(broker.output, /vivarium restore|Giving up/)
+  assert.doesNotMatch(broker.output, /vivarium restore|Discarding/)
 })
 
 test('vivarium restore brings the topics of such a bucket into a new cluster', async t => {

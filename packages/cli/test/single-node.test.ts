@@ -87,7 +87,7 @@ test('a single node keeps its records and its cluster id through a crash, and th
   renameSync(join(logs, 'embedded-zookeeper'), moved)
   assert.match(
     (await runCommand('kafka-storage', ['info', '-c', file])).stderr,
-    /has partitions, but not the folder embedded-zookeeper/,
+    /has partitions, but not the directory embedded-zookeeper/,
   )
   cpSync(join(moved, 'version-2'), join(folder.path, 'data', 'version-2'), { recursive: true })
   await using zookeeper = await startServer({ folder: folder.path })

@@ -1,24 +1,24 @@
 import type { Broker } from '../broker.ts'
 
-/** The phase of a broker's run. */
+/** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
 
-/** Reasons why the broker should get no clients now. Empty if it is ready. */
+/** Reasons why the broker is not ready for clients. Empty if it is. */
 export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Broker): string[] {
   if (phase === 'starting')
-    return ['The broker is starting: it is opening its logs, or registering in ZooKeeper.']
+    return ['The broker is starting: it is loading its logs or registering in ZooKeeper.']
   if (phase === 'stopping') return ['The broker is shutting down.']
   const reasons: string[] = []
-  if (!zookeeper.isConnected) reasons.push('The broker has lost the connection to the ZooKeeper servers.')
+  if (!zookeeper.isConnected) reasons.push('The broker has lost its connection to ZooKeeper.')
   if (!earlyRequests.isClusterKnown)
-    reasons.push('No controller has told the broker about the cluster yet, so clients have to wait.')
+    reasons.push('No controller has sent the cluster metadata to the broker yet, so clients have to wait.')
   return reasons
 }
 
 /** Describes the problems that an operator should look at. The broker keeps running. */
 export function problemsOf({ zookeeper, replicas, tiered }: Broker): string[] {
   const problems: string[] = []
-  if (!zookeeper.isConnected) problems.push('The connection to the ZooKeeper servers is lost.')
+  if (!zookeeper.isConnected) problems.push('The connection to ZooKeeper is lost.')
   for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
     else if (damaged.length > 0)
@@ -38,8 +38,7 @@ export function problemsOf({ zookeeper, replicas, tiered }: Broker): string[] {
       `Partitions whose records are lost, because the disk came back empty while this broker led them: ${replicas.lostLogs}.`,
     )
   problems.push(...(tiered?.problems() ?? []))
-  if (refusing > 0)
-    problems.push(`Partitions that refuse acks=all, because too few replicas are in sync: ${refusing}.`)
-  if (behind > 0) problems.push(`Other partitions with a replica that is not in sync: ${behind}.`)
+  if (refusing > 0) problems.push(`Partitions below min.insync.replicas, which reject acks=all: ${refusing}.`)
+  if (behind > 0) problems.push(`Other under-replicated partitions: ${behind}.`)
   return problems
 }

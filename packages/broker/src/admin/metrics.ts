@@ -11,7 +11,7 @@ import { shareMetrics } from './share-metrics.ts'
 
 /** Measurements that only the process can take. */
 export interface ProcessUse {
-  /** Share of the last minute in which the event loop had nothing to do. */
+  /** Fraction of the last minute in which the event loop was idle. */
   readonly idleRatio: () => number
   readonly diskBytes: (direction: 'read' | 'write') => number
 }
@@ -22,7 +22,7 @@ export interface Metered extends ProcessUse {
   readonly phase: Phase
 }
 
-/** Apache's numbers for the state of a broker. */
+/** Apache Kafka's BrokerState codes. */
 const phaseNumbers = { starting: 1, running: 3, stopping: 7 } as const
 
 type BrokerMetric = Metric<Metered>
@@ -41,126 +41,126 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   traffic('messagesIn', 'Records that producers sent.'),
   traffic('bytesIn', 'Bytes that producers sent.'),
   traffic('bytesOut', 'Bytes that consumers fetched.'),
-  traffic('bytesRejected', 'Bytes in batches that were refused because they were too large.'),
+  traffic('bytesRejected', 'Bytes in batches that were rejected because they were too large.'),
   traffic('replicationBytesIn', 'Bytes that this broker fetched from leaders.'),
   traffic('replicationBytesOut', 'Bytes that followers fetched from this broker.'),
   traffic('reassignmentBytesIn', 'Bytes that this broker fetched to become a new replica.'),
   traffic('reassignmentBytesOut', 'Bytes that new replicas fetched from this broker.'),
   traffic('totalProduceRequests', 'Batches that producers sent, accepted or not.'),
-  traffic('failedProduceRequests', 'Batches that were refused.'),
-  traffic('totalFetchRequests', 'Partitions that consumers and followers asked for.'),
+  traffic('failedProduceRequests', 'Batches that were rejected.'),
+  traffic('totalFetchRequests', 'Partitions that consumers and followers requested.'),
   traffic('failedFetchRequests', 'Partitions that a fetch could not read.'),
-  traffic('produceMessageConversions', 'Batches of old producers that had to be converted.'),
-  traffic('fetchMessageConversions', 'Fetches of old consumers for which records had to be converted.'),
-  counter('vivarium_topic_acknowledged_batches_total', 'Batches that were acknowledged to producers. Not a metric of Apache’s.', m => byTopic(m, 'acknowledgedBatches')),
-  counter('vivarium_topic_acknowledge_seconds_total', 'Sum of the times from the start of an append to its acknowledgement. Not a metric of Apache’s.', m => byTopic(m, 'acknowledgeTimeMs', 0.001)),
+  traffic('produceMessageConversions', 'Batches from old producers that had to be up-converted.'),
+  traffic('fetchMessageConversions', 'Fetches from old consumers whose records had to be down-converted.'),
+  counter('vivarium_topic_acknowledged_batches_total', 'Batches that were acknowledged to producers. Not in Apache Kafka.', m => byTopic(m, 'acknowledgedBatches')),
+  counter('vivarium_topic_acknowledge_seconds_total', 'Total time from the start of an append to its acknowledgement. Not in Apache Kafka.', m => byTopic(m, 'acknowledgeTimeMs', 0.001)),
 
   // ---- Partitions and replicas ----
   count('kafka_server_replicamanager_partitioncount', 'Partitions with a replica on this broker.', () => true),
   count('kafka_server_replicamanager_leadercount', 'Partitions that this broker leads.', p => p.isLeader),
-  count('kafka_server_replicamanager_underreplicatedpartitions', 'Partitions led here with a replica that is not in sync. New replicas of a partition that is being moved do not count.', p => p.isUnderReplicated),
-  count('kafka_server_replicamanager_reassigningpartitions', 'Partitions led here that are being moved.', p => p.isLeader && p.state.adding.length + p.state.removing.length > 0),
-  count('kafka_server_replicamanager_underminisrpartitioncount', 'Partitions led here that refuse acks=all: fewer in-sync replicas than min.insync.replicas.', isUnderMinIsr),
-  count('kafka_server_replicamanager_atminisrpartitioncount', 'Partitions led here that would refuse acks=all if they lost one more replica.', isAtMinIsr),
+  count('kafka_server_replicamanager_underreplicatedpartitions', 'Under-replicated partitions that this broker leads. Replicas that a reassignment is adding do not count.', p => p.isUnderReplicated),
+  count('kafka_server_replicamanager_reassigningpartitions', 'Partitions that this broker leads and that are being reassigned.', p => p.isLeader && p.state.adding.length + p.state.removing.length > 0),
+  count('kafka_server_replicamanager_underminisrpartitioncount', 'Partitions that this broker leads with fewer in-sync replicas than min.insync.replicas. They reject acks=all.', isUnderMinIsr),
+  count('kafka_server_replicamanager_atminisrpartitioncount', 'Partitions that this broker leads with exactly min.insync.replicas in sync. Losing one more makes them reject acks=all.', isAtMinIsr),
   gauge('kafka_server_replicamanager_offlinereplicacount', 'Replicas on failed log directories.', ({ broker }) => broker.replicas.offlineCount),
   gauge('kafka_server_replicamanager_lostlogcount', 'Partitions that this broker leads without their earlier records, because its disk came back empty.', ({ broker }) => broker.replicas.lostLogs),
-  meter('kafka_server_replicamanager_isrshrinks', 'Replicas that left the in-sync replicas of partitions led here.', ({ broker }) => broker.metrics.isrShrinks),
-  meter('kafka_server_replicamanager_isrexpands', 'Replicas that came back into sync.', ({ broker }) => broker.metrics.isrExpands),
-  gauge('kafka_server_replicamanager_produceridcount', 'Idempotent producers that partitions on this broker remember.', producerCount),
-  count('kafka_server_replicamanager_partitionswithlatetransactionscount', 'Partitions with a transaction that should have ended long ago. Its records, and all behind it, are hidden from consumers of committed records. kafka-transactions.sh find-hanging names it.', hasLateTransaction),
-  gauge('kafka_server_replicafetchermanager_maxlag', 'Most records that a replica on this broker is behind its leader.', ({ broker }) => [[{ clientid: 'Replica' }, maxLag(broker)]]),
-  gauge('kafka_server_fetcherlagmetrics_consumerlag', 'Records that a replica on this broker is behind its leader.', followerLags),
-  eachPartition('kafka_cluster_partition_underreplicated', 'Whether a partition led here has a replica that is not in sync.', p => Number(p.isUnderReplicated)),
-  eachPartition('kafka_cluster_partition_underminisr', 'Whether a partition led here refuses acks=all.', p => Number(isUnderMinIsr(p))),
-  eachPartition('kafka_cluster_partition_atminisr', 'Whether a partition led here would refuse acks=all if it lost one more replica.', p => Number(isAtMinIsr(p))),
-  eachPartition('kafka_cluster_partition_insyncreplicascount', 'In-sync replicas of a partition led here.', p => (p.isLeader ? p.isr.length : 0)),
-  eachPartition('kafka_cluster_partition_replicascount', 'Replicas of a partition led here.', p => (p.isLeader ? p.state.replicas.length : 0)),
-  eachPartition('kafka_cluster_partition_laststableoffsetlag', 'Records that consumers of committed records cannot see yet, because a transaction is open.', p => Math.max(0, p.highWatermark - p.lastStableOffset)),
+  meter('kafka_server_replicamanager_isrshrinks', 'ISR shrinks of partitions that this broker leads.', ({ broker }) => broker.metrics.isrShrinks),
+  meter('kafka_server_replicamanager_isrexpands', 'ISR expansions of partitions that this broker leads.', ({ broker }) => broker.metrics.isrExpands),
+  gauge('kafka_server_replicamanager_produceridcount', 'Idempotent producers whose state the partitions on this broker hold.', producerCount),
+  count('kafka_server_replicamanager_partitionswithlatetransactionscount', 'Partitions with a hanging transaction. Its records, and all later ones, are hidden from read_committed consumers. kafka-transactions.sh find-hanging finds it.', hasLateTransaction),
+  gauge('kafka_server_replicafetchermanager_maxlag', 'Maximum lag, in records, of a follower replica on this broker.', ({ broker }) => [[{ clientid: 'Replica' }, maxLag(broker)]]),
+  gauge('kafka_server_fetcherlagmetrics_consumerlag', 'Lag, in records, of a follower replica on this broker.', followerLags),
+  eachPartition('kafka_cluster_partition_underreplicated', 'Whether a partition that this broker leads is under-replicated.', p => Number(p.isUnderReplicated)),
+  eachPartition('kafka_cluster_partition_underminisr', 'Whether a partition that this broker leads is below min.insync.replicas, and rejects acks=all.', p => Number(isUnderMinIsr(p))),
+  eachPartition('kafka_cluster_partition_atminisr', 'Whether a partition that this broker leads is exactly at min.insync.replicas.', p => Number(isAtMinIsr(p))),
+  eachPartition('kafka_cluster_partition_insyncreplicascount', 'In-sync replicas of a partition that this broker leads.', p => (p.isLeader ? p.isr.length : 0)),
+  eachPartition('kafka_cluster_partition_replicascount', 'Replicas of a partition that this broker leads.', p => (p.isLeader ? p.state.replicas.length : 0)),
+  eachPartition('kafka_cluster_partition_laststableoffsetlag', 'Last stable offset lag: records that read_committed consumers cannot see yet, because a transaction is open.', p => Math.max(0, p.highWatermark - p.lastStableOffset)),
 
   // ---- Logs ----
   eachPartition('kafka_log_log_size', 'Size of a partition on this broker in bytes.', p => p.log.sizeBytes),
   eachPartition('kafka_log_log_numlogsegments', 'Segments of a partition on this broker.', p => p.log.segmentCount),
-  eachPartition('kafka_log_log_logstartoffset', 'First offset of a partition.', p => p.log.logStartOffset),
-  eachPartition('kafka_log_log_logendoffset', 'Next offset of a partition.', p => p.log.logEndOffset),
+  eachPartition('kafka_log_log_logstartoffset', 'Log start offset of a partition.', p => p.log.logStartOffset),
+  eachPartition('kafka_log_log_logendoffset', 'Log end offset of a partition.', p => p.log.logEndOffset),
   gauge('kafka_log_logmanager_offlinelogdirectorycount', 'Log directories that have failed.', ({ broker }) => broker.replicas.directories().filter(d => d.failure !== null).length),
   gauge('kafka_log_logmanager_logdirectoryoffline', 'Whether a log directory has failed.', ({ broker }) => broker.replicas.directories().map((d): Sample => [{ logDirectory: d.path }, Number(d.failure !== null)])),
 
-  gauge('kafka_log_logcleanermanager_uncleanable_partitions_count', 'Partitions that could not be compacted and grow until the next start, by log directory. The log says why.', uncleanable),
-  gauge('kafka_log_logcleanermanager_max_dirty_percent', 'Share of new bytes in the log that most needs to be compacted.', ({ broker }) => 100 * dirtiest(broker)),
-  ...durationsOf('kafka_log_logflushstats_logflushrateandtimems', 'Time that syncs of logs took.', ({ broker }) => [[{}, broker.metrics.logSyncs]]),
-  gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not a metric of Apache’s.', ({ broker }) => broker.replicas.lostLogs),
+  gauge('kafka_log_logcleanermanager_uncleanable_partitions_count', 'Uncleanable partitions, which grow until the next restart, by log directory. The broker log says why.', uncleanable),
+  gauge('kafka_log_logcleanermanager_max_dirty_percent', 'Dirty ratio of the dirtiest compacted log.', ({ broker }) => 100 * dirtiest(broker)),
+  ...durationsOf('kafka_log_logflushstats_logflushrateandtimems', 'Time that log flushes took.', ({ broker }) => [[{}, broker.metrics.logSyncs]]),
+  gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not in Apache Kafka.', ({ broker }) => broker.replicas.lostLogs),
 
   ...remoteMetrics,
 
   // ---- Controller: 0 on all brokers but one ----
   gauge('kafka_controller_kafkacontroller_activecontrollercount', '1 on the broker that is the controller.', ({ broker }) => broker.controller.gauges.isActive),
-  gauge('kafka_controller_kafkacontroller_offlinepartitionscount', 'Partitions of the cluster without a leader.', ({ broker }) => broker.controller.gauges.offlinePartitions),
-  gauge('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', 'Partitions of the cluster whose leader is not their first replica.', ({ broker }) => (broker.controller.isActive ? imbalance(broker) : 0)),
-  gauge('kafka_controller_kafkacontroller_globaltopiccount', 'Topics of the cluster.', ({ broker }) => broker.controller.gauges.topics),
-  gauge('kafka_controller_kafkacontroller_globalpartitioncount', 'Partitions of the cluster.', ({ broker }) => broker.controller.gauges.partitions),
+  gauge('kafka_controller_kafkacontroller_offlinepartitionscount', 'Offline partitions: those without a leader.', ({ broker }) => broker.controller.gauges.offlinePartitions),
+  gauge('kafka_controller_kafkacontroller_preferredreplicaimbalancecount', 'Partitions whose leader is not their preferred replica.', ({ broker }) => (broker.controller.isActive ? imbalance(broker) : 0)),
+  gauge('kafka_controller_kafkacontroller_globaltopiccount', 'Topics in the cluster.', ({ broker }) => broker.controller.gauges.topics),
+  gauge('kafka_controller_kafkacontroller_globalpartitioncount', 'Partitions in the cluster.', ({ broker }) => broker.controller.gauges.partitions),
   gauge('kafka_controller_kafkacontroller_topicstodeletecount', 'Topics that are being deleted.', ({ broker }) => broker.controller.gauges.topicsToDelete),
-  gauge('kafka_controller_kafkacontroller_activebrokercount', 'Live brokers of the cluster.', ({ broker }) => (broker.controller.isActive ? broker.metadata.liveBrokers().length : 0)),
+  gauge('kafka_controller_kafkacontroller_activebrokercount', 'Live brokers in the cluster.', ({ broker }) => (broker.controller.isActive ? broker.metadata.liveBrokers().length : 0)),
   gauge('kafka_controller_kafkacontroller_fencedbrokercount', 'Always 0: only clusters without ZooKeeper fence brokers.', () => 0),
-  gauge('kafka_controller_controllereventmanager_eventqueuesize', 'Events that wait for the controller.', ({ broker }) => broker.controller.queuedEvents),
-  meter('kafka_controller_controllerstats_uncleanleaderelections', 'Leaders elected from replicas that were not in sync; records may be lost.', ({ broker }) => broker.controller.gauges.uncleanElections),
+  gauge('kafka_controller_controllereventmanager_eventqueuesize', 'Events in the controller’s queue.', ({ broker }) => broker.controller.queuedEvents),
+  meter('kafka_controller_controllerstats_uncleanleaderelections', 'Unclean leader elections, which may have lost records.', ({ broker }) => broker.controller.gauges.uncleanElections),
 
   // ---- Requests and connections ----
-  meter('kafka_network_requestmetrics_requests', 'Requests, by kind and version.', ({ broker }) => requestCounts(broker)),
-  ...durations('kafka_network_requestmetrics_totaltimems', 'Time from receiving a request to writing its response, waiting for new records and replicas included.', r => r.total),
-  ...durations('kafka_network_requestmetrics_requestqueuetimems', 'Time that a request waited for earlier ones of its connection.', r => r.queued),
-  ...durationsOf('kafka_network_requestmetrics_localtimems', 'Time in which the broker worked on a read or write, without waiting for earlier requests, new records or followers.', workTimes),
+  meter('kafka_network_requestmetrics_requests', 'Requests, by API and version.', ({ broker }) => requestCounts(broker)),
+  ...durations('kafka_network_requestmetrics_totaltimems', 'Time from receiving a request to writing its response, including waits for new records and for replication.', r => r.total),
+  ...durations('kafka_network_requestmetrics_requestqueuetimems', 'Time that a request waited behind earlier ones on its connection.', r => r.queued),
+  ...durationsOf('kafka_network_requestmetrics_localtimems', 'Time that the broker spent processing a read or write, excluding waits for earlier requests, new records or followers.', workTimes),
   gauge('kafka_server_socket_server_metrics_connection_count', 'Open connections, by listener.', metered => connections(metered, c => c.opened - c.closed), 'kafka_server_socketservermetrics_connection_count'),
   counter('kafka_server_socket_server_metrics_connection_creation_total', 'Connections that were opened.', metered => connections(metered, c => c.opened)),
   counter('kafka_server_socket_server_metrics_connection_close_total', 'Connections that were closed.', metered => connections(metered, c => c.closed)),
-  counter('kafka_server_socket_server_metrics_successful_authentication_total', 'Accepted connections with TLS or a login.', authenticated),
-  counter('kafka_server_socket_server_metrics_failed_authentication_total', 'Connections whose clients could not prove who they are.', metered => connections(metered, c => c.refused)),
+  counter('kafka_server_socket_server_metrics_successful_authentication_total', 'Connections that authenticated successfully, with TLS or SASL.', authenticated),
+  counter('kafka_server_socket_server_metrics_failed_authentication_total', 'Connections that failed to authenticate.', metered => connections(metered, c => c.refused)),
   gauge('kafka_server_fetchsessioncache_numincrementalfetchsessions', 'Fetch sessions of consumers and followers.', ({ broker }) => broker.fetchSessions.count),
   gauge('kafka_server_fetchsessioncache_numincrementalfetchpartitionscached', 'Partitions in all fetch sessions.', ({ broker }) => broker.fetchSessions.partitionCount),
-  meter('kafka_server_fetchsessioncache_incrementalfetchsessionevictions', 'Fetch sessions that had to make room for others.', ({ broker }) => broker.fetchSessions.evictions),
-  gauge('kafka_network_socketserver_networkprocessoravgidle_percent', 'Share of time, from 0 to 1, in which the broker had nothing to do.', m => m.idleRatio(), 'kafka_network_socketserver_networkprocessoravgidlepercent'),
-  gauge('kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent', 'The same: one thread does the work of both of Apache’s pools.', m => m.idleRatio(), 'kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate'),
+  meter('kafka_server_fetchsessioncache_incrementalfetchsessionevictions', 'Fetch sessions that were evicted.', ({ broker }) => broker.fetchSessions.evictions),
+  gauge('kafka_network_socketserver_networkprocessoravgidle_percent', 'Fraction of time, from 0 to 1, in which the broker was idle.', m => m.idleRatio(), 'kafka_network_socketserver_networkprocessoravgidlepercent'),
+  gauge('kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent', 'Fraction of time, from 0 to 1, in which the broker was idle. One thread does the work of both of Apache Kafka’s thread pools.', m => m.idleRatio(), 'kafka_server_kafkarequesthandlerpool_requesthandleravgidlepercent_oneminuterate'),
 
   // ---- Consumer groups that this broker coordinates ----
   groups('numgroups', 'Groups.', () => true),
-  groups('numgroupsempty', 'Groups without members.', state => state === 'Empty'),
-  groups('numgroupspreparingrebalance', 'Groups that wait for their members to join.', state => state === 'PreparingRebalance'),
-  groups('numgroupscompletingrebalance', 'Groups that wait for their assignment.', state => state === 'CompletingRebalance'),
-  groups('numgroupsstable', 'Groups at work.', state => state === 'Stable'),
+  groups('numgroupsempty', 'Empty groups.', state => state === 'Empty'),
+  groups('numgroupspreparingrebalance', 'Groups that are waiting for their members to join.', state => state === 'PreparingRebalance'),
+  groups('numgroupscompletingrebalance', 'Groups that are waiting for their assignment.', state => state === 'CompletingRebalance'),
+  groups('numgroupsstable', 'Stable groups.', state => state === 'Stable'),
   groups('numgroupsdead', 'Groups that are being removed.', state => state === 'Dead'),
 
   gauge('kafka_coordinator_group_groupmetadatamanager_numoffsets', 'Committed offsets.', ({ broker }) => broker.groups.offsetCount),
   counter('kafka_server_group_coordinator_metrics_offset_commit_count', 'Offsets that were committed.', ({ broker }) => broker.metrics.offsetCommits),
-  counter('kafka_server_group_coordinator_metrics_offset_expiration_count', 'Committed offsets that were deleted because nobody used them any more.', ({ broker }) => broker.metrics.offsetExpirations),
+  counter('kafka_server_group_coordinator_metrics_offset_expiration_count', 'Committed offsets that expired.', ({ broker }) => broker.metrics.offsetExpirations),
   counter('kafka_server_group_coordinator_metrics_offset_deletion_count', 'Committed offsets that clients deleted.', ({ broker }) => broker.metrics.offsetDeletions),
-  counter('kafka_server_group_coordinator_metrics_group_completed_rebalance_count', 'Rebalances of classic groups that ended with an assignment.', ({ broker }) => broker.metrics.completedRebalances),
-  counter('kafka_server_group_coordinator_metrics_consumer_group_rebalance_count', 'Rebalances of groups in the new protocol.', ({ broker }) => broker.metrics.consumerGroupRebalances),
+  counter('kafka_server_group_coordinator_metrics_group_completed_rebalance_count', 'Completed rebalances of classic groups.', ({ broker }) => broker.metrics.completedRebalances),
+  counter('kafka_server_group_coordinator_metrics_consumer_group_rebalance_count', 'Rebalances of groups that use the consumer protocol (KIP-848).', ({ broker }) => broker.metrics.consumerGroupRebalances),
   counter('kafka_server_group_coordinator_metrics_share_group_rebalance_count', 'Rebalances of share groups.', ({ broker }) => broker.metrics.shareGroupRebalances),
   ...loads('kafka_server_group_coordinator_metrics', '__consumer_offsets', ({ groupLoads }) => groupLoads),
   ...loads('kafka_server_share_coordinator_metrics', '__share_group_state', ({ shareStateLoads }) => shareStateLoads),
 
   // ---- Share groups that read from this broker ----
   ...shareMetrics,
-  ...durationsOf('kafka_server_sharegroupmetrics_partitionloadtimems', 'Time until the stored progress of a share group with a partition was known.', ({ broker }) => [[{}, broker.metrics.shareGroups.loads]]),
+  ...durationsOf('kafka_server_sharegroupmetrics_partitionloadtimems', 'Time to load the state of a share partition.', ({ broker }) => [[{}, broker.metrics.shareGroups.loads]]),
 
   // ---- Transactions that this broker coordinates ----
   ...loads('kafka_server_transaction_coordinator_metrics', '__transaction_state', ({ transactionLoads }) => transactionLoads),
-  gauge('kafka_coordinator_transaction_transactionmarkerchannelmanager_unknowndestinationqueuesize', 'Ended transactions that wait because a partition has no leader which can learn it.', ({ broker }) => broker.transactions.leaderlessCount),
+  gauge('kafka_coordinator_transaction_transactionmarkerchannelmanager_unknowndestinationqueuesize', 'Transactions whose markers are waiting for a partition without a leader.', ({ broker }) => broker.transactions.leaderlessCount),
   gauge('kafka_coordinator_transaction_transactionmarkerchannelmanager_logappendretryqueuesize', 'Ended transactions whose completion could not be stored yet.', ({ broker }) => broker.transactions.unstoredEnds),
 
-  ...durationsOf('kafka_server_addpartitionstotxnmanager_verificationtimems', 'Time until a coordinator had confirmed that a transaction is open, before a partition took its first batch.', ({ broker }) => [[{}, broker.metrics.transactionVerifications]]),
+  ...durationsOf('kafka_server_addpartitionstotxnmanager_verificationtimems', 'Time to verify a transaction with its coordinator before a partition accepts its first batch.', ({ broker }) => [[{}, broker.metrics.transactionVerifications]]),
 
   // ---- ZooKeeper servers, and the process ----
-  ...durationsOf('kafka_server_zookeeperclientmetrics_zookeeperrequestlatencyms', 'Time that requests to the ZooKeeper servers took.', ({ broker }) => [[{}, broker.metrics.zookeeperRequests]]),
+  ...durationsOf('kafka_server_zookeeperclientmetrics_zookeeperrequestlatencyms', 'Latency of requests to ZooKeeper.', ({ broker }) => [[{}, broker.metrics.zookeeperRequests]]),
   meter('kafka_server_sessionexpirelistener_zookeepersyncconnects', 'Connections to ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperConnects),
   meter('kafka_server_sessionexpirelistener_zookeeperdisconnects', 'Lost connections to ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperDisconnects),
   meter('kafka_server_sessionexpirelistener_zookeeperexpires', 'Expired ZooKeeper sessions. The cluster considered the broker dead each time.', ({ broker }) => broker.metrics.zookeeperExpires),
-  meter('kafka_server_sessionexpirelistener_zookeeperauthfailures', 'Refused logins at ZooKeeper servers.', ({ broker }) => broker.metrics.zookeeperAuthFailures),
+  meter('kafka_server_sessionexpirelistener_zookeeperauthfailures', 'Failed authentications to ZooKeeper.', ({ broker }) => broker.metrics.zookeeperAuthFailures),
   gauge('kafka_server_kafkaserver_brokerstate', '1 while the broker starts, 3 while it runs, 7 while it shuts down.', m => phaseNumbers[m.phase]),
   counter('kafka_server_kafkaserver_linux_disk_read_bytes', 'Bytes that the broker has read from disks.', m => m.diskBytes('read')),
   counter('kafka_server_kafkaserver_linux_disk_write_bytes', 'Bytes that the broker has written to disks.', m => m.diskBytes('write')),
 ]
 
-// ---- Ways to declare a metric ------------------------------------------------------------------------------------------
+// ---- Helpers that declare metrics ------------------------------------------------------------------------------------------
 
 type Read = BrokerMetric['read']
 
@@ -232,7 +232,7 @@ function durationsOf(
           yield [{ ...labels, quantile }, values[index]!]
       }
     }),
-    counter(`${name}_count`, `Number of durations in ${name}.`, metered =>
+    counter(`${name}_count`, `Number of samples in ${name}.`, metered =>
       of(metered).map(([labels, { count }]): Sample => [labels, count]),
     ),
   ]
@@ -245,7 +245,7 @@ function groups(name: string, about: string, isCounted: (state: string) => boole
   })
 }
 
-/** How long this broker read partitions of `topic` before it could coordinate. */
+/** How long this broker took to load partitions of `topic` as their coordinator. */
 function loads(name: string, topic: string, of: (metrics: Broker['metrics']) => RecentTimes): BrokerMetric[] {
   const about = (which: string) =>
     `${which} time in milliseconds to load a partition of ${topic}, in the last metrics.num.samples × metrics.sample.window.ms; NaN: none was loaded.`
@@ -259,7 +259,7 @@ function loads(name: string, topic: string, of: (metrics: Broker['metrics']) => 
   ]
 }
 
-// ---- Values that are computed when someone asks ----------------------------------------------------------------------------
+// ---- Values that are computed on each scrape ----------------------------------------------------------------------------
 
 function isUnderMinIsr({ isLeader, isr, effectiveMinIsr }: Partition): boolean {
   return isLeader && isr.length < effectiveMinIsr
@@ -282,7 +282,7 @@ function uncleanable({ broker }: Metered): Sample[] {
   })
 }
 
-/** Durations of the kinds of requests whose handlers know how long they waited. */
+/** Processing times of the request types whose handlers report how long they waited. */
 function workTimes({ broker }: Metered): [Record<string, string>, RequestTimes['worked']][] {
   return [...broker.metrics.requests]
     .filter(({ worked }) => worked.count > 0)
@@ -300,7 +300,7 @@ function dirtiest({ replicas }: Broker): number {
   return most
 }
 
-/** Apache's brokers give a transaction this much time beyond the longest timeout. */
+/** In Apache Kafka, a transaction counts as late this long after the maximum timeout. */
 const lateAfterMs = 5 * 60_000
 
 function hasLateTransaction({ log: { producers } }: Partition, { clock, settings }: Broker): boolean {

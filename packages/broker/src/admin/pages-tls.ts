@@ -2,8 +2,8 @@ import { ConfigError, type Disk, readTlsIdentity, type TlsServer } from '@vivari
 import type { BrokerSettings } from '../settings.ts'
 
 /**
- * TLS of the pages for operators, with the broker's own key store; null without `vivarium.http.tls`. Rejects with a ConfigError if the key
- * store cannot be used.
+ * TLS for the HTTP endpoints, with the broker's own key store; null without `vivarium.http.tls`. Rejects with a ConfigError if the
+ * key store cannot be used.
  */
 export async function pagesTls(
   { file, values, given }: BrokerSettings,
@@ -20,6 +20,6 @@ export async function pagesTls(
   throw new ConfigError({
     ...ssl.explain('keystore.location'),
     problem: 'is missing or holds no private key, and vivarium.http.tls=true',
-    fix: 'name a key store with the key and certificate of this broker',
+    fix: 'set it to a key store with this broker’s key and certificate',
   })
 }

@@ -8,14 +8,14 @@ type RemoteMetric = Metric<{ readonly broker: Broker }>
 
 const apache = 'kafka_server_brokertopicmetrics_'
 
-/** Metrics of tiered storage under Apache's names. There are none while it is off. */
+/** Metrics of tiered storage under Apache's names. There are none while it is disabled. */
 // biome-ignore format: one line for each metric
 export const remoteMetrics: readonly RemoteMetric[] = [
   meter('remotecopybytes', 'Bytes of segments that were copied to remote storage.', t => t.upkeep.counts.copiedBytes),
   meter('remotecopyrequests', 'Segments whose copy to remote storage began.', t => t.upkeep.counts.copies),
   meter('remotecopyerrors', 'Copies to remote storage that failed.', t => t.upkeep.counts.failedCopies),
   meter('remotefetchbytes', 'Bytes of records that were read from remote storage.', t => t.reader.counts.bytes),
-  meter('remotefetchrequests', 'Requests for records to remote storage. Several fetches of consumers share one.', t => t.reader.counts.requests),
+  meter('remotefetchrequests', 'Read requests to remote storage. Several consumer fetches share one.', t => t.reader.counts.requests),
   meter('remotefetcherrors', 'Reads from remote storage that failed.', t => t.reader.counts.errors),
   meter('remotedeleterequests', 'Segments whose deletion from remote storage began.', t => t.upkeep.counts.deletions),
   meter('remotedeleteerrors', 'Deletions from remote storage that failed.', t => t.upkeep.counts.failedDeletions),
@@ -26,23 +26,23 @@ export const remoteMetrics: readonly RemoteMetric[] = [
   {
     name: 'vivarium_remote_storage_requests_total',
     kind: 'counter',
-    about: 'Requests to remote storage, for which services charge. Not a metric of Apache’s.',
+    about: 'Requests to remote storage, which providers charge for. Not in Apache Kafka.',
     read: ({ broker: { tiered } }) => (tiered === null ? [] : [[{}, tiered.requests]]),
   },
   {
     name: 'vivarium_remote_storage_stalled_seconds',
     kind: 'gauge',
-    about: 'How long remote storage has failed for the partition that has waited longest. Not a metric of Apache’s.',
+    about: 'How long remote storage has been failing for the longest-affected partition. Not in Apache Kafka.',
     read: ({ broker: { tiered } }) => (tiered === null ? [] : [[{}, (tiered.stalled?.forMs ?? 0) / 1000]]),
   },
   {
     name: 'vivarium_remote_storage_read_failing_seconds',
     kind: 'gauge',
-    about: 'How long reads from remote storage have kept failing, in the partition where that is longest. Not a metric of Apache’s.',
+    about: 'How long reads from remote storage have been failing for the longest-affected partition. Not in Apache Kafka.',
     read: ({ broker: { tiered } }) => (tiered === null ? [] : [[{}, failingSeconds(tiered)]]),
   },
-  eachTopic('vivarium_remote_storage_orphaned_segments', 'Segments in remote storage whose records the log has lost. Not a metric of Apache’s.', (_, remote) => remote?.orphans.length ?? 0),
-  eachTopic('vivarium_remote_storage_orphaned_bytes', 'Bytes in remote storage whose records the log has lost. Not a metric of Apache’s.', (_, remote) => totalBytes(remote?.orphans)),
+  eachTopic('vivarium_remote_storage_orphaned_segments', 'Orphaned segments in remote storage, whose records the log has lost. Not in Apache Kafka.', (_, remote) => remote?.orphans.length ?? 0),
+  eachTopic('vivarium_remote_storage_orphaned_bytes', 'Bytes of orphaned segments in remote storage. Not in Apache Kafka.', (_, remote) => totalBytes(remote?.orphans)),
 ]
 
 function failingSeconds({ reads: { failing } }: TieredStorage): number {

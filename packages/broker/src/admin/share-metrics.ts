@@ -10,22 +10,22 @@ type ShareMetric = Metric<{ readonly broker: Broker }>
 // biome-ignore format: one line for each metric
 export const shareMetrics: readonly ShareMetric[] = [
   meter('sharegroupmetrics_recordacknowledgements', 'Records that members of share groups have acknowledged, by type.', ({ metrics }) => acknowledgements(metrics.shareGroups.acknowledged)),
-  deadLetters('deadletterqueuerecordcount_count', 'Records that a share group has given up and that its dead-letter topic has got.', counts => counts.records),
+  deadLetters('deadletterqueuerecordcount_count', 'Records that were written to the dead-letter topic of a share group.', counts => counts.records),
   deadLetters('deadletterqueuetotalproducerequests_total', 'Writes to the dead-letter topic of a share group.', counts => counts.writes),
-  deadLetters('deadletterqueuefailedproducerequests_total', 'Those that failed. They are repeated.', counts => counts.failedWrites),
-  eachPartition('inflightmessagecount', 'Records from the first that a share group has not finished to the last that it has got.', p => p.inFlight.records),
-  eachPartition('inflightbatchcount', 'Groups of neighbours among them that have the same state.', p => p.inFlight.batches),
-  { ...eachPartition('acquisitionlocktimeout_total', 'Records that a member of a share group did not acknowledge in time.', p => p.lockTimeouts), alias: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeoutpersec', kind: 'counter' },
+  deadLetters('deadletterqueuefailedproducerequests_total', 'Failed writes to the dead-letter topic of a share group. They are retried.', counts => counts.failedWrites),
+  eachPartition('inflightmessagecount', 'In-flight records of a share partition, from its start offset to the last delivered record.', p => p.inFlight.records),
+  eachPartition('inflightbatchcount', 'In-flight batches of a share partition: runs of consecutive records with the same state.', p => p.inFlight.batches),
+  { ...eachPartition('acquisitionlocktimeout_total', 'Records whose acquisition lock expired before a member acknowledged them.', p => p.lockTimeouts), alias: 'kafka_server_sharepartitionmetrics_acquisitionlocktimeoutpersec', kind: 'counter' },
   {
     name: 'vivarium_share_group_jobs',
     kind: 'gauge',
-    about: 'Records that members of a share group work on (state="held") or that wait for another attempt (state="released"), by the number of their deliveries. Not a metric of Apache’s.',
+    about: 'Records of a share group that are acquired (state="held") or awaiting redelivery (state="released"), by delivery count. Not in Apache Kafka.',
     read: ({ broker }) => [...broker.sharing.partitions.all()].flatMap(jobsOf),
   },
   {
     name: 'vivarium_share_group_dropped_records_total',
     kind: 'counter',
-    about: 'Records that a share group never finished, because they were deleted from the log first (reason="deleted"), or reached the delivery limit without a dead-letter topic (reason="delivery_limit"). Not a metric of Apache’s.',
+    about: 'Records that a share group never finished, because they were deleted from the log first (reason="deleted"), or reached the delivery limit without a dead-letter topic (reason="delivery_limit"). Not in Apache Kafka.',
     read: ({ broker }) => Array.from(broker.metrics.shareGroups.dropped.values(), ({ labels, count }): Sample => [labels, count]),
   },
 ]

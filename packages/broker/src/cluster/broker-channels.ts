@@ -25,7 +25,7 @@ const responseBytes = 64 * 1024 * 1024
 interface ChannelWorld {
   readonly network: Network
   readonly clock: Clock
-  /** Time limit for connecting, which doubles with each failed attempt up to `longestMs`. */
+  /** Connection timeout, which doubles with each failed attempt up to `longestMs`. */
   readonly connecting?: { readonly firstMs: number; readonly longestMs: number }
 }
 
@@ -41,7 +41,7 @@ interface Waiting {
 
 const noTimer: Timer = { cancel: () => {} }
 
-/** A connection to another broker. It is opened when needed, also after it has broken. Responses come in request order. */
+/** A connection to another broker, opened and reopened on demand. Responses arrive in request order. */
 class Channel {
   readonly #world: ChannelWorld
   readonly #address: Address
@@ -53,10 +53,10 @@ class Channel {
   #waiting: { correlationId: number; waiting: Waiting }[] = []
   #nextCorrelationId = 0
   #lastHeardMs = Number.NEGATIVE_INFINITY
-  /** Attempts to connect since the last that succeeded. */
+  /** Failed connection attempts since the last success. */
   #failures = 0
   #closedBecause: Error | null = null
-  /** Ends the attempt to connect. */
+  /** Aborts the connection attempt. */
   #giveUp: (reason: Error) => void = () => {}
 
   constructor(world: ChannelWorld, address: Address, clientId: string, memory: BlockPool) {
@@ -89,16 +89,19 @@ class Channel {
     })
   }
 
-  /** The other broker closes connections whose login has ended, so another one is opened before, when no response is due (KIP-368). */
+  /**
+   * The other broker closes connections whose SASL session has expired, so reconnect before that, while no response is pending
+   * (KIP-368).
+   */
   #leaveBeforeLoginEnds(): void {
     const connection = this.#current
     const isUsable =
       this.#world.clock.monotonicMs() < (connection?.replaceAfterMs ?? Number.POSITIVE_INFINITY)
     if (connection !== null && !isUsable && this.#waiting.length === 0)
-      this.#broke(connection, new Error('its login ends'))
+      this.#broke(connection, new Error('its SASL session is about to expire'))
   }
 
-  /** Gives the connection up when nothing has arrived for `timeoutMs`. A long response on a slow network may take longer. */
+  /** Closes the connection when nothing has arrived for `timeoutMs`. A long response on a slow network may take longer. */
   #watch(connection: Connection, waiting: Waiting, timeoutMs: number, leftMs: number): void {
     const { clock } = this.#world
     waiting.timer = clock.after(leftMs, () => {
@@ -208,11 +211,11 @@ class Channel {
 
 export interface RequestOptions {
   timeoutMs: number
-  /** Requests of different purposes have connections of their own. */
+  /** Requests with different purposes use separate connections. */
   purpose?: string
   /**
-   * Leaves the bytes of the response where they were received, in memory that is used again. Gets the function that releases it,
-   * before the request resolves.
+   * Leaves the bytes of the response where they were received, in memory that is reused. Gets the function that releases it, before
+   * the request resolves.
    */
   onMemory?: ((release: Release) => void) | null
 }
@@ -267,7 +270,7 @@ export class BrokerChannels {
   }
 
   /**
-   * Gives up the connections to brokers that are no longer among the live ones. A machine that lost its power closes none, and its
+   * Closes the connections to brokers that are no longer alive. A machine that loses power does not close its connections, and its
    * broker may come back on another machine under the same name.
    */
   keepOnly(live: readonly Address[]): void {
@@ -278,20 +281,20 @@ export class BrokerChannels {
     this.#known = addresses
   }
 
-  /** Gives up one connection to a broker. The next request opens another. */
+  /** Closes one connection to a broker. The next request opens another. */
   disconnect(brokerId: number, purpose: string): void {
     const address = this.#addressOf(brokerId)
     if (address === null) return
     const key = `${formatAddress(address)} ${purpose}`
-    this.#channels.get(key)?.close(new Error(`the broker at ${formatAddress(address)} does not answer`))
+    this.#channels.get(key)?.close(new Error(`the broker at ${formatAddress(address)} is not responding`))
     this.#channels.delete(key)
   }
 
-  /** Gives up all connections to a broker that has started again, perhaps on another machine. */
+  /** Closes all connections to a broker that has restarted, perhaps on another machine. */
   returned(brokerId: number): void {
     const address = this.#addressOf(brokerId)
     if (address !== null)
-      this.#leave(`${formatAddress(address)} `, new Error(`broker ${brokerId} has started again`))
+      this.#leave(`${formatAddress(address)} `, new Error(`broker ${brokerId} has restarted`))
   }
 
   close(): void {

@@ -3,7 +3,7 @@ import type { Block, BlockPool } from '../requests/block-pool.ts'
 
 /** Size of the receive buffer while a client sends little. */
 const quietBytes = 4 * 1024
-/** Size of the receive buffer while a client sends much, so that one read returns many small frames. */
+/** Size of the receive buffer while a client sends a lot, so that one read returns many small frames. */
 const busyBytes = 128 * 1024
 /**
  * A frame of this size or more gets its own block. Reads stop at its end, so that neither it nor the next frame must be copied.
@@ -11,17 +11,19 @@ const busyBytes = 128 * 1024
 const largeFrameBytes = 48 * 1024
 /** A new block is taken if less than this is free in the current one. */
 const smallestReadBytes = 1024
-/** Kept free at the end of each block, because a socket needs a place to read to even while the connection waits for memory. */
+/** Kept free at the end of each block, because a socket needs a buffer to read into even while the connection waits for memory. */
 const spareBytes = 64
 /** Size of the length that precedes each frame. */
 const lengthBytes = 4
 
-/** Called for each frame, which is in `block` from `start` to `end`. To keep it, add a user to the block and release it later. */
+/**
+ * Called for each frame, which is in `block` from `start` to `end`. To keep it, add a reference to the block and release it later.
+ */
 export type OnFrame = (block: Block, start: number, end: number) => void
 
 /**
- * Divides the bytes of a connection into frames of `int32 length` + payload. Frames are used where the socket has written them,
- * without a copy. Only when a frame does not fit into the rest of its block, its beginning is copied to the next one.
+ * Splits the bytes of a connection into frames of `int32 length` + payload. Frames are used where the socket has written them,
+ * without a copy. The start of a frame is copied to the next block only if the frame does not fit into the rest of the current one.
  */
 export class FrameReceiver implements Receiver {
   readonly #memory: BlockPool
@@ -157,7 +159,7 @@ export class FrameReceiver implements Receiver {
     }
   }
 
-  /** Gives the memory back. Call it when the connection has closed and reads no more. */
+  /** Releases the memory. Call when the connection has closed and stopped reading. */
   close(): void {
     this.#isClosed = true
     this.#memory.release(this.#block)

@@ -3,12 +3,13 @@ import { sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 
 const requestVersion = 3
-/** Longest pause before a stopping broker asks again whether others lead its partitions. */
+/** Maximum backoff between controlled shutdown requests. */
 const maxBackoffMs = 1000
 
 /**
- * Asks the controller to move partition leaders to other brokers. Otherwise clients wait until this session expires. A broker that
- * has only just come back may still be copying records, so this asks again for as long as the settings allow, or as long as leaders move.
+ * Controlled shutdown: asks the controller to move leadership of this broker's partitions to other brokers. Otherwise clients wait
+ * until its session expires. A broker that has only just restarted may still be catching up, so this retries as often as the
+ * settings allow, or as long as leaders keep moving.
  */
 export async function handOver(broker: Broker): Promise<void> {
   const { settings, clock, zookeeper, metadata } = broker
@@ -21,9 +22,7 @@ export async function handOver(broker: Broker): Promise<void> {
   let hasComplained = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
     if (!zookeeper.isConnected) {
-      return log.warn(
-        `${name} stops without moving its partition leaders to other brokers: ZooKeeper is not reachable`,
-      )
+      return log.warn(`${name} is stopping without a controlled shutdown: ZooKeeper is unreachable`)
     }
     const problem = await leadersLeft(broker).catch((error: Error) => error.message)
     if (problem === null) return log.info(`${name} Controlled shutdown request returned successfully`)
@@ -45,7 +44,7 @@ export function leadersToMove({ replicas }: Broker): number {
   return count
 }
 
-/** Asks the controller to move the partition leaders. Resolves to null if none is left here, and else to the reason. */
+/** Sends a controlled shutdown request. Resolves to null if this broker leads no more partitions, otherwise to the reason. */
 async function leadersLeft({ id, epoch, metadata, channels }: Broker): Promise<string | null> {
   const { controllerId } = metadata
   if (controllerId === null) return 'the controller is unknown'
@@ -56,7 +55,7 @@ async function leadersLeft({ id, epoch, metadata, channels }: Broker): Promise<s
     { brokerId: id, brokerEpoch: epoch },
     { timeoutMs: 10_000, purpose: 'shutdown' },
   )
-  if (code !== errorCode.NONE) return `the controller answered ${errorName(code)}`
+  if (code !== errorCode.NONE) return `the controller returned ${errorName(code)}`
   if (remainingPartitions.length === 0) return null
-  return `no other replica of ${remainingPartitions.length} partitions is in sync`
+  return `${remainingPartitions.length} partitions have no other in-sync replica`
 }

@@ -34,7 +34,7 @@ export function withPrivateAddress(outer: Network, address: Address): Network {
   }
 }
 
-/** One end of a connection. As with a socket, bytes arrive in a later turn of the event loop. */
+/** One end of a connection. As with a socket, bytes arrive in a later event-loop tick. */
 class MemoryConnection implements Connection {
   readonly local: Address
   readonly remote: Address

@@ -1,6 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 
-/** Translates errors of a write to an internal topic for the client whose request caused it. Other errors stay as they are. */
+/** Maps the errors of an append to an internal topic to errors for the client that caused it. Other errors pass through. */
 const forEveryone: readonly (readonly [number, number])[] = [
   [errorCode.UNKNOWN_TOPIC_OR_PARTITION, errorCode.COORDINATOR_NOT_AVAILABLE],
   [errorCode.NOT_ENOUGH_REPLICAS, errorCode.COORDINATOR_NOT_AVAILABLE],
@@ -24,7 +24,7 @@ export const groupErrors: ReadonlyMap<number, number> = new Map([
   [errorCode.RECORD_LIST_TOO_LARGE, errorCode.UNKNOWN_SERVER_ERROR],
 ])
 
-/** For transactional producers, and for members of groups with the consumer protocol. */
+/** For transactional producers, and for group members that use the consumer protocol (KIP-848). */
 export const coordinatorErrors: ReadonlyMap<number, number> = new Map([
   ...forEveryone,
   [errorCode.REQUEST_TIMED_OUT, errorCode.COORDINATOR_NOT_AVAILABLE],

@@ -11,19 +11,19 @@ import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { RecentTimes } from '../metrics/recent-times.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 
-/** The state in one partition of an internal topic. Pure: rebuilt from its records, in the order of their offsets. */
+/** The state in one partition of an internal topic. Pure: rebuilt by replaying its records in offset order. */
 export interface CoordinatorState {
   /** Applies a record. `producerId` is −1 unless the record belongs to a transaction that has not ended yet. */
   replay(record: DecodedRecord, producerId: number): void
   endTransaction(producerId: number, isCommit: boolean): void
-  /** Answers waiting requests, because another broker is the coordinator now. */
+  /** Responds to pending requests, because another broker is now the coordinator. */
   resign(): void
 }
 
 /** A partition that this broker coordinates. */
 export interface Coordinated<S> {
   readonly index: number
-  /** Leader epoch of the partition. Appends in another epoch are refused. */
+  /** Leader epoch of the partition. Appends in another epoch are rejected. */
   readonly epoch: number
   readonly isLoaded: boolean
   readonly state: S
@@ -32,13 +32,13 @@ export interface Coordinated<S> {
 export interface CoordinatorOptions<S> {
   /** The internal topic that keeps the state. */
   topic: string
-  /** Partitions that the topic gets when it is created. */
+  /** Partition count to create the topic with. */
   partitionCount: number
   loadBufferBytes: number
-  /** Replicas that must have a record before it counts, as in a Produce request. */
+  /** Required acknowledgements, as in a Produce request. */
   acks: -1 | 0 | 1
   appendTimeoutMs: number
-  /** Gets the time that each partition took to load. */
+  /** Records how long each partition took to load. */
   loads: RecentTimes
   create(index: number): S
   /** Called when all records are replayed, so that requests can be served. */
@@ -63,9 +63,8 @@ const abort = 0
 const commit = 1
 
 /**
- * Keeps the state of a coordinator in an internal topic. The leader of a partition coordinates everything whose key belongs
- * there: it reads the partition when it becomes the leader, appends each change before it takes effect, and forgets the state when
- * another broker takes over.
+ * Keeps a coordinator's state in an internal topic. The leader of a partition coordinates every key that maps to it: it loads the
+ * partition on becoming leader, appends each change before it takes effect, and unloads the state when another broker takes over.
  */
 export class CoordinatorRuntime<S extends CoordinatorState> {
   readonly #broker: RuntimeHost
@@ -119,8 +118,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Appends a batch, at once. `settled` resolves to the error code when as many replicas have it as `acks` demands. If it is refused,
-   * the base offset is −1.
+   * Appends a batch synchronously. `settled` resolves to the error code once the batch is replicated as `acks` requires. If the
+   * append is rejected, the base offset is −1.
    */
   append(at: Coordinated<S>, records: Buffer): { baseOffset: number; settled: Promise<number> } {
     const { promise, resolve } = Promise.withResolvers<number>()
@@ -141,7 +140,7 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     return { baseOffset: outcome.baseOffset, settled: promise }
   }
 
-  /** Handles the marker of a transaction in a partition. If that is still being loaded, the marker is among its records. */
+  /** Handles a transaction marker in a partition. If the partition is still loading, the marker is replayed with its records. */
   endTransaction(index: number, producerId: number, isCommit: boolean): void {
     const held = this.#partitions.get(index)
     if (held?.isLoaded) held.state.endTransaction(producerId, isCommit)
@@ -157,7 +156,7 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     const known = this.#partitions.get(index)
     if (known !== undefined && known.epoch >= epoch) return
     if (known !== undefined) {
-      // This broker has led all the time, so it knows every record.
+      // This broker has been the leader throughout, so it has seen every record.
       known.epoch = epoch
       return
     }
@@ -197,7 +196,7 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 }
 
-/** Replays whole batches. Returns the offset after them, which batches without records, as compaction leaves them, advance too. */
+/** Replays whole batches and returns the next offset. Empty batches, which compaction leaves behind, advance it too. */
 export function replayAll(batches: Buffer, state: CoordinatorState): number {
   const batch = new BatchCursor(batches)
   let nextOffset = -1

@@ -3,7 +3,7 @@ export interface TopicPartition {
   readonly partition: number
 }
 
-/** Partitions are keys of maps in this form. */
+/** The map key for a partition. */
 export function partitionKey({ topic, partition }: TopicPartition): string {
   return `${topic} ${partition}`
 }

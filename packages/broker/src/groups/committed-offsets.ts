@@ -1,10 +1,10 @@
-/** How far a group has read a partition. */
+/** A group's committed offset for one partition. */
 export interface CommittedOffset {
   readonly offset: number
   readonly leaderEpoch: number
   readonly metadata: string
   readonly commitTimestampMs: number
-  /** Offset of its record in `__consumer_offsets`. Of two commits, the later one counts. */
+  /** Offset of its record in `__consumer_offsets`. The later of two commits wins. */
   readonly recordOffset: number
 }
 
@@ -18,7 +18,7 @@ export class CommittedOffsets {
   readonly #groups: ByGroup = new Map()
   /** Producer id → offsets in its open transaction. */
   readonly #open = new Map<number, ByGroup>()
-  /** By group: the partitions in each commit that is being replicated. */
+  /** By group: the partitions of each commit that is still being replicated. */
   readonly #underWay = new Map<string, Set<ReadonlySet<string>>>()
 
   of(groupId: string): ReadonlyMap<string, CommittedOffset> {
@@ -55,7 +55,7 @@ export class CommittedOffsets {
       for (const [key, commit] of offsets) this.commit(groupId, key, commit, -1)
   }
 
-  /** Marks offsets that are being written. Call the returned function after the write. */
+  /** Marks offsets as pending while they are written. Call the returned function after the write. */
   begin(groupId: string, keys: readonly string[]): () => void {
     const commit = new Set(keys)
     const commits = getOrAdd(this.#underWay, groupId, () => new Set())

@@ -34,7 +34,7 @@ import type { ShareStateStore } from './share/state/store.ts'
 
 export const offsetsTopic = '__consumer_offsets'
 const tickMs = 100
-/** Time that a heartbeat waits until its partitions can be shared. */
+/** How long a heartbeat waits for its share partitions to be initialized. */
 const heartbeatTimeoutMs = 1_000
 const groupMetadataVersion = 3
 const offsetCommitVersion = 3
@@ -60,7 +60,7 @@ export interface CoordinatorHost {
   readonly log: Log
 }
 
-/** The producer whose transaction offsets belong to. */
+/** The producer whose transaction the offsets belong to. */
 export interface TransactionalSender {
   producerId: number
   producerEpoch: number
@@ -78,7 +78,7 @@ export class GroupCoordinator {
   readonly #consumerGroups: GroupHost
   readonly #shareGroups: ShareGroupHost
   readonly #timers: Timer[] = []
-  /** Finds groups for requests of the classic and the new protocol. */
+  /** Looks up groups for requests of the classic protocol and the consumer protocol. */
   readonly kinds: GroupKinds
   #isExpiring = false
 
@@ -153,7 +153,7 @@ export class GroupCoordinator {
       },
       append: (groupId, changes) => this.#append(groupId, changes),
       persist: group => this.#persist(group),
-      onError: error => this.#log.error('Could not change a group', error),
+      onError: error => this.#log.error('Could not update a group', error),
     })
   }
 
@@ -195,7 +195,7 @@ export class GroupCoordinator {
       this.#log.info(`Loaded ${groups.size} groups from ${offsetsTopic}-${coordinated.index}`)
   }
 
-  /** A timeout of the new protocol, which each group can set for itself. */
+  /** A consumer-protocol timeout, which the group's configuration can override. */
   timeout(groupId: string, key: GroupNumber): number {
     const { configs, settings } = this.#broker
     return groupValue(settings.values, configs.groupTexts(groupId), key)
@@ -208,7 +208,7 @@ export class GroupCoordinator {
     return coordinated.state.groups.get(groupId) ?? ifAbsent
   }
 
-  /** The same for requests that concern members. Only a group without members may lack a name. */
+  /** Like `group`, for membership requests. Only a group without members may have an empty id. */
   groupOfMembers(groupId: string, ifAbsent: number): AnyGroup | number {
     return groupId === '' ? errorCode.INVALID_GROUP_ID : this.group(groupId, ifAbsent)
   }
@@ -219,7 +219,7 @@ export class GroupCoordinator {
     return typeof coordinated === 'number' ? coordinated : coordinated.state.getOrCreate(groupId)
   }
 
-  /** Appends records of a group at once. If they are refused, nothing is written. */
+  /** Appends a group's records synchronously. If they are rejected, nothing is written. */
   #append(groupId: string, changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> } {
     const coordinated = this.#runtime.coordinated(groupId)
     if (typeof coordinated === 'number') return { isWritten: false, settled: Promise.resolve(coordinated) }
@@ -230,8 +230,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Offsets of a transaction always have sequence 0. Logs do not check the sequences of coordinators, because repeated records of
-   * these are harmless.
+   * Transactional offsets always have sequence number 0. Logs do not check the sequence numbers of coordinator writes, because
+   * duplicates are harmless.
    */
   #write(
     coordinated: Coordinated<GroupsOfPartition>,
@@ -346,7 +346,7 @@ export class GroupCoordinator {
         state.offsets.commit(groupId, partitionKey(partition), commit, sender?.producerId ?? -1)
       }
     }
-    // Other consumers must see at once that the offsets are about to change (KIP-447).
+    // Other consumers must see immediately that the offsets are unstable (KIP-447).
     const end = state.offsets.begin(groupId, offsets.map(partitionKey))
     if (sender !== null && baseOffset >= 0) apply()
     const error = await settled
@@ -357,8 +357,8 @@ export class GroupCoordinator {
   }
 
   /**
-   * Call it when a partition of `__consumer_offsets` has the marker of a transaction. The offsets committed in it then take effect,
-   * or are dropped.
+   * Call when a transaction marker has been written to a partition of `__consumer_offsets`. The transaction's offsets then take
+   * effect, or are discarded.
    */
   transactionEnded(index: number, producerId: number, isCommit: boolean): void {
     this.#runtime.endTransaction(index, producerId, isCommit)
@@ -366,8 +366,8 @@ export class GroupCoordinator {
 
   /**
    * Returns the committed offsets in a group's partition of `__consumer_offsets`, or the error code. While this broker is
-   * disconnected from ZooKeeper, another one may have become the coordinator and have newer offsets. With old ones, a consumer
-   * would process records twice. So this broker first writes a record, which only the leader can do.
+   * disconnected from ZooKeeper, another one may have become the coordinator and have newer offsets. Stale offsets would make a
+   * consumer process records twice. So this broker first writes a record, which only the leader can do.
    */
   async offsets(groupId: string): Promise<CommittedOffsets | number> {
     const coordinated = this.#runtime.coordinated(groupId)
@@ -400,7 +400,7 @@ export class GroupCoordinator {
     return errorCode.NONE
   }
 
-  /** Forgets a group that has neither members nor offsets. */
+  /** Removes a group that has neither members nor offsets. */
   async #forgetIfUnused({ state }: Coordinated<GroupsOfPartition>, groupId: string): Promise<void> {
     const { groups, offsets } = state
     const isUsed = offsets.of(groupId).size > 0 || offsets.isAwaiting(groupId)
@@ -421,7 +421,7 @@ export class GroupCoordinator {
       this.#forgetDeleted(coordinated)
       for (const groupId of [...coordinated.state.groups.keys()])
         background(this.#forgetIfUnused(coordinated, groupId), error =>
-          this.#log.error(`Could not forget the unused group ${groupId}`, error),
+          this.#log.error(`Could not remove the unused group ${groupId}`, error),
         )
     }
   }
@@ -429,7 +429,7 @@ export class GroupCoordinator {
   #forgetDeleted({ state: { offsets, deleted } }: Coordinated<GroupsOfPartition>): void {
     for (const groupId of deleted.size === 0 ? [] : [...offsets.groupIds()]) {
       const gone = [...offsets.of(groupId).keys()].filter(key => deleted.has(key))
-      // Forget them before the deletion is written, because a commit for a new topic of that name may arrive at any time.
+      // Remove them from memory before the tombstones are written, because a commit for a re-created topic may arrive at any time.
       for (const key of gone) offsets.delete(groupId, key, Number.POSITIVE_INFINITY)
       background(this.deleteOffsets(groupId, gone.map(splitPartition)), error =>
         this.#log.error(`Could not delete the offsets of group ${groupId} for deleted topics`, error),
@@ -468,7 +468,7 @@ export class GroupCoordinator {
     const { clock, metrics, settings } = this.#broker
     const retentionMs = settings.values['offsets.retention.minutes'] * 60_000
     const nowMs = clock.wallMs()
-    // A second pass would delete and count the offsets again whose deletion is not yet committed.
+    // A concurrent pass would delete and count the same offsets again, as their tombstones are not yet committed.
     if (this.#isExpiring) return
     this.#isExpiring = true
     try {

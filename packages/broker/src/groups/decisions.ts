@@ -1,6 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 
-/** A record to write. A null value deletes what the key names. */
+/** A record to write. A null value is a tombstone. */
 export interface Change {
   readonly key: Buffer
   readonly value: Buffer | null
@@ -9,23 +9,23 @@ export interface Change {
 interface DecisionsOptions<S> {
   /** The state without any records. */
   readonly empty: S
-  /** The records that lead from one state to the next. */
+  /** The records that turn one state into the next. */
   changesBetween(before: S, after: S): Change[]
   /**
-   * Appends records to the group's partition of `__consumer_offsets`, at once. `settled` resolves to the error for the member when all
-   * in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the member's error code
+   * once all in-sync replicas have them.
    */
   append(changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
 }
 
-/** The state of a group, which members learn only after it has been stored. Each decision replaces it as a whole. */
+/** A group's state, which members see only after it has been persisted. Each decision replaces the whole state. */
 export class Decisions<S> {
   readonly #options: DecisionsOptions<S>
   /** The newest decision that is in this broker's log. */
   current: S
-  /** The outcome of the latest write. Answers that need no write wait for it, too, because they contain its data. */
+  /** The outcome of the latest write. Responses that need no write wait for it too, because they expose its data. */
   #latest: Promise<number> = Promise.resolve(errorCode.NONE)
-  /** Whether the replicas may lack a write that failed. The next one repeats everything. */
+  /** Whether a failed write may be missing from the replicas. If so, the next write contains the whole state. */
   #isUncertain = false
 
   constructor(current: S, options: DecisionsOptions<S>) {
@@ -33,7 +33,7 @@ export class Decisions<S> {
     this.#options = options
   }
 
-  /** Applies a decision as soon as it is in this broker's log. Resolves to the error for the member when it is safe. */
+  /** Applies a decision as soon as it is in the local log. Resolves to the member's error code once it is replicated. */
   put(next: S): Promise<number> {
     if (next === this.current && !this.#isUncertain) return this.#latest
     const { empty, changesBetween, append } = this.#options

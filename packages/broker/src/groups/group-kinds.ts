@@ -13,10 +13,10 @@ import type { AnyGroup, GroupsOfPartition } from './groups-of-partition.ts'
 import { allowsSession } from './membership.ts'
 import { LiveShareGroup } from './share/membership/live-share-group.ts'
 
-/** Values of `group.consumer.migration.policy`: changes of kind that are allowed while a group has members. */
+/** Values of `group.consumer.migration.policy`: which protocol migrations are allowed while a group has members. */
 type Policy = 'disabled' | 'upgrade' | 'downgrade' | 'bidirectional'
 
-/** The parts of the coordinator that this uses. */
+/** The parts of the coordinator that `GroupKinds` uses. */
 interface KindsHost extends ClassicHost {
   readonly metadata: MetadataCache
   readonly log: Log
@@ -28,8 +28,8 @@ interface KindsHost extends ClassicHost {
 }
 
 /**
- * Finds groups for requests of the classic protocol and of the new one (KIP-848). A group without members takes the kind of the first
- * that joins. One with members changes its kind when the first client with the new protocol joins, and when the last one has left.
+ * Looks up groups for the classic protocol and the consumer protocol (KIP-848). An empty group takes the type of the first member
+ * that joins. A non-empty group is upgraded when the first consumer-protocol member joins, and downgraded when the last one leaves.
  */
 export class GroupKinds {
   readonly #host: KindsHost
@@ -45,7 +45,7 @@ export class GroupKinds {
     return found instanceof LiveGroup ? new ClassicMembers(found, this.#host) : found
   }
 
-  /** The same for a member that joins. Only one without an id creates a group. */
+  /** Like `classic`, for JoinGroup. Only a member without an id creates a group. */
   classicToJoin(request: {
     groupId: string
     memberId: string
@@ -66,7 +66,7 @@ export class GroupKinds {
     return memberId === '' ? this.#make(groupId, state => state.createClassic(groupId)) : found
   }
 
-  /** Returns the group for a heartbeat of the new protocol, or the error. Only a new member creates a group. */
+  /** Returns the group for a ConsumerGroupHeartbeat, or the error. Only a new member creates a group. */
   newToBeat(groupId: string, isJoining: boolean, nowMs: number): LiveGroup | number {
     if (!this.#knowsTopics) return errorCode.COORDINATOR_LOAD_IN_PROGRESS
     const found = this.#find(groupId, errorCode.GROUP_ID_NOT_FOUND)
@@ -82,7 +82,7 @@ export class GroupKinds {
       : found
   }
 
-  /** Returns a share group, and creates it if allowed. Such a group keeps its kind. */
+  /** Returns a share group, and creates it if allowed. A share group never changes its type. */
   share(groupId: string, mayCreate: boolean): LiveShareGroup | number {
     if (!this.#knowsTopics) return errorCode.COORDINATOR_LOAD_IN_PROGRESS
     const found = this.#find(groupId, errorCode.GROUP_ID_NOT_FOUND)
@@ -93,7 +93,7 @@ export class GroupKinds {
       : found
   }
 
-  /** Without knowing the topics, a group would take all partitions away from its members. */
+  /** Without topic metadata, a group would revoke all partitions from its members. */
   get #knowsTopics(): boolean {
     return this.#host.metadata.controllerId !== null
   }
@@ -108,7 +108,7 @@ export class GroupKinds {
     return typeof state === 'number' ? state : make(state)
   }
 
-  /** Deletes the records of a group without members and makes another in its place. Its offsets stay. */
+  /** Replaces an empty group with one of another type. Its committed offsets are kept. */
   #replace<T>(group: AnyGroup, make: (state: GroupsOfPartition) => T): T | number {
     return this.#write(group.id, group.deletion())
       ? this.#make(group.id, make)
@@ -131,21 +131,21 @@ export class GroupKinds {
     if (next === null) return errorCode.GROUP_ID_NOT_FOUND
     const changes = [...group.deletion(), ...changesBetween(group.id, emptyGroup, next)]
     if (!this.#write(group.id, changes)) return errorCode.COORDINATOR_NOT_AVAILABLE
-    this.#host.log.info(`Group ${group.id} uses the new protocol now, because a member does`)
-    // Members that wait for the others join again at once, and get their partitions from the coordinator.
+    this.#host.log.info(`Upgraded group ${group.id} to the consumer protocol, because a member uses it`)
+    // Members that are waiting in JoinGroup rejoin immediately, and get their assignment from the coordinator.
     group.end(errorCode.REBALANCE_IN_PROGRESS)
     const made = this.#make(group.id, state => state.createConsumer(group.id, next))
     if (made instanceof LiveGroup) made.resume(nowMs)
     return made
   }
 
-  /** Changes the group back to the classic protocol if no member uses the new one any more. */
+  /** Downgrades the group to the classic protocol if no member uses the consumer protocol any more. */
   downgradeIfClassic(group: AnyGroup, nowMs: number): void {
     if (!(group instanceof LiveGroup) || !hasOnlyClassicMembers(group.current)) return
     if (this.#host.policy !== 'downgrade' && this.#host.policy !== 'bidirectional') return
     const { current, id } = group
     if (!this.#write(id, [...changesBetween(id, current, emptyGroup), ...group.deletion()])) return
-    this.#host.log.info(`Group ${id} uses the classic protocol again, because all its members do`)
+    this.#host.log.info(`Downgraded group ${id} to the classic protocol, because all its members use it`)
     const classic = this.#make(id, state => state.createClassic(id))
     if (typeof classic === 'number') return
     classic.restore(downgraded(current))

@@ -47,7 +47,7 @@ export class Group {
   protocolType: string | null = null
   protocol: string | null = null
   leader: string | null = null
-  /** Wall-clock time of the last change of state. The offsets of an empty group expire by it. */
+  /** Wall-clock time of the last state change. Offset retention of an empty group counts from it. */
   stateSinceMs: number
   readonly members = new Members()
   #subscribedTopics: ReadonlySet<string> | null = null
@@ -130,7 +130,7 @@ export class Group {
     this.#prepareRebalance(nowMs)
   }
 
-  /** A restarted static member takes the place of its former self, without a rebalance if the protocol stays (KIP-345). */
+  /** A restarted static member replaces its previous entry, without a rebalance if the protocol is unchanged (KIP-345). */
   #replaceStatic(
     former: Member,
     id: string,
@@ -156,7 +156,7 @@ export class Group {
     if (this.state === 'Stable' && electProtocol([...this.members]) === this.protocol) {
       const { canSkipAssignment } = request
       const joined = this.#joined(member)
-      // Older clients would compute an assignment that nobody gets, so they must not know that they lead.
+      // Older clients would compute an assignment that nobody gets, so they must not be told that they are the leader.
       const answered = canSkipAssignment
         ? { ...joined, skipAssignment: wasLeader }
         : { ...joined, leader: wasLeader ? former.id : joined.leader, members: [] }
@@ -326,7 +326,7 @@ export class Group {
     })
   }
 
-  // ---- staying and leaving ----------------------------------------------------------------------------------------
+  // ---- heartbeats and leaving ----------------------------------------------------------------------------------------
 
   heartbeat(memberId: string, groupInstanceId: string | null, generationId: number, nowMs: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE
@@ -368,8 +368,8 @@ export class Group {
   }
 
   /**
-   * The same for offsets in a transaction. Old producers do not say for which member they commit, and a new generation fences only
-   * those that do (KIP-447).
+   * Validates a transactional offset commit. Old producers do not identify the member they commit for, and a new generation fences
+   * only those that do (KIP-447).
    */
   checkTransactionalCommit(memberId: string, groupInstanceId: string | null, generationId: number): number {
     if (this.state === 'Dead') return errorCode.COORDINATOR_NOT_AVAILABLE
@@ -414,7 +414,7 @@ export class Group {
     }
   }
 
-  /** Answers all waiting members with `code`, because the group is deleted or has moved to another coordinator. */
+  /** Fails all pending requests with `code`, because the group was deleted or has moved to another coordinator. */
   end(code: number): void {
     for (const member of this.members) {
       member.joining?.(failedJoin(code, member.id))
@@ -425,12 +425,12 @@ export class Group {
     this.#moveTo('Dead')
   }
 
-  /** The record that deletes the group. */
+  /** The tombstone that deletes the group. */
   deletion(): { key: Buffer; value: null }[] {
     return [{ key: encodeStored(groupMetadataKey, 2, { group: this.id }), value: null }]
   }
 
-  /** Restores a stored group. Its sessions begin with `resume`. */
+  /** Restores a stored group. `resume` starts its session timers. */
   restore(saved: {
     generation: number
     protocolType: string
@@ -450,19 +450,19 @@ export class Group {
     if (saved.stateSinceMs >= 0) this.stateSinceMs = saved.stateSinceMs
   }
 
-  /** Call it when this coordinator begins to serve the group. Each member then has one session timeout to send a heartbeat. */
+  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
   resume(nowMs: number): void {
     for (const member of this.members) this.#heard(member, nowMs)
   }
 
-  /** Asks all members to join again, because the partitions must be assigned again. */
+  /** Starts a rebalance: asks all members to rejoin. */
   rebalance(nowMs: number): void {
     this.#prepareRebalance(nowMs)
   }
 
   /**
-   * The topics that this generation reads, even if members ask for others meanwhile; null if the group does not use the consumer
-   * protocol, because only its members know them then.
+   * The subscribed topics of this generation, even if members have changed their subscriptions since; null if the protocol type is
+   * not `consumer`, because the metadata is then opaque.
    */
   subscribedTopics(): ReadonlySet<string> | null {
     return this.#subscribedTopics
@@ -473,7 +473,7 @@ export class Group {
     return subscribedTopics(Array.from(this.members, member => this.metadataOf(member)))
   }
 
-  /** The time from which the retention of an offset counts. Offsets that members may still need are always new. */
+  /** When an offset's retention period starts. Offsets that members may still need never expire. */
   unusedSinceMs(topic: string, committedMs: number): number {
     if (this.state === 'Empty')
       return this.protocolType === null ? committedMs : Math.max(committedMs, this.stateSinceMs)

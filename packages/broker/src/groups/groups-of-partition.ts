@@ -16,16 +16,16 @@ import type { Group } from './group.ts'
 import type { LiveShareGroup } from './share/membership/live-share-group.ts'
 import { isShareDeletion, shareGroupIdIn } from './share/membership/stored-share-group.ts'
 
-/** A group of any kind. */
+/** A group of any type. */
 export type AnyGroup = Group | LiveGroup | LiveShareGroup
 
 export interface GroupsOptions {
   newGroup(groupId: string): Group
   newConsumerGroup(groupId: string, state?: ConsumerGroup): LiveGroup
   newShareGroup(groupId: string): LiveShareGroup
-  /** Called for each record of a kind that this broker does not know. It is skipped. */
+  /** Called for each record of an unknown type, which is skipped. */
   onUnknownRecord(keyVersion: number): void
-  /** Status with which waiting members are sent away when another broker coordinates them. */
+  /** The error that pending requests get when another broker becomes the coordinator. */
   resignedError: number
 }
 
@@ -41,7 +41,7 @@ export class GroupsOfPartition implements CoordinatorState {
     this.#options = options
   }
 
-  /** Groups are classic until a member joins with the new protocol. */
+  /** Groups are classic until a member joins with the consumer protocol. */
   getOrCreate(groupId: string): AnyGroup {
     return this.groups.get(groupId) ?? this.createClassic(groupId)
   }
@@ -85,7 +85,7 @@ export class GroupsOfPartition implements CoordinatorState {
 
   #replayGroup(key: Buffer, value: Buffer | null): void {
     const { group: groupId } = decodeStored(groupMetadataKey, key).value
-    // A group that changes its kind deletes its old records first.
+    // A group that changes its type deletes its old records first.
     if (value === null) return this.#forget(groupId, 'classic')
     const saved = decodeStored(groupMetadataValue, value).value
     this.createClassic(groupId).restore({
@@ -138,8 +138,8 @@ export class GroupsOfPartition implements CoordinatorState {
   }
 
   /**
-   * Returns the expired offsets of each group, and the groups that are empty without them. Checks a group only when the iteration
-   * reaches it, because deleting takes time, and others may commit meanwhile.
+   * Returns each group's expired offsets, and the groups that are empty without them. Lazy: deleting takes time, and other groups
+   * may commit in the meantime.
    */
   *expired(
     nowMs: number,
@@ -148,7 +148,7 @@ export class GroupsOfPartition implements CoordinatorState {
     for (const groupId of new Set([...this.groups.keys(), ...this.offsets.groupIds()])) {
       const stored = this.offsets.of(groupId)
       const group = this.groups.get(groupId)
-      // The progress of a share group is its own, and never expires.
+      // A share group stores its progress elsewhere, and it never expires.
       if (group?.type === 'share') continue
       const partitions: TopicPartition[] = []
       for (const [key, { commitTimestampMs }] of stored) {

@@ -6,7 +6,7 @@ export class Members implements Iterable<Member> {
   readonly #byId = new Map<string, Member>()
   /** Instance id → member id. */
   readonly #static = new Map<string, string>()
-  /** Ids sent with MEMBER_ID_REQUIRED and not used yet, and when each expires. */
+  /** Pending members: ids sent with MEMBER_ID_REQUIRED and not yet used, with their expiry times. */
   readonly #promised = new Map<string, number>()
 
   get size(): number {
@@ -36,7 +36,7 @@ export class Members implements Iterable<Member> {
     return this.#byId.has(memberId) ? errorCode.NONE : errorCode.UNKNOWN_MEMBER_ID
   }
 
-  /** Also replaces the former member of the same instance id. */
+  /** Also replaces the previous member with the same instance id. */
   add(member: Member): void {
     const former = member.groupInstanceId === null ? undefined : this.ofInstance(member.groupInstanceId)
     if (former !== undefined) this.#byId.delete(former.id)
@@ -49,13 +49,13 @@ export class Members implements Iterable<Member> {
     if (groupInstanceId !== null) this.#static.delete(groupInstanceId)
   }
 
-  /** Whether the group may have this member, too. Promised ids count. */
+  /** Whether the group has room for this member. Pending members count. */
   hasRoomFor(memberId: string, maxSize: number): boolean {
     if (this.#byId.has(memberId)) return true
     return this.size + (this.#promised.has(memberId) ? 0 : this.#promised.size) < maxSize
   }
 
-  /** Whether all members know one of the protocols in the request. */
+  /** Whether all members support one of the protocols in the request. */
   support({ protocols }: JoinRequest): boolean {
     const members = [...this]
     return protocols.some(({ name }) =>
@@ -69,13 +69,13 @@ export class Members implements Iterable<Member> {
     return longest
   }
 
-  // ---- ids of clients that will join with them --------------------------------------------------------------------
+  // ---- pending members ------------------------ --------------------------------------------------------------------
 
   promise(id: string, expiresAtMs: number): void {
     this.#promised.set(id, expiresAtMs)
   }
 
-  /** Returns whether this id was promised, and forgets it. */
+  /** Returns whether this id was pending, and removes it. */
   redeem(id: string): boolean {
     return this.#promised.delete(id)
   }

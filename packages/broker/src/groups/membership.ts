@@ -17,9 +17,9 @@ export interface JoinRequest {
   rebalanceTimeoutMs: number
   protocolType: string
   protocols: readonly MemberProtocol[]
-  /** Whether the client understands MEMBER_ID_REQUIRED: learn your id, then join again (KIP-394; JoinGroup v4). */
+  /** Whether the client understands MEMBER_ID_REQUIRED: it rejoins with the id from the response (KIP-394; JoinGroup v4). */
   canLearnId: boolean
-  /** Whether the client understands that it leads but must not compute an assignment (KIP-814; JoinGroup v9). */
+  /** Whether the client can be told that it is the leader but must skip the assignment (KIP-814; JoinGroup v9). */
   canSkipAssignment: boolean
 }
 

@@ -9,19 +9,19 @@ import {
 
 const newestKnownVersion = 3
 
-/** A consumer's metadata, which its client has written; null if it cannot be read. */
+/** Parses a consumer's subscription metadata; null if it is malformed. */
 export function subscriptionIn(metadata: Buffer): ConsumerProtocolSubscription | null {
   return decoded(metadata, known => decodeStored(consumerProtocolSubscription, known).value)
 }
 
-/** All topics that consumers with this metadata read; null if one of them cannot be understood. */
+/** All topics that these consumers subscribe to; null if any of the metadata is malformed. */
 export function subscribedTopics(metadata: readonly Buffer[]): ReadonlySet<string> | null {
   const subscriptions = metadata.map(subscriptionIn)
   if (subscriptions.includes(null)) return null
   return new Set(subscriptions.flatMap(subscription => subscription!.topics))
 }
 
-/** A consumer's partitions, as the client has written them that leads the group; null if they cannot be read. */
+/** Parses a consumer's assignment, as written by the group leader; null if it is malformed. */
 export function assignmentIn(assignment: Buffer): ConsumerProtocolAssignment | null {
   return decoded(assignment, known => decodeStored(consumerProtocolAssignment, known).value)
 }

@@ -3,7 +3,7 @@ import type { Log } from '@vivarium/platform'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
 
-/** Names that are valid as one step of a znode's path. Clients may send others. */
+/** Names that are valid as one segment of a znode path. Clients may send others. */
 const pathStep = /^(?!\.{1,2}$)[^/\0]+$/
 
 /** Stores an offset in ZooKeeper, as consumers before Kafka 0.9 did (OffsetCommit v0). Returns the error code. */
@@ -32,7 +32,7 @@ export async function storeOffset(
   }
 }
 
-/** Reads such an offset; null if there is none or it is not a number. */
+/** Reads an offset stored in ZooKeeper; null if there is none or it is not a number. */
 export async function storedOffset(
   { zookeeper }: { zookeeper: ZooKeeperSession },
   group: string,

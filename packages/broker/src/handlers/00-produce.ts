@@ -33,22 +33,22 @@ function refusedBatches({ name, partitionData }: ProduceRequest['topicData'][num
 const firstVersionWithBatches = 3
 /** First version with TRANSACTION_ABORTABLE. */
 const firstVersionWithAbortable = 11
-/** From this version on, producers do not announce partitions to the coordinator of their transaction. */
+/** From this version on, producers send no AddPartitionsToTxn: the leader adds the partition (KIP-890). */
 const firstVersionThatAdds = 12
-/** Position of the format's number in both a message and a batch. */
+/** Position of the magic byte, in both a message and a batch. */
 const magicAt = 16
-/** Position of the byte with a batch's flags, and the flag of transactions. */
+/** Position of a batch's attributes byte, and its transactional flag. */
 const attributesAt = 22
 const transactional = 0x10
 const recordCountAt = 57
 
 /**
- * Appends one batch to each partition. Responds when as many replicas have them as `acks` demands, and processes the client's next
- * request meanwhile.
+ * Appends one batch to each partition. Responds once they are replicated as `acks` requires; the client's next request is processed
+ * in the meantime.
  *
  *  v0–2   records come as message sets and are stored as record batches
  *  v3     record batches, idempotent producers (KIP-98)
- *  v8     a refused batch says which of its records are wrong (KIP-467)
+ *  v8     a rejected batch says which of its records are wrong (KIP-467)
  *  v10    an error names the partition's current leader (KIP-951)
  *  v12    adds the partition to the producer's transaction (KIP-890)
  */
@@ -81,7 +81,10 @@ class ProducedRequest {
   readonly #context: RequestContext
   readonly #acks: number
   readonly #reply: Reply<{ responses: ProducedRequest['responses'] }>
-  /** Number of batches whose memory the log still uses, and of batches that are not acknowledged yet; one more until all have begun. */
+  /**
+   * Counts of batches whose memory the log still uses, and of unacknowledged batches. Each is one higher until all appends have
+   * started.
+   */
   #unwritten = 1
   #unsettled = 1
   #hasFailed = false
@@ -107,7 +110,7 @@ class ProducedRequest {
     this.#unsettled++
   }
 
-  /** Call it when a batch was refused, and once when all have begun. */
+  /** Call when a batch is rejected, and once after all appends have started. */
   end(): void {
     this.batchWritten(false)
     this.batchSettled()
@@ -171,7 +174,7 @@ class ProducedBatch implements Appender {
     this.request.batchSettled()
   }
 
-  /** Returns false if the batch is refused; the reason is in the fields then. */
+  /** Returns false if the batch is rejected; the response fields then hold the reason. */
   append(request: AppendRequest): boolean {
     this.recordCount = request.records.readInt32BE(recordCountAt)
     this.sizeBytes = request.records.length
@@ -223,7 +226,7 @@ function append(
   const verdict = transactionalId === null ? null : verified(batch, batches, { transactionalId, protocol })
   request.begin()
   const refuseOrAppend = (code: number) => {
-    // The client may have connected before the feature was on, and expect this broker to add the partition.
+    // The client may have connected before the feature was enabled, and expect this broker to add the partition.
     const isOutdated = protocol < 2 && broker.features.level('transaction.version') >= 2
     if (code === errorCode.INVALID_TXN_STATE && isOutdated) reconnect()
     if (code === errorCode.NONE) {
@@ -263,7 +266,7 @@ function isOneBatch(records: Buffer): boolean {
 }
 
 /**
- * Makes sure that the partition belongs to the producer's transaction before it takes the transaction's first batch (KIP-890).
+ * Verifies that the partition is part of the producer's transaction before it accepts the transaction's first batch (KIP-890).
  * Returns null if there is nothing to wait for.
  */
 function verified(
@@ -273,7 +276,7 @@ function verified(
 ): Promise<number> | null {
   const { replicas, verification } = request.broker
   const batch = new BatchCursor(records)
-  // The log refuses damaged batches.
+  // The log rejects corrupt batches.
   if (records.length < batchHeaderBytes || !batch.isTransactional) return null
   const partition = replicas.partition(topic, index)
   if (partition === null || !partition.isLeader) return null
@@ -282,8 +285,8 @@ function verified(
 }
 
 /**
- * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if it is damaged. New librdkafka
- * needs these versions too: unless ApiVersions lists them, it does not compress (KAFKA-18659).
+ * Converts a message set from a producer older than Kafka 0.11 into a record batch. Returns an error code if it is corrupt. New
+ * librdkafka needs these versions too: unless ApiVersions lists them, it does not compress (KAFKA-18659).
  */
 function fromMessages(broker: Broker, messages: Buffer): Buffer | number {
   try {

@@ -14,7 +14,7 @@ const earliest = -2
 const maxTimestamp = -3
 const earliestLocal = -4
 const latestTiered = -5
-/** Special timestamps, and the first version that knows each. */
+/** Special timestamps, and the first version that supports each. */
 const firstVersionOf = new Map([
   [latest, 0],
   [earliest, 0],
@@ -33,7 +33,7 @@ interface Found {
   leaderEpoch: number
 }
 
-/** 'unavailable': remote storage does not answer. */
+/** 'unavailable': remote storage is not responding. */
 type Search = TimestampedOffset | null | 'unavailable'
 
 const nothing: Found = { errorCode: errorCode.NONE, offset: -1, timestamp: -1, leaderEpoch: -1 }
@@ -42,8 +42,8 @@ const nothing: Found = { errorCode: errorCode.NONE, offset: -1, timestamp: -1, l
  * Finds the first or last offset of a partition, or the first record at or after a timestamp.
  *
  *  v0   returns the first offsets of segments, newest first, instead of a record's offset
- *  v2   `isolationLevel`: the end is the first record of an open transaction (KIP-98)
- *  v4   returns the leader epoch and fences clients with old metadata (KIP-320)
+ *  v2   `isolationLevel`: the end is the last stable offset (KIP-98)
+ *  v4   returns the leader epoch and fences clients with stale metadata (KIP-320)
  *  v5   OFFSET_NOT_AVAILABLE while a new leader does not know its high watermark (KIP-207)
  *  v7   timestamp −3: the record with the largest timestamp (KIP-734)
  *  v8   timestamp −4: the first offset on this broker's disk (KIP-405)
@@ -141,7 +141,7 @@ async function find(
     timestamp: timestampMs,
     leaderEpoch: log.leaderEpochs.epochOf(offset),
   })
-  // Consumers may have read further than a new leader's high watermark. Returning it would send them back.
+  // Consumers may have read further than a new leader's high watermark. Returning it would rewind them.
   const isEndKnown = replicaId !== consumer || partition.isHighWatermarkKnown
   const notYet = {
     ...nothing,

@@ -14,7 +14,7 @@ export const permission: Permission = { inHandler: ['Describe Topic', 'Create To
  *  v0    an empty list of topics asks for all; from v1 on for none, and null asks for all
  *  v0    omits dead brokers from replicas and ISR; from v1 on they are listed
  *  v4    the client decides whether missing topics are created
- *  v6    LISTENER_NOT_FOUND if the leader lives but lacks the client's listener
+ *  v6    LISTENER_NOT_FOUND if the leader is alive but lacks the client's listener
  *  v8    authorized operations on request (KIP-430); those on the cluster only up to v10
  *  v12   topics can be asked for by id (KIP-516)
  */
@@ -35,7 +35,7 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
     const key = name ?? topicId
     if (seen.has(key)) continue
     seen.add(key)
-    // Names may be null from version 12 on only.
+    // Names may be null only from version 12 on.
     if (invalid) topics.push(missing(name ?? '', topicId, errorCode.INVALID_REQUEST))
     else if (name === null || topicId !== ZERO_UUID) topics.push(byId(broker, context, topicId, request))
     else topics.push(await byName(broker, context, name, request, allowance))
@@ -113,7 +113,7 @@ async function problemOf(
   const { client } = context
   if (!client.sees('Create', 'Cluster') && !client.may('Create', 'Topic', name))
     return errorCode.TOPIC_AUTHORIZATION_FAILED
-  // The client will ask again, and that request creates further topics.
+  // The client will retry, and that request creates further topics.
   if (allowance.partitions <= 0) return errorCode.LEADER_NOT_AVAILABLE
   allowance.partitions -= broker.settings.values['num.partitions']
   return autoCreateTopic(broker, name)

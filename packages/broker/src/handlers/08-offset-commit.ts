@@ -7,15 +7,15 @@ import { commitOffsets } from './offsets-to-commit.ts'
 
 export const permission: Permission = { needs: ['Read Group'], listed: eachTopic('Read') }
 
-/** Older clients take a member's epoch for a generation. */
+/** Older clients mistake a member epoch for a generation. */
 const firstVersionWithEpochs = 9
 
 /**
- * Stores how far a group has read.
+ * Commits a group's offsets.
  *
  *  v0   stores offsets in ZooKeeper, without checking the sender's membership
  *  v1   stores them in `__consumer_offsets`
- *  v7   knows static members (KIP-345)
+ *  v7   supports static members (KIP-345)
  *  v9   members of groups with the consumer protocol can commit (KIP-848)
  */
 export default handler(offsetCommit, [0, 9], async (request, { apiVersion }, broker) => {
@@ -28,7 +28,7 @@ export default handler(offsetCommit, [0, 9], async (request, { apiVersion }, bro
   }
 
   function checkSender(): number {
-    // A consumer that chooses its own partitions commits without joining the group.
+    // A consumer with manually assigned partitions commits without joining the group.
     const group =
       generation < 0
         ? broker.groups.getOrCreateGroup(groupId)

@@ -14,13 +14,13 @@ type Asked = readonly { name: string; partitionIndexes: readonly number[] }[] | 
 const firstVersionWithGroups = 8
 
 /**
- * Returns how far a group has read.
+ * Returns a group's committed offsets.
  *
  *  v0   reads the offsets that OffsetCommit v0 stored in ZooKeeper
  *  v2   null topics ask for all partitions; errors of the whole group have a field of their own
  *  v7   `requireStable`: offsets that an open transaction may change are withheld (KIP-447)
  *  v8   asks for several groups at once (KIP-709)
- *  v9   members of groups with the consumer protocol name their epoch (KIP-848)
+ *  v9   members of groups with the consumer protocol send their epoch (KIP-848)
  */
 export default handler(offsetFetch, [0, 9], async (request, { apiVersion, client }, broker) => {
   if (apiVersion === 0) {
@@ -70,7 +70,7 @@ function checkMember(
   return isNew ? group.checkFetch(memberId, memberEpoch) : errorCode.NONE
 }
 
-/** Leaves out topics that the client may not see. Those that it has named are refused instead. */
+/** Omits topics that the client may not describe. Those that it named explicitly get an authorization error instead. */
 async function allowedOffsetsOf(
   broker: Broker,
   client: Client,

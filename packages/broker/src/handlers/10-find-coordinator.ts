@@ -16,11 +16,11 @@ interface Kind {
   readonly topic: string
   readonly coordinatorOf: (broker: Broker) => { partitionFor(key: string): number }
   readonly firstVersion: number
-  /** Returns the refusal of a client without the right, or null. */
+  /** Returns the authorization error for a client without permission, or null. */
   readonly refusal: (client: Client, key: string) => { code: number; message: string } | null
 }
 
-/** The kinds of coordinators, by their numbers in requests. */
+/** The coordinator types, by their codes in requests. */
 const kinds: Readonly<Record<number, Kind>> = {
   0: {
     topic: offsetsTopic,
@@ -61,8 +61,8 @@ const kinds: Readonly<Record<number, Kind>> = {
 }
 
 /**
- * Names the broker that coordinates a group: the leader of the group's partition of `__consumer_offsets`. Creates that topic
- * when it is first needed.
+ * Returns the broker that coordinates a group: the leader of the group's partition of `__consumer_offsets`. Creates that topic when
+ * it is first needed.
  *
  *  v1   also asks for coordinators of transactional ids, whose partitions are those of `__transaction_state`
  *  v4   asks for several groups at once (KIP-699)
@@ -104,7 +104,7 @@ async function find(
   const { topic, coordinatorOf } = kind
   if (broker.metadata.topic(topic) === null) {
     const isComing = (await autoCreateTopic(broker, topic)) === errorCode.LEADER_NOT_AVAILABLE
-    const state = isComing ? 'is being created' : 'cannot be created: the log of the broker says why'
+    const state = isComing ? 'is being created' : 'cannot be created: see the broker log for the reason'
     return none(errorCode.COORDINATOR_NOT_AVAILABLE, `${topic} ${state}`)
   }
   const index = coordinatorOf(broker).partitionFor(key)

@@ -9,8 +9,8 @@ export const permission: Permission = { needs: ['Read Group'] }
  * Adds a member to its group. The response waits until all members have joined, or the rebalance times out.
  *
  *  v0   has one timeout, for both session and rebalance
- *  v4   a new member first gets its id, and joins again with it (KIP-394)
- *  v5   knows static members (KIP-345)
+ *  v4   a new member first gets its id, and rejoins with it (KIP-394)
+ *  v5   supports static members (KIP-345)
  *  v9   a restarted static leader may skip the assignment (KIP-814)
  */
 export default handler(joinGroup, [0, 9], async (request, { apiVersion, clientId, clientHost }, broker) => {

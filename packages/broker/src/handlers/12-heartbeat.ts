@@ -4,7 +4,7 @@ import type { Permission } from '../requests/permissions.ts'
 
 export const permission: Permission = { needs: ['Read Group'] }
 
-/** Keeps a member's session alive, and tells the member if it must join again. */
+/** Keeps a member's session alive, and tells the member if it must rejoin. */
 export default handler(
   heartbeat,
   [0, 4],

@@ -13,7 +13,7 @@ const groupOperations = 0b1_0100_1000
  * Describes groups: state, members, and the partitions assigned to each member.
  *
  *  v3   authorized operations on request (KIP-430)
- *  v6   tells clients that a group does not exist, or is of another kind, instead of calling it dead (KIP-1043)
+ *  v6   tells clients that a group does not exist, or is of another type, instead of reporting it as Dead (KIP-1043)
  */
 export default handler(
   describeGroups,

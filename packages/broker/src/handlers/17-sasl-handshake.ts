@@ -5,7 +5,7 @@ import { everybody } from '../requests/permissions.ts'
 export const permission = everybody
 
 /**
- * A client that has logged in begins to do so again, before its login expires (KIP-368). The first login of a connection never comes
+ * Starts re-authentication, before the client's SASL session expires (KIP-368). A connection's initial authentication never comes
  * here: see security/entrance.ts.
  */
 export default handler(saslHandshake, [0, 1], ({ mechanism }, { apiVersion, client }) => {

@@ -7,7 +7,7 @@ import type { Permission } from '../requests/permissions.ts'
 export const permission: Permission = { inHandler: ['Delete Topic', 'Describe Topic'] }
 
 /**
- * Deletes topics, and replies when the brokers' metadata no longer has them, or before the client gives up. Only the controller
+ * Deletes topics, and replies when the brokers' metadata no longer has them, or before the request times out. Only the controller
  * accepts it.
  *
  *  v3   TOPIC_DELETION_DISABLED instead of INVALID_REQUEST if `delete.topic.enable` is false
@@ -19,7 +19,7 @@ export default handler(deleteTopics, [0, 6], async (request, context, broker) =>
     apiVersion >= 6 ? request.topics : request.topicNames.map(name => ({ name, topicId: ZERO_UUID }))
   const time = { startMs: broker.clock.monotonicMs(), timeoutMs: request.timeoutMs }
   const seen = new Set<string>()
-  // Apache's brokers refuse the whole request then.
+  // Apache Kafka rejects the whole request in this case.
   const isAmbiguous = asked.some(({ name, topicId }) => name !== null && topicId !== ZERO_UUID)
   const responses = await Promise.all(
     asked.map(async one => {

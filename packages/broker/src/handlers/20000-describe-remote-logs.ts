@@ -4,7 +4,7 @@ import type { Permission } from '../requests/permissions.ts'
 import type { Lineage } from '../tiering/lineages.ts'
 import { refusalOfRemoteRequest, withTieredStorage } from './remote-requests.ts'
 
-/** Remote storage also has topics that no longer exist, so ACLs of topics do not apply. */
+/** Remote storage also has topics that no longer exist, so topic ACLs do not apply. */
 export const permission: Permission = {
   needs: ['Alter Cluster'],
   refuse: (_request, code) => ({ errorCode: code }),

@@ -7,7 +7,7 @@ export const permission: Permission = {
   refuse: (_request, code) => ({ errorCode: code }),
 }
 
-/** Lists who has written to the topics that the client may describe. */
+/** Lists the producers that have written to the topics that the client may describe. */
 const service = handler(describeProducerTraffic, [0, 0], ({ topics }, { client }, { metrics, clock }) => {
   const { producers } = metrics.traffic
   const nowMs = clock.monotonicMs()

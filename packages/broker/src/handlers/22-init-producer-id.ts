@@ -12,12 +12,12 @@ export const permission: Permission = {
  * Gives an idempotent or transactional producer its id and epoch. A transactional producer that starts aborts the open transaction
  * of an earlier one with the same transactional id, and fences it.
  *
- *  v3   a producer may ask for a new epoch and go on after an error (KIP-360)
+ *  v3   a producer may request an epoch bump to recover from an error (KIP-360)
  *  v4   PRODUCER_FENCED tells producers that another one has taken over (KIP-588)
  */
 export default handler(initProducerId, [0, 5], async (request, { apiVersion, client }, broker) => {
   const { transactionalId, transactionTimeoutMs, producerId, producerEpoch } = request
-  // A producer names either its whole identity or none of it.
+  // A producer sends both its id and its epoch, or neither.
   if (producerId < 0 !== producerEpoch < 0) return refused(errorCode.INVALID_REQUEST)
   const mayWrite = () => client.sees('IdempotentWrite', 'Cluster') || client.maySomewhere('Write', 'Topic')
   if (transactionalId === null && !mayWrite()) return refused(errorCode.CLUSTER_AUTHORIZATION_FAILED)

@@ -83,7 +83,7 @@ async function addOrVerify(broker: Broker, asked: Asked, apiVersion: number): Pr
   const partitions = topics.flatMap(({ name, partitions }) =>
     partitions.map(partition => ({ topic: name, partition })),
   )
-  // Refuse all if one is refused: the producer would not know which part of its records it may write.
+  // Reject all if one is rejected: the producer would not know which of its records it may write.
   if (partitions.some(({ topic, partition }) => errorOf(topic, partition) !== errorCode.NONE))
     return resultsOf(
       topics,
@@ -91,7 +91,7 @@ async function addOrVerify(broker: Broker, asked: Asked, apiVersion: number): Pr
     )
   if (verifyOnly) return verify(broker, asked, apiVersion)
   const keys = partitions.map(partitionKey)
-  // Partition leaders ask only for producers that do not ask themselves.
+  // Partition leaders add partitions only for producers that do not add them themselves.
   const protocol = isFromClient ? 0 : 2
   const code = await broker.transactions.addPartitions(transactionalId, producer, keys, protocol)
   return resultsOf(topics, () => code)

@@ -23,7 +23,7 @@ export const permission: Permission = {
 
 type Marker = WriteTxnMarkersRequest['markers'][number]
 
-/** A transaction coordinator ends transactions in partitions that this broker leads. */
+/** A transaction coordinator writes commit or abort markers to partitions that this broker leads. */
 export default handler(writeTxnMarkers, [0, 1], async (request, context, broker) => {
   broker.verification.lateMarkers.refuse(context)
   return { markers: await writeAll(broker, request.markers) }

@@ -13,11 +13,11 @@ export const permission: Permission = {
 
 /** First version with TRANSACTION_ABORTABLE. */
 const firstVersionWithAbortable = 4
-/** From this version on, producers send no AddOffsetsToTxn before. */
+/** From this version on, producers do not send AddOffsetsToTxn first. */
 const firstVersionThatAdds = 5
 
 /**
- * Stores how far a group has read, as part of a transaction. The offsets count once the transaction is committed.
+ * Commits a group's offsets as part of a transaction. They take effect once the transaction is committed.
  *
  *  v3   names the member that commits, so that a new generation fences it (KIP-447)
  *  v5   adds the group's partition of `__consumer_offsets` to the transaction (KIP-890)
@@ -50,7 +50,7 @@ export default handler(
   { feature: 'transaction.version', otherwise: [0, 4] },
 )
 
-/** Makes sure that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890), or adds it. */
+/** Verifies that the group's partition of `__consumer_offsets` belongs to the transaction (KIP-890), or adds it. */
 async function verify(broker: Broker, groupId: string, producer: TransactionalProducer): Promise<number> {
   const partition = broker.replicas.partition(offsetsTopic, broker.groups.partitionFor(groupId))
   if (partition === null || !partition.isSureLeader) return errorCode.NOT_COORDINATOR

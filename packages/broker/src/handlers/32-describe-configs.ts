@@ -29,7 +29,7 @@ const tooMany: Refusal = {
   message: `One request can describe at most ${maxResources} resources.`,
 }
 
-/** Kafka's numbers for the types of configuration values. */
+/** Kafka's ConfigType codes. */
 const configType: Record<ConfigKey<unknown>['type'], number> = {
   boolean: 1,
   string: 2,
@@ -146,7 +146,7 @@ function groupEntries(broker: Broker, groupId: string): Entry[] | Refusal {
   })
 }
 
-/** The settings of this broker; with `isShared`, only those that ZooKeeper holds for all brokers. */
+/** This broker's configuration; with `isShared`, only the cluster-wide dynamic defaults. */
 function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
   const { own, shared } = settings.stored
   const names = isShared
@@ -155,7 +155,7 @@ function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
   return [...names].map(name => {
     const ofAll = keyOfAllListeners(name)
     const key = declarationOf(ofAll ?? name) ?? unknownKey
-    // A value for one listener replaces that for all. The setting of a plugin has no default.
+    // A per-listener value overrides the broker-wide one. A plugin's setting has no default.
     const synonyms = Object.hasOwn(brokerKeys, name)
       ? brokerSynonyms(settings, name)
       : [
@@ -174,7 +174,7 @@ function brokerEntries({ settings }: Broker, isShared: boolean): Entry[] {
 }
 
 /** An unknown setting may belong to a plugin, such as the authorizer with its `super.users`, and may be secret. */
-const unknownKey = config.password({ default: null, about: 'Not a setting of brokers.' })
+const unknownKey = config.password({ default: null, about: 'Not a known broker setting.' })
 const loggerKey = config.string({ default: 'INFO', about: 'Events of this level and above are logged.' })
 
 function loggerEntries({ log }: Broker): Entry[] {

@@ -7,9 +7,9 @@ import { principalParts } from '../security/tokens/token-znode.ts'
 export const permission: Permission = { inHandler: ['CreateTokens User'] }
 
 /**
- * Creates a token with which a job can log in as its user (KIP-48).
+ * Creates a delegation token, with which a job can authenticate as its owner (KIP-48).
  *
- *  v3   for another user, with the right CreateTokens (KIP-373)
+ *  v3   for another user, with the CreateTokens permission (KIP-373)
  */
 export default handler(
   createDelegationToken,

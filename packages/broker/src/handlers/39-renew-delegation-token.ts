@@ -5,7 +5,7 @@ import { tokenRefusal } from '../security/tokens/token-requests.ts'
 
 export const permission = everybody
 
-/** Lets a delegation token live longer, up to its largest age. */
+/** Renews a delegation token, up to its maximum lifetime. */
 export default handler(
   renewDelegationToken,
   [0, 2],

@@ -5,7 +5,7 @@ import { tokenRefusal } from '../security/tokens/token-requests.ts'
 
 export const permission = everybody
 
-/** Ends a delegation token after a time, or at once. */
+/** Expires a delegation token, immediately or after a delay. */
 export default handler(
   expireDelegationToken,
   [0, 2],

@@ -6,7 +6,7 @@ import { principalParts } from '../security/tokens/token-znode.ts'
 
 export const permission: Permission = { inHandler: ['Describe DelegationToken', 'DescribeTokens User'] }
 
-/** Lists the delegation tokens that the client owns, may renew, or may see by a right. */
+/** Lists the delegation tokens that the client owns, may renew, or is authorized to describe. */
 export default handler(
   describeDelegationToken,
   [0, 3],

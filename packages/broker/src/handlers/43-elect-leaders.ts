@@ -29,7 +29,7 @@ export default handler(electLeaders, [0, 2], async (request, { apiVersion }, bro
     request.topicPartitions?.flatMap(({ topic, partitions }) =>
       partitions.map(index => ({ topic, index })),
     ) ?? null
-  // Apache's brokers leave the error of the whole request empty, which only KRaft's controllers use.
+  // Apache Kafka leaves the top-level error empty; only KRaft controllers use it.
   const outcomes =
     (await broker.controller.electLeaders(asked, isUnclean)) ??
     (asked ?? allPartitions(broker.metadata)).map(one => ({ ...one, errorCode: errorCode.NOT_CONTROLLER }))

@@ -4,7 +4,7 @@ import type { Permission } from '../requests/permissions.ts'
 
 export const permission: Permission = { needs: ['Describe Cluster'] }
 
-/** Lists the partitions that are being moved to other brokers. Only the controller knows them (KIP-455). */
+/** Lists the partition reassignments in progress. Only the controller knows them (KIP-455). */
 export default handler(listPartitionReassignments, [0, 0], (request, _context, { controller }) => {
   const moving = controller.reassignments()
   if (moving === null) return { errorCode: errorCode.NOT_CONTROLLER, errorMessage: null }

@@ -8,14 +8,14 @@ export const permission: Permission = {
   refuse: (_, code) => ({ errorCode: code }),
 }
 
-/** Deletes committed offsets of a group, except for topics that its members read (KIP-496). */
+/** Deletes committed offsets of a group, except for topics that its members subscribe to (KIP-496). */
 export default handler(offsetDelete, [0, 0], async (request, _context, broker) => {
   const group = broker.groups.groupOfMembers(request.groupId, errorCode.GROUP_ID_NOT_FOUND)
   if (typeof group === 'number') return { errorCode: group }
   if (group.state !== 'Empty' && group.protocolType !== 'consumer')
     return { errorCode: errorCode.NON_EMPTY_GROUP }
   const subscribed = group.state === 'Empty' ? new Set<string>() : group.subscribedTopics()
-  // If only the members know their topics, no offset can be deleted.
+  // If the subscriptions are opaque to the broker, no offset can be deleted.
   const isInUse = (topic: string) => subscribed?.has(topic) !== false
   const isKnown = (topic: string, partition: number) => broker.metadata.partition(topic, partition) !== null
   const partitions = request.topics

@@ -19,7 +19,7 @@ export const permission: Permission = { needs: ['Read Group'], inHandler: ['Desc
  *  v1   the client chooses the member's id; a subscription can be a regular expression
  */
 export default handler(consumerGroupHeartbeat, [0, 1], async (request, context, broker) => {
-  // Existing members may stay when a broker of Apache's joins the cluster.
+  // Existing members may stay when an Apache Kafka broker joins the cluster.
   if (broker.features.level('group.version') === 0 && !isMember(request, broker))
     return { errorCode: errorCode.UNSUPPORTED_VERSION }
   const problem = problemOf(request, context.apiVersion)
@@ -85,7 +85,7 @@ async function beat(
   }
 }
 
-/** Whether the request has all fields. Clients send them again after a lost response, which may have had new partitions. */
+/** Whether this is a full heartbeat. Clients resend all fields after a lost response, which may have carried a new assignment. */
 function isWhole(request: ConsumerGroupHeartbeatRequest): boolean {
   const { memberEpoch, rebalanceTimeoutMs, subscribedTopicNames, subscribedTopicRegex, topicPartitions } =
     request
@@ -94,16 +94,16 @@ function isWhole(request: ConsumerGroupHeartbeatRequest): boolean {
   return rebalanceTimeoutMs !== -1 && hasSubscription && topicPartitions !== null
 }
 
-/** Returns the problem of the request, or null. */
+/** Returns why the request is invalid, or null. */
 function problemOf(request: ConsumerGroupHeartbeatRequest, apiVersion: number): string | null {
   const { groupId, memberId, memberEpoch, instanceId, rackId } = request
   if (groupId.trim() === '') return 'GroupId is missing.'
   if (instanceId?.trim() === '') return 'InstanceId must not be empty.'
   if (rackId?.trim() === '') return 'RackId must not be empty.'
   if (memberId === '' && (memberEpoch !== joining || apiVersion >= 1)) return 'MemberId is missing.'
-  if (memberEpoch < pausing) return `MemberEpoch is ${memberEpoch}, which has no meaning.`
+  if (memberEpoch < pausing) return `MemberEpoch is ${memberEpoch}, which is invalid.`
   if (memberEpoch === pausing && instanceId === null)
-    return 'Only a member with an InstanceId can leave for a while.'
+    return 'Only a member with an InstanceId can leave temporarily.'
   if (memberEpoch !== joining) return null
   if (request.rebalanceTimeoutMs < 0)
     return 'RebalanceTimeoutMs is missing. A member that joins must send it.'

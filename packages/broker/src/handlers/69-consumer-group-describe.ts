@@ -38,7 +38,7 @@ export default handler(
         return {
           groupId,
           errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED,
-          errorMessage: 'The group reads topics that you may not describe.',
+          errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
         }
       return {
         ...described,

@@ -13,7 +13,7 @@ const maxMemberIdLength = 36
 /** A member of a share group joins, stays or leaves, and gets its partitions (KIP-932). The client chooses the member's id. */
 export default handler(shareGroupHeartbeat, [1, 1], async (request, context, broker) => {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request
-  // Existing members may stay when a broker of Apache's joins the cluster.
+  // Existing members may stay when an Apache Kafka broker joins the cluster.
   if (broker.features.level('share.version') === 0 && !isMember(request, broker))
     return { errorCode: errorCode.UNSUPPORTED_VERSION }
   const problem = problemOf(request)
@@ -39,7 +39,7 @@ export default handler(shareGroupHeartbeat, [1, 1], async (request, context, bro
   )
   if (typeof answer === 'number') return { errorCode: answer }
   const { member, hasNewPartitions } = answer
-  // Clients send their subscription again after a lost response, which may have had new partitions.
+  // Clients resend their subscription after a lost response, which may have carried a new assignment.
   const isWhole = memberEpoch === joining || subscribedTopicNames !== null
   return {
     memberId,
@@ -54,14 +54,14 @@ function isMember({ groupId, memberId }: ShareGroupHeartbeatRequest, broker: Bro
   return typeof group === 'object' && group.type === 'share' && group.current.members.has(memberId)
 }
 
-/** Returns the problem of the request, or null. */
+/** Returns why the request is invalid, or null. */
 function problemOf(request: ShareGroupHeartbeatRequest): string | null {
   const { groupId, memberId, memberEpoch, rackId, subscribedTopicNames } = request
   if (groupId.trim() === '') return 'GroupId is missing.'
   if (memberId.trim() === '') return 'MemberId is missing.'
   if (memberId.length > maxMemberIdLength) return `MemberId has more than ${maxMemberIdLength} characters.`
   if (rackId?.trim() === '') return 'RackId must not be empty.'
-  if (memberEpoch < leaving) return `MemberEpoch is ${memberEpoch}, which has no meaning.`
+  if (memberEpoch < leaving) return `MemberEpoch is ${memberEpoch}, which is invalid.`
   if (memberEpoch === joining && (subscribedTopicNames ?? []).length === 0)
     return 'SubscribedTopicNames is missing. A member that joins must send it.'
   return null

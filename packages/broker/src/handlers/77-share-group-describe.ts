@@ -29,7 +29,7 @@ export default handler(
       if ([...group.subscribedTopics()].some(name => !client.may('Describe', 'Topic', name)))
         return {
           ...{ groupId, errorCode: errorCode.TOPIC_AUTHORIZATION_FAILED },
-          errorMessage: 'The group reads topics that you may not describe.',
+          errorMessage: 'The group subscribes to topics that you are not authorized to describe.',
         }
       const operations = includeAuthorizedOperations ? operationsOf(client, groupId) : {}
       return { ...describe(group, broker), ...operations }

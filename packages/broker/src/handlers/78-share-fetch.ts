@@ -15,10 +15,10 @@ import { type Acknowledged, acknowledgeAll, answerTopics, memberProblem } from '
 
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Read Topic'] }
 
-/** Value of `shareAcquireMode`: the member gets no more than `maxRecords`, even if that cuts a batch. */
+/** Value of `shareAcquireMode`: the member gets no more than `maxRecords`, even if that splits a batch. */
 const recordLimit = 1
 
-/** The answer for one partition: records, or the reason why there will be none. */
+/** The result for one partition: records, or an error. */
 interface Fetched {
   readonly id: SharePartitionId
   readonly errorCode: number
@@ -26,10 +26,10 @@ interface Fetched {
 }
 
 /**
- * A member of a share group gets records that nobody else has, and may say what became of earlier ones (KIP-932). The request names only
- * changes to the partitions that the member reads from this broker.
+ * A member of a share group acquires records, and may acknowledge earlier ones (KIP-932). The request lists only changes to the
+ * partitions in its share session.
  *
- *  v2   can limit the records exactly (KIP-1206), and extend the time that the member has for earlier ones (KIP-1222)
+ *  v2   can limit the number of records exactly (KIP-1206), and renew acquisition locks (KIP-1222)
  */
 export default handler(shareFetch, [1, 2], async (request, context, broker) => {
   const { sharing, clock } = broker
@@ -45,13 +45,13 @@ export default handler(shareFetch, [1, 2], async (request, context, broker) => {
     ),
   })
   if (typeof session === 'number') {
-    // The member will try again at once.
+    // The member will retry immediately.
     if (session === errorCode.SHARE_SESSION_LIMIT_REACHED) await sleep(clock, maxWaitMs)
     return { errorCode: session }
   }
   if (epoch === firstEpoch) session.onEnd = context.onClosed(() => sharing.lost(session))
   const acknowledging = acknowledgeAll(request, context, broker)
-  // Members that extend their time do not wait for records, because that may take as long.
+  // Members that renew their locks do not wait for records, because the wait could outlast the locks.
   const fetched =
     epoch === finalEpoch || request.isRenewAck ? [] : await fetchAll(request, context, broker, session)
   const acknowledged = await acknowledging
@@ -63,7 +63,7 @@ export default handler(shareFetch, [1, 2], async (request, context, broker) => {
   }
 })
 
-/** Returns the problem of the request, or null. */
+/** Returns why the request is invalid, or null. */
 function problemOf(request: ShareFetchRequest): string | null {
   const { topics, shareSessionEpoch, isRenewAck, maxBytes, minBytes, maxRecords, maxWaitMs } = request
   const acknowledges = topics.some(({ partitions }) =>
@@ -125,7 +125,7 @@ async function fetchAll(
     }
     // This member may have been woken for a partition from which it wants nothing more.
     for (const partition of open) partition.serveNext()
-    // If it has gone meanwhile, others get the records at once.
+    // If the member has left in the meantime, its records are released immediately.
     if (!sessions.hasMember(session)) {
       await Promise.all(open.map(partition => partition.release(session.memberId)))
       return []

@@ -7,9 +7,9 @@ import { acknowledgeAll, answerTopics, memberProblem } from './shared-partitions
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Read Topic'] }
 
 /**
- * A member of a share group says what became of records that it got: it has handled them, cannot handle them, or gives them back (KIP-932).
+ * A member of a share group acknowledges records: it accepts, rejects or releases them (KIP-932).
  *
- *  v2   can extend the time that it has for them (KIP-1222)
+ *  v2   can renew their acquisition locks (KIP-1222)
  */
 export default handler(shareAcknowledge, [1, 2], async (request, context, broker) => {
   const { sharing } = broker

@@ -5,7 +5,7 @@ import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers
 
-/** The coordinator of a share group creates the states of partitions, or moves their start offsets (KIP-932). */
+/** The group coordinator initializes share partitions, or resets their start offsets (KIP-932). */
 export default handler(initializeShareGroupState, [0, 0], (request, _context, broker) =>
   answerStates(initializeState, request, broker),
 )

@@ -5,7 +5,7 @@ import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers
 
-/** The leader of a partition reads how far a share group has got there (KIP-932). */
+/** A partition leader reads the state of a share partition (KIP-932). */
 export default handler(readShareGroupState, [0, 0], (request, _context, broker) =>
   answerStates(readState, request, broker),
 )

@@ -5,7 +5,7 @@ import { answerStates, betweenBrokers } from './share-states.ts'
 
 export const permission = betweenBrokers
 
-/** The coordinator of a share group deletes the states of partitions (KIP-932). */
+/** The group coordinator deletes the state of share partitions (KIP-932). */
 export default handler(deleteShareGroupState, [0, 0], (request, _context, broker) =>
   answerStates(deleteState, request, broker),
 )

@@ -6,9 +6,9 @@ import { answerStates, betweenBrokers } from './share-states.ts'
 export const permission = betweenBrokers
 
 /**
- * The coordinator of a share group asks how far it has got in partitions (KIP-932).
+ * The group coordinator reads the start offsets of share partitions (KIP-932).
  *
- *  v1   also has the number of records that are done, for the lag (KIP-1226)
+ *  v1   also has the number of records whose delivery is complete, for the lag (KIP-1226)
  */
 export default handler(readShareGroupStateSummary, [0, 1], (request, _context, broker) =>
   answerStates(summarizeState, request, broker),

@@ -25,9 +25,9 @@ export const permission: Permission = {
 }
 
 /**
- * Tells how far share groups have got: the first record of each partition that is not done (KIP-932).
+ * Returns the start offsets of share groups: the first unfinished record of each partition (KIP-932).
  *
- *  v1   also has the number of records that are still to do (KIP-1226)
+ *  v1   also has the lag (KIP-1226)
  */
 export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { client }, broker) => ({
   groups: await Promise.all(
@@ -48,7 +48,7 @@ export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { c
 
 type Topics = NonNullable<Asked['topics']>
 
-/** Without a list, the request asks for everything that the group reads, as far as the client may see it. A missing group reads nothing. */
+/** Without a list, the request covers all topics of the group that the client may describe. A nonexistent group has none. */
 function topicsOf({ groupId, topics }: Asked, client: Client, broker: Broker): Topics | number {
   const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
   if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND) return group
@@ -101,7 +101,7 @@ async function describeTopic(
 const latest = -1
 const consumer = -1
 
-/** Asks the leaders of partitions for the ends. Lacks those that cannot be reached. */
+/** Asks the partition leaders for their end offsets. Omits partitions whose leader is unreachable. */
 async function endOffsets(
   { id, metadata, replicas, channels, settings }: Broker,
   topic: string,

@@ -4,7 +4,10 @@ import type { Permission } from '../requests/permissions.ts'
 
 export const permission: Permission = { needs: ['Read Group'], inHandler: ['Read Topic'] }
 
-/** Moves a share group without members to other records. It gets those from the new offset on, whatever it has done before (KIP-932). */
+/**
+ * Resets the offsets of an empty share group. Records from the new offset on are delivered, even if they were acknowledged before
+ * (KIP-932).
+ */
 export default handler(alterShareGroupOffsets, [0, 0], async ({ groupId, topics }, { client }, broker) => {
   const group = broker.groups.kinds.share(groupId, true)
   if (typeof group === 'number') return { errorCode: group }

@@ -1,4 +1,4 @@
-// The supported requests. A new one is served, checked and announced as soon as its line is here.
+// The supported requests. Adding a line here is enough for a request to be served, authorized and advertised.
 export * as produce from './00-produce.ts'
 export * as fetch from './01-fetch.ts'
 export * as listOffsets from './02-list-offsets.ts'

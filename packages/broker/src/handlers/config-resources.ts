@@ -12,7 +12,7 @@ import { brokerKeys } from '../settings/keys.ts'
 import { declarationOf, liveConfigProblem, passwordEncryption } from '../settings/live-settings.ts'
 import { encodePassword } from '../settings/password-encoder.ts'
 
-/** Kafka's numbers for the types of resources with a configuration. */
+/** Kafka's codes for config resource types. */
 export const resourceType = { topic: 2, broker: 4, brokerLogger: 8, clientMetrics: 16, group: 32 } as const
 
 type Config = Readonly<Record<string, string>>
@@ -25,7 +25,7 @@ export interface ConfigResource {
   problemOf(config: Config, changed: Config): Refusal | null | Promise<Refusal | null>
   /** A value as ZooKeeper holds it: passwords are encrypted. */
   stored(key: string, value: string): string
-  /** The effective list of a key if the resource's own settings are `config`; null if the key takes no list. */
+  /** The effective list of a key if the resource's overrides are `config`; null if the key takes no list. */
   listIn(config: Config, key: string): string | null
 }
 
@@ -60,7 +60,7 @@ function topicResource(broker: Broker, entity: string): ConfigResource | Refusal
     entityType: 'topics',
     entity,
     problemOf: async config => {
-      // Brokers without a replica do not keep the topic's settings.
+      // Brokers without a replica do not keep the topic's configuration.
       const before = await broker.configs.read('topics', entity)
       const problem =
         topicConfigProblem(config) ?? remoteStorageProblem(broker.settings, entity, config, before)
@@ -99,7 +99,7 @@ function brokerResource(broker: Broker, name: string): ConfigResource | Refusal 
   }
 }
 
-/** A group can be configured before it exists. Only the new protocol has such settings, so they require it. */
+/** A group can be configured before it exists. Group configs exist only in the consumer protocol (KIP-848), so they require it. */
 export function groupResource(broker: Broker, name: string): ConfigResource | Refusal {
   if (broker.features.level('group.version') === 0) return unsupported(resourceType.group)
   if (name === '')

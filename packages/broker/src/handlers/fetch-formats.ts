@@ -49,7 +49,7 @@ async function convert(
     if (last === 'zstd') return refused(errorCode.UNSUPPORTED_COMPRESSION_TYPE)
     const messages = messageSetFromBatches(left, { format, fromOffset: from, maxBytes })
     if (messages.length > 0 || last === null) return answered([messages])
-    // There were only control batches, which message sets cannot hold. Read on, or the consumer would be stuck before them.
+    // There were only control batches, which message sets cannot hold. Keep reading, or the consumer would be stuck before them.
     from = last + 1
     if (from < log.localLogStartOffset) {
       const remote = await tiered?.reads.tryToRead(log, from, { maxBytes, wantsAborted: false })

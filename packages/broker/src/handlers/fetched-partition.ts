@@ -11,18 +11,18 @@ import { RemoteFetch } from './remote-fetch.ts'
 /** Replica id of a debugging consumer, which may read past the high watermark. */
 const debuggingConsumer = -2
 
-/** From this size on, records go from the log's file to the socket. */
+/** From this size on, records are sent from the segment file to the socket (zero-copy). */
 const minSentFromFile = 32 * 1024
 
 /** The sender of a Fetch request, and how it wants to read. */
 export interface Reader {
-  /** Whether it has the right to read a topic. */
+  /** Whether it is authorized to read a topic. */
   readonly mayRead: (topic: string) => boolean
   /** Negative for consumers. */
   readonly replicaId: number
-  /** Distinguishes the runs of a follower's broker (KIP-903); −1 if unknown. */
+  /** The follower's broker epoch, which changes with each restart (KIP-903); −1 if unknown. */
   readonly brokerEpoch: number
-  /** Followers of this broker and old consumers may read from the leader alone. */
+  /** Followers and old consumers may fetch only from the leader. */
   readonly needsLeader: boolean
   /** Whether it names topics by id. */
   readonly usesIds: boolean
@@ -40,13 +40,13 @@ export class FetchedPartition {
   #errorCode: number = errorCode.NONE
   /** Where the reader's log diverges from this one. */
   #diverging: { epoch: number; endOffset: number } | null = null
-  /** The follower that the consumer should ask from now on, or −1. It is sent no records here. */
+  /** The preferred read replica, or −1. If it is set, the response has no records. */
   #preferredReplica = -1
   #records: Buffer[] = []
   #sizeBytes = 0
   /** Offset after the records. */
   #endOffset = 0
-  /** Null unless the consumer reads only committed records. */
+  /** Null unless the consumer uses `read_committed`. */
   #aborted: { producerId: number; firstOffset: number }[] | null = null
   /** Null unless the records come from remote storage. */
   #remote: RemoteFetch | null = null
@@ -57,7 +57,7 @@ export class FetchedPartition {
   readonly #broker: Broker
   readonly #reader: Reader
 
-  /** Looks the partition up. If a follower asks, records how far it has got. */
+  /** Looks the partition up. For a follower, records its fetch offset. */
   constructor(broker: Broker, reader: Reader, from: FetchedFrom) {
     const { usesIds, needsLeader, replicaId } = reader
     this.#broker = broker
@@ -99,7 +99,7 @@ export class FetchedPartition {
     this.#broker.replicas.led.followerFetched(partition, replicaId, position)
   }
 
-  /** Names the follower in the consumer's rack that it should read from, if there is one (KIP-392). */
+  /** Picks a preferred read replica in the consumer's rack, if there is one (KIP-392). */
   #sendToItsRack(partition: Partition): void {
     if (!partition.isLeader) return
     const { fetchOffset } = this.from
@@ -132,7 +132,7 @@ export class FetchedPartition {
     const { logStartOffset, logEndOffset } = partition.log
     const isInRange = from.fetchOffset >= logStartOffset && from.fetchOffset <= logEndOffset
     if (!isInRange) this.#errorCode = errorCode.OFFSET_OUT_OF_RANGE
-    // Followers copy only what is on the leader's disk, and get the rest of their state from remote storage.
+    // Followers replicate only the leader's local log, and get the rest of their state from remote storage.
     else if (replicaId >= 0 && this.#isRemote(partition))
       this.#errorCode = errorCode.OFFSET_MOVED_TO_TIERED_STORAGE
   }
@@ -143,12 +143,12 @@ export class FetchedPartition {
     return fetchOffset < log.localLogStartOffset && fetchOffset >= log.logStartOffset
   }
 
-  /** Whether records are on their way from remote storage. */
+  /** Whether a read from remote storage is pending. */
   get awaitsRemote(): boolean {
     return this.#remote !== null && this.#sizeBytes === 0 && !this.isSettled
   }
 
-  /** Whether the response has no records for this partition in any case. */
+  /** Whether the response can have no records for this partition, however long it waits. */
   get isSettled(): boolean {
     return this.#errorCode !== errorCode.NONE || this.#diverging !== null || this.#preferredReplica >= 0
   }
@@ -166,7 +166,7 @@ export class FetchedPartition {
     return wantsCommittedOnly ? partition.lastStableOffset : partition.highWatermark
   }
 
-  /** Whether the reader has all records that it may see. */
+  /** Whether the reader has caught up. */
   get isRead(): boolean {
     return this.#sizeBytes === 0 && !this.isSettled && this.#end <= this.from.fetchOffset
   }
@@ -205,7 +205,7 @@ export class FetchedPartition {
     )
     if (slice === null) return
     if (this.#isRemote(partition)) {
-      // The segment has left the disk meanwhile, and these records may come after a gap.
+      // The local segment has been deleted in the meantime, and these records may follow a gap.
       slice.release()
       return this.#readRemotely(partition, limits, memory)
     }
@@ -301,7 +301,10 @@ export class FetchedPartition {
   }
 }
 
-/** Reads small slices at once, because several cost less to send from memory. Null if the log has been truncated meanwhile. */
+/**
+ * Reads small slices into memory right away, because several are cheaper to send from there. Null if the log has been truncated in
+ * the meantime.
+ */
 async function recordsOf(
   slice: LogSlice,
   staysInFile: boolean,

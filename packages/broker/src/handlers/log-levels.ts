@@ -4,7 +4,7 @@ import type { Refusal } from '../metadata/topic-creation.ts'
 
 type Change = IncrementalAlterConfigsRequest['resources'][number]['configs'][number]
 
-/** Levels as log4j names them, which has more than this broker. */
+/** log4j's level names. It has more levels than this broker. */
 const levels: Readonly<Record<string, Level>> = {
   FATAL: 'error',
   ERROR: 'error',

@@ -3,8 +3,8 @@ import type { Partition } from '../replication/partition.ts'
 import type { ReadOptions, RemoteRecords } from '../tiering/remote-reads.ts'
 
 /**
- * Records that a Fetch request needs from remote storage. The request goes on with its other partitions meanwhile. If it ends first, the
- * consumer's next request finds the records in memory.
+ * Records that a Fetch request needs from remote storage. The request continues with its other partitions in the meantime. If it
+ * completes first, the consumer's next request finds the records in memory.
  */
 export class RemoteFetch {
   #records: RemoteRecords | null = null
@@ -17,12 +17,12 @@ export class RemoteFetch {
     })
   }
 
-  /** Whether there are records that nobody has taken. */
+  /** Whether records have arrived and not been taken yet. */
   get isReady(): boolean {
     return this.#records !== null && !this.#isTaken
   }
 
-  /** Returns null while the records are on their way. */
+  /** Returns null while the read is pending. */
   take(): RemoteRecords | null {
     this.#isTaken = this.#records !== null
     return this.#records

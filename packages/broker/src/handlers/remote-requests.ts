@@ -3,18 +3,18 @@ import { topicNameProblem } from '../metadata/topic-names.ts'
 import type { Service } from '../requests/handler.ts'
 import type { TieredStorage } from '../tiering/tiered-storage.ts'
 
-/** Announces a request only on brokers with tiered storage. Other clusters list no API key that Apache's clients do not know. */
+/** Advertises a request only on brokers with tiered storage, so that other clusters list no API key unknown to Apache's clients. */
 export function withTieredStorage(service: Service): Service {
   return { ...service, isAnnounced: ({ settings }) => settings.remoteStore !== null }
 }
 
-/** Returns the response if a request about this topic in remote storage cannot be served. The name becomes part of a path. */
+/** Returns the error response if a request about this topic in remote storage cannot be served. The name becomes part of a path. */
 export function refusalOfRemoteRequest(
   tiered: TieredStorage | null,
   topic: string,
 ): { errorCode: number; errorMessage: string } | null {
   if (tiered === null)
-    return { errorCode: errorCode.INVALID_REQUEST, errorMessage: 'Tiered storage is off on this broker' }
+    return { errorCode: errorCode.INVALID_REQUEST, errorMessage: 'Tiered storage is disabled on this broker' }
   const problem = topicNameProblem(topic)
   return problem === null ? null : { errorCode: errorCode.INVALID_TOPIC_EXCEPTION, errorMessage: problem }
 }

@@ -8,7 +8,7 @@ interface StatesRequest<P> {
   readonly topics: readonly { readonly topicId: string; readonly partitions: readonly P[] }[]
 }
 
-/** Brokers alone reach the states of share groups. */
+/** Only brokers may access share-group state. */
 export const betweenBrokers: Permission = {
   needs: ['ClusterAction Cluster'],
   refuse: ({ topics }: StatesRequest<{ partition: number }>, code) => ({

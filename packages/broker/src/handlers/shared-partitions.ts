@@ -70,7 +70,7 @@ export function acknowledgeAll(
   )
 }
 
-/** Groups the answers for partitions by topic. Members that ask the wrong broker learn which one leads. */
+/** Groups the partition results by topic. Members that ask the wrong broker learn the current leader. */
 export function answerTopics<P extends { partitionIndex: number; errorCode: number }>(
   answers: readonly { readonly id: SharePartitionId; readonly part: P }[],
   { listenerName }: Pick<RequestContext, 'listenerName'>,

@@ -23,22 +23,22 @@ export class BrokerMetrics {
   isrExpands = 0
   /** Syncs of logs to their disks. */
   readonly logSyncs: Quantiles = new Quantiles()
-  /** Partitions of `__consumer_offsets` that this broker has read because it leads them now. */
+  /** Load times of the `__consumer_offsets` partitions that this broker has become leader of. */
   readonly groupLoads: RecentTimes
-  /** The same for `__transaction_state`. */
+  /** Load times of `__transaction_state` partitions. */
   readonly transactionLoads: RecentTimes
-  /** The same for `__share_group_state`. */
+  /** Load times of `__share_group_state` partitions. */
   readonly shareStateLoads: RecentTimes
   offsetCommits = 0
   offsetExpirations = 0
   offsetDeletions = 0
-  /** Rebalances of classic groups that ended with an assignment. */
+  /** Completed rebalances of classic groups. */
   completedRebalances = 0
   /** Rebalances that began in groups with the consumer protocol. */
   consumerGroupRebalances = 0
   shareGroupRebalances = 0
   readonly shareGroups: ShareCounts = new ShareCounts()
-  /** Questions to coordinators whether a transaction is open. */
+  /** Transaction verification requests to coordinators. */
   readonly transactionVerifications: Quantiles = new Quantiles()
   /** Requests to the ZooKeeper servers. */
   readonly zookeeperRequests: Quantiles = new Quantiles()

@@ -2,9 +2,9 @@
 const maxProducers = 10_000
 /** Client ids can have 32 KB. */
 const maxClientIdLength = 200
-/** Rates are means of the last one to two windows. */
+/** Rates are averages over the last one to two windows. */
 const windowMs = 15_000
-/** The rate of a new producer is a mean of at least this time, so that a single batch is no peak. */
+/** A new producer's rate is averaged over at least this time, so that a single batch does not look like a spike. */
 const minSpanMs = 5_000
 
 /** The sender of a produce request. */
@@ -64,7 +64,7 @@ class Written {
   }
 }
 
-/** Counts who writes to which topic. When it is full, it forgets the producers that have been idle for the longest time. */
+/** Counts which producers write to which topic. When full, it evicts the longest-idle producers. */
 export class ProducerTraffic {
   readonly #topics = new Map<string, Map<string, Written>>()
   /** Saves building a key for each request. */
@@ -121,7 +121,7 @@ export class ProducerTraffic {
     return written
   }
 
-  /** Forgets a quarter at a time, so that sorting is rare. */
+  /** Evicts a quarter at a time, so that sorting is rare. */
   #evict(): void {
     const all = [...this.#topics].flatMap(([topic, producers]) =>
       Array.from(producers.values(), written => ({ topic, producers, written })),

@@ -1,7 +1,7 @@
 import { type Api, fetch } from '@vivarium/kafka-protocol'
 import { Quantiles } from '@vivarium/platform'
 
-/** Number and durations of one kind of request. */
+/** Count and durations of one request type. */
 export class RequestTimes {
   readonly name: string
   /** Number of requests, by version. */
@@ -10,7 +10,7 @@ export class RequestTimes {
   readonly queued = new Quantiles()
   /** Time from the receipt of a request until its response is written. */
   readonly total = new Quantiles()
-  /** Time in which the broker worked on a request. Only of requests whose handlers know how long they waited. */
+  /** Time spent processing a request. Only for requests whose handlers report how long they waited. */
   readonly worked = new Quantiles()
   readonly #whole: RequestTimes | null
 
@@ -30,7 +30,7 @@ export class RequestTimes {
 }
 
 /**
- * Requests by kind. Those of consumers and followers are counted separately, because followers wait for new records all the time.
+ * Requests by type. Those of consumers and followers are counted separately, because followers wait for new records all the time.
  */
 export class RequestsByKind {
   readonly #byKey: (RequestTimes | undefined)[] = []

@@ -3,7 +3,7 @@ import { Quantiles } from '@vivarium/platform'
 /** Records and requests that this broker has sent to a group's dead-letter topic. */
 export interface DeadLetterCounts {
   records: number
-  /** Requests to write some of them, and those that failed. */
+  /** Write requests, and how many of them failed. */
   writes: number
   failedWrites: number
 }
@@ -21,7 +21,7 @@ export class ShareCounts {
   /** By group. Lacks groups without dead letters. */
   readonly deadLetters: Map<string, DeadLetterCounts> = new Map()
   readonly dropped: Map<string, DroppedCount> = new Map()
-  /** Times until the stored progress of a partition was known. */
+  /** Load times of share partitions. */
   readonly loads: Quantiles = new Quantiles()
 
   addAcknowledged(type: number, count: number): void {

@@ -34,7 +34,7 @@ interface SettledBatch {
 export class TrafficByTopic {
   readonly producers: ProducerTraffic = new ProducerTraffic()
   readonly #topics = new Map<string, Traffic>()
-  /** Sum of the deleted topics, so that the broker's totals never fall. */
+  /** Sum of the deleted topics, so that the broker's totals never decrease. */
   readonly #deleted = new Traffic()
 
   of(topic: string): Traffic {

@@ -1,22 +1,22 @@
 import { assert, Fifo } from '@vivarium/platform'
 
-/** Memory for received requests. It is reused once it has no users. */
+/** Memory for received requests. Reference-counted, and reused when the count drops to zero. */
 export interface Block {
   readonly bytes: Buffer
-  /** Number of requests and connections that use it. */
+  /** Reference count: the requests and connections that use it. */
   users: number
   isCounted: boolean
   isReusable: boolean
 }
 
-/** Ends one use of memory. False: a write that failed may still refer to it, so nothing else may ever be put there. */
+/** Releases one reference. False: a failed write may still refer to the memory, so it must never be reused. */
 export type Release = (isReusable: boolean) => void
 
 /** Blocks up to this size are always available, because every connection needs one. They do not count towards the limit. */
 const uncountedBytes = 5 * 1024
 /**
- * Larger blocks hold the answers that followers get, and large requests. Their size changes each time, so a block serves everything
- * that fits, and a new one replaces one that was too small.
+ * Larger blocks hold the Fetch responses that followers receive, and large requests. Their size changes each time, so a block
+ * serves everything that fits, and a new one replaces one that was too small.
  */
 const largestExactBytes = 2 * 1024 * 1024
 /** Larger blocks are not kept for reuse, because they are rare. */
@@ -25,8 +25,8 @@ const largestKeptBytes = 16 * 1024 * 1024
 const maxKeptBytes = 32 * 1024 * 1024
 
 /**
- * Memory for the data that a broker's connections receive or send. Blocks are reused: fresh memory for each read would
- * have to be zeroed by the kernel and collected by V8, which costs more than receiving.
+ * A buffer pool for the data that a broker's connections receive or send. Blocks are reused: fresh memory for each read would have
+ * to be zeroed by the kernel and collected by V8, which costs more than receiving.
  *
  * When requests fill `limitBytes`, connections wait for memory and leave their sockets unread. One block may go past the limit, so
  * that a request larger than the limit gets through.
@@ -50,7 +50,7 @@ export class BlockPool {
     return this.#usedBytes
   }
 
-  /** Whether connections wait for memory. */
+  /** Whether connections are waiting for memory. */
   get isShort(): boolean {
     return this.#waiting.length > 0
   }
@@ -59,7 +59,7 @@ export class BlockPool {
     return Math.max(0, this.#limitBytes - this.#usedBytes)
   }
 
-  /** Returns a block of at least `sizeBytes` with one user, even above the limit. */
+  /** Returns a block of at least `sizeBytes` with one reference, even above the limit. */
   take(sizeBytes: number): Block {
     const blockBytes = roundedUp(sizeBytes)
     const known = blockBytes > largestExactBytes ? this.#takeLarge(sizeBytes) : this.#takeExact(blockBytes)
@@ -91,7 +91,7 @@ export class BlockPool {
 
   /**
    * Returns a block for a connection that now receives into `current`. At the limit, returns null and passes the block to `onBlock`
-   * later. Until then `current` does not count towards the limit, because connections could otherwise wait for each other for ever.
+   * later. Until then `current` does not count towards the limit, because connections could otherwise deadlock.
    */
   takeOrWait(sizeBytes: number, current: Block, onBlock: (block: Block) => void): Block | null {
     if (sizeBytes <= uncountedBytes || this.#isFree) return this.take(sizeBytes)
@@ -106,7 +106,7 @@ export class BlockPool {
     return this.#usedBytes < this.#limitBytes && this.#waiting.length === 0
   }
 
-  /** Removes one user. Without users, the block can be reused. */
+  /** Drops one reference. At zero, the block can be reused. */
   release(block: Block, isReusable = true): void {
     assert(block.users > 0, 'each user releases a block once')
     if (!isReusable) block.isReusable = false
@@ -141,7 +141,7 @@ export class BlockPool {
   }
 }
 
-/** Rounds up to one of four sizes between two powers of two: so blocks can be reused for many requests and waste little. */
+/** Rounds up to one of four sizes between consecutive powers of two, so that blocks fit many requests and waste little. */
 function roundedUp(sizeBytes: number): number {
   const step = Math.max(1024, 2 ** (Math.floor(Math.log2(sizeBytes)) - 2))
   return Math.ceil(sizeBytes / step) * step

@@ -2,14 +2,14 @@ import type { UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log, type Timer } from '@vivarium/platform'
 import { CloseConnection } from './late-requests.ts'
 
-/** Most requests that may wait, and their total size. Clients that find no room must connect again. */
+/** Maximum number and total size of waiting requests. Clients beyond that must reconnect. */
 const maxWaiting = 5_000
 const maxBytes = 16 * 1024 * 1024
 
-/** After this time a client is sent away, because another broker may know the cluster. */
+/** After this time the client is disconnected, because another broker may have the cluster metadata. */
 const longestWaitMs = 5_000
 
-/** Pause before checking again whether the controller still has topics to send. */
+/** Interval between checks of whether the controller still has topics to send. */
 const lookAgainMs = 5_000
 
 const shuttingDown = 'this broker is shutting down'
@@ -17,13 +17,13 @@ const shuttingDown = 'this broker is shutting down'
 export interface EarlyRequestsOptions {
   clock: Clock
   log: Log
-  /** Whether ZooKeeper has a topic that the controller must name before clients are served. */
+  /** Whether ZooKeeper has a topic whose metadata the controller must send before clients are served. */
   hasTopics: () => Promise<boolean>
 }
 
 /**
- * Requests of clients that come before this broker knows the cluster. They wait, because clients believe the first answer they get: some
- * forget all brokers when a list is empty, and some drop records of a topic that is unknown.
+ * Holds client requests that arrive before this broker has the cluster metadata. Clients trust the first response they get: some
+ * forget all brokers when the list is empty, and some drop records for a topic that is reported as unknown.
  */
 export class EarlyRequests {
   readonly #options: EarlyRequestsOptions
@@ -43,16 +43,18 @@ export class EarlyRequests {
     this.#hasTopics = await this.#options.hasTopics()
   }
 
-  /** Whether the controller has told this broker about all brokers and topics. */
+  /** Whether the controller has sent the metadata of all brokers and topics. */
   get isClusterKnown(): boolean {
     return this.#isClusterKnown
   }
 
-  /** Resolves when the cluster is known. Rejects if that takes too long, or too many others wait. */
+  /** Resolves when the cluster metadata has arrived. Rejects on timeout, or if too many requests are waiting. */
   wait(sizeBytes: number): Promise<void> {
     if (this.#isStopped) return Promise.reject(new CloseConnection(shuttingDown))
     if (this.#waiting.size >= maxWaiting || this.#waitingBytes + sizeBytes > maxBytes)
-      return Promise.reject(new CloseConnection('too many clients wait until this broker knows the cluster'))
+      return Promise.reject(
+        new CloseConnection('too many clients are waiting for this broker to receive the cluster metadata'),
+      )
     return new Promise((resolve, reject) => {
       const settle = (error: CloseConnection | null) => {
         timer.cancel()
@@ -62,7 +64,7 @@ export class EarlyRequests {
         else reject(error)
       }
       const timer = this.#options.clock.after(longestWaitMs, () =>
-        settle(new CloseConnection('no controller has told this broker about the cluster yet')),
+        settle(new CloseConnection('no controller has sent the cluster metadata to this broker yet')),
       )
       this.#waiting.add(settle)
       this.#waitingBytes += sizeBytes
@@ -70,8 +72,8 @@ export class EarlyRequests {
   }
 
   /**
-   * Call it with each update of the controller. A broker that joins gets everything at once. A new controller first sends only the
-   * brokers, and later all topics together, which may take long in a large cluster.
+   * Call on each metadata update. A broker that joins gets everything at once. A new controller first sends only the brokers, and
+   * later all topics together, which can be slow in a large cluster.
    */
   told({
     topicStates,
@@ -82,7 +84,7 @@ export class EarlyRequests {
     else if (this.#timer === null) this.#lookLater()
   }
 
-  /** The topics may have been deleted before the controller named them. */
+  /** The topics may have been deleted before the controller sent them. */
   #lookLater(): void {
     const { clock, log, hasTopics } = this.#options
     const decide = (areThere: boolean) => {
@@ -92,7 +94,7 @@ export class EarlyRequests {
     }
     const look = () =>
       background(hasTopics().then(decide), error => {
-        log.warn(`Clients wait until the controller names the topics: ${error.message}`)
+        log.warn(`Clients are waiting for the controller to send the topic metadata: ${error.message}`)
         decide(true)
       })
     this.#timer = clock.after(lookAgainMs, look)

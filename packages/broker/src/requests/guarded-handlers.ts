@@ -5,7 +5,7 @@ import { type Listed, type Permission, partsOf, type Right, refusalCodes } from 
 
 type Message = Record<string, unknown>
 
-/** The verdict on a request: the part that may be served, and the refusals to add to its response. */
+/** The result of authorizing a request: the part that may be served, and the errors to add to its response. */
 interface Verdict {
   /** Null if no part is allowed. */
   readonly allowed: Message | null
@@ -13,7 +13,7 @@ interface Verdict {
   complete(response: Message): Message
 }
 
-/** Adds a check of permissions before a handler. */
+/** Wraps a handler with authorization. */
 export function guarded(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   const { needs, listed } = handler.permission
   if (needs === undefined && listed === undefined) return handler
@@ -40,7 +40,7 @@ function guardedPipeline(handler: PipelinedHandler, judge: Judge): PipelinedHand
       const { allowed, isWhole, complete } = judge(request as Message, context.client)
       if (!isWhole && (request as { acks?: number }).acks === 0) {
         reply.release(true)
-        return reply.close(`it may not do all that its ${handler.api.name} request with acks=0 asks for`)
+        return reply.close(`its ${handler.api.name} request with acks=0 is not fully authorized`)
       }
       if (allowed === null) {
         reply.release(true)
@@ -77,7 +77,7 @@ function needOf(right: Right) {
   return { operation, type, nameOf: nameInRequest[type] ?? (() => undefined) }
 }
 
-/** How requests name the resource of a right. Null: the request needs no such right. */
+/** Where requests name the resource of each permission. Null: the request does not need that permission. */
 const nameInRequest: Partial<Record<ResourceType, (request: Message) => string | null>> = {
   Group: ({ groupId }) => groupId as string,
   TransactionalId: ({ transactionalId }) => transactionalId as string | null,
@@ -94,7 +94,7 @@ function refuseAll({ refuse, listed }: Permission, request: Message, code: numbe
   return { [answered]: (request[asked] as never[]).map(item => listed.refuse(item, code)) }
 }
 
-/** Divides the resources that a request lists into those that the client may use and the others. */
+/** Splits the resources that a request lists into authorized and unauthorized ones. */
 function sifterOf({ right, fields: [asked, answered], nameOf, typeOf, refuse }: Listed): Judge {
   const [operation, usualType] = partsOf(right)
   const typeIn = typeOf ?? (() => usualType)

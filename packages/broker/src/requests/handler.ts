@@ -17,16 +17,16 @@ export interface RequestContext {
   readonly client: Client
   /** Size of the request. */
   readonly sizeBytes: number
-  /** Serves no further requests of this connection for a time, because the client has used up a quota. */
+  /** Mutes the connection for a time, because the client has exceeded a quota. */
   readonly mute: (ms: number) => void
-  /** While true, further requests of this connection stay in its socket. */
+  /** Backpressure: while true, further requests of this connection stay in its socket. */
   readonly holdBack: (isHeldBack: boolean) => void
   /**
    * Closes the connection once its requests are answered, if the features of the cluster have changed since it was opened. Clients
-   * ask for them only when they connect, and this one uses outdated ones.
+   * fetch the features only when they connect, so this one's are stale.
    */
   readonly reconnect: () => void
-  /** Calls `listener` when the connection ends. Returns a function that prevents that. */
+  /** Calls `listener` when the connection closes. Returns a function that unregisters it. */
   readonly onClosed: (listener: () => void) => () => void
   /** Memory for large parts of the response. */
   readonly memory: ResponseMemory
@@ -43,10 +43,10 @@ interface Permitted {
   readonly permission: Permission
 }
 
-/** A request that this broker supports, the rights that it needs, and the function that serves it. */
+/** A request that this broker supports, the permissions that it needs, and the function that serves it. */
 export type Handler = Service & Permitted
 
-/** A response that may come later. Responses of one connection leave in the order of its requests. */
+/** A deferred response. A connection's responses are sent in request order. */
 export interface Reply<R = unknown> {
   /** Says that the received bytes of the request are no longer needed, and whether they may be overwritten. */
   release(isReusable: boolean): void
@@ -82,7 +82,7 @@ export function handler<A extends Api>(
   return { api, versions, extension, handle: handle as Service['handle'] }
 }
 
-/** The same for a pipelined request. */
+/** Like `handler`, for a pipelined request. */
 export function pipelinedHandler<A extends Api>(
   api: A,
   versions: readonly [number, number],

@@ -8,7 +8,10 @@ import {
 import type { Handler, PipelinedHandler, RequestContext } from './handler.ts'
 import { isBetweenBrokers } from './permissions.ts'
 
-/** Requests whose answers do not depend on the cluster. A producer learns at once that this broker leads no partitions yet. */
+/**
+ * Requests whose responses do not depend on cluster metadata. A producer learns immediately that this broker leads no partitions
+ * yet.
+ */
 const independent: ReadonlySet<number> = new Set([
   apiVersions.key,
   saslHandshake.key,
@@ -24,7 +27,10 @@ interface Replicating {
   readonly replicaState?: { readonly replicaId: number }
 }
 
-/** Lets clients wait until the broker knows the cluster. Other brokers are served at once: one of them may be the controller. */
+/**
+ * Holds client requests until the broker has the cluster metadata. Other brokers are served immediately: one of them may be the
+ * controller.
+ */
 export function informed(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
   const { api, permission } = handler
   if ('begin' in handler || independent.has(api.key) || isBetweenBrokers(permission)) return handler
@@ -37,7 +43,7 @@ export function informed(handler: Handler | PipelinedHandler): Handler | Pipelin
       const { earlyRequests } = broker
       if (earlyRequests.isClusterKnown || isOfBroker(request as Replicating, context))
         return handler.handle(request, context, broker)
-      // Further requests stay in the socket, so that they do not use up the memory for those of the controller.
+      // Further requests stay in the socket, so that they do not use up the memory that the controller's requests need.
       context.holdBack(true)
       return earlyRequests
         .wait(context.sizeBytes)

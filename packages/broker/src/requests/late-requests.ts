@@ -11,14 +11,14 @@ interface Sender {
 }
 
 /**
- * Refuses requests that arrive over a connection that their sender has given up. After a network failure TCP may deliver them long
- * after the sender has repeated them over a newer connection. They would undo its newer requests.
+ * Rejects stale requests, which arrive over a connection that their sender has abandoned. After a network failure, TCP may deliver
+ * them long after the sender has retried them over a newer connection, and they would undo its newer requests.
  */
 export class LateRequests {
   /** For each sender, the time when the newest connection with its requests was opened. */
   readonly #newest = new Map<string, number>()
 
-  /** Closes the connection if the request is late. A sender that does still use it connects again. */
+  /** Closes the connection if the request is stale. A sender that is in fact still using it reconnects. */
   refuse({ clientId, client: { host, connectedMs } }: Sender): void {
     const sender = `${host} ${clientId}`
     if (connectedMs < (this.#newest.get(sender) ?? 0))

@@ -10,11 +10,11 @@ interface Response {
 }
 
 /**
- * Counts what clients use. The response is sent at once and says how long the client should wait; meanwhile its connection is not
- * served (KIP-219).
+ * Enforces client quotas. The response is sent immediately with the throttle time, and the connection is muted for that long
+ * (KIP-219).
  */
 export function metered(handler: Handler | PipelinedHandler): Handler | PipelinedHandler {
-  // Requests that brokers send each other, and logins, are never held back.
+  // Inter-broker and authentication requests are never throttled.
   const { permission } = handler
   if (isBetweenBrokers(permission) || isForEverybody(permission)) return handler
   return 'begin' in handler ? meteredPipeline(handler) : meteredHandler(handler)
@@ -73,21 +73,21 @@ class Meter {
     this.#startedMs = broker.clock.monotonicMs()
   }
 
-  /** Returns for how long to hold the client back. */
+  /** Returns the throttle time. */
   count(key: QuotaKey, amount: number): number {
     if (amount === 0) return 0
     const { client, clientId } = this.#context
     return this.#broker.security.quotas.use(key, client.principal, clientId, amount)
   }
 
-  /** Counts the time for which the request has kept this broker from serving others. */
+  /** Charges the request's processing time to the request quota. */
   countTime(): number {
     const percentSeconds = (this.#broker.clock.monotonicMs() - this.#startedMs) / 10
     const longestMs = this.#broker.settings.values['quota.window.size.seconds'] * 1000
     return Math.min(longestMs, this.count('request_percentage', percentSeconds))
   }
 
-  /** Limits the size of a response, so that the client need not wait for long after it. */
+  /** Caps the size of a response, so that it does not cause a long throttle time. */
   withinQuota(request: FetchRequest): FetchRequest {
     const { client, clientId } = this.#context
     const maxBytes = this.#broker.security.quotas.largestResponse(client.principal, clientId)

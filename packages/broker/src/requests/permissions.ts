@@ -1,31 +1,31 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Operation, ResourceType } from '../security/acls/acl.ts'
 
-/** A right to do something, for example `Read Group`: to read from the group that the request names. */
+/** An operation on a resource type, for example `Read Group`: reading from the group that the request names. */
 export type Right = `${Operation} ${ResourceType}`
 
 /**
- * The rights that a request needs, as in Kafka. A handler gets only the part of a request that is allowed, so that clients cannot
- * find out whether a resource exists that they may not see.
+ * The permissions that a request needs, as in Kafka. A handler gets only the authorized part of a request, so that clients cannot
+ * find out whether a resource that they may not see exists.
  */
 export interface Permission {
   /** All of these are needed for any part of the request. */
   readonly needs?: readonly Right[]
   readonly listed?: Listed
-  /** The response if the whole request is refused. Not needed if `listed` has it. */
+  /** The response if the whole request is denied. Not needed if `listed` has it. */
   readonly refuse?: (request: never, code: number) => object
-  /** The handler asks for further rights itself, because they depend on more than the request. */
+  /** The handler checks further permissions itself, because they depend on more than the request. */
   readonly inHandler?: readonly Right[]
 }
 
-/** The resources that a request lists, each of which needs a right. Those without it are refused one by one. */
+/** The resources that a request lists, each of which needs a permission. Unauthorized ones are denied individually. */
 export interface Listed {
   readonly right: Right
   /** The field of the request that lists them, and that of the response. */
   readonly fields: readonly [request: string, response: string]
   /** Finds the name; undefined for the cluster itself. */
   readonly nameOf: (item: never) => string | undefined
-  /** Finds the type of a resource, if they can have another than `right` names. */
+  /** Finds the type of a resource, if it can differ from the one in `right`. */
   readonly typeOf?: (item: never) => ResourceType
   readonly refuse: (item: never, code: number) => object
 }
@@ -47,11 +47,11 @@ type Part =
 
 const nameOfTopic = ({ name, topic }: NamedTopic): string => name ?? topic ?? ''
 
-/** The number of a partition, in any format of a request. */
+/** The partition index, in any request format. */
 const numberOf = (part: Part): number =>
   typeof part === 'number' ? part : (part.partitionIndex ?? part.partition ?? part.index ?? 0)
 
-/** Each topic that the request lists needs a right. */
+/** Each topic that the request lists needs a permission. */
 export function eachTopic(
   operation: Operation,
   refuse: Listed['refuse'] = refusedTopic,
@@ -66,12 +66,12 @@ export function refusedTopic(item: NamedTopic, code: number) {
   return { name: nameOfTopic(item), partitions }
 }
 
-/** Each group or transactional id of a list needs a right. `key` is its name in the response. */
+/** Each group or transactional id of a list needs a permission. `key` is its name in the response. */
 export function eachId(right: Right, key: string, fields: Listed['fields']): Listed {
   return { right, fields, nameOf: String, refuse: (id: string, code) => ({ [key]: id, errorCode: code }) }
 }
 
-/** The types of resources whose configuration has ACLs of its own, by their numbers in requests. */
+/** The config resource types that have their own ACLs, by their codes in requests. */
 const configuredTypes: ReadonlyMap<number, ResourceType> = new Map([
   [2, 'Topic'],
   [32, 'Group'],
@@ -99,12 +99,12 @@ export function eachResource(operation: Operation, answered: string): Listed {
   }
 }
 
-/** Whether only brokers send the request, to each other. */
+/** Whether this is an inter-broker request. */
 export function isBetweenBrokers({ needs = [] }: Permission): boolean {
   return needs.includes('ClusterAction Cluster')
 }
 
-/** Whether the request needs no right at all, as those of a login. */
+/** Whether the request needs no permission at all, like the SASL requests. */
 export function isForEverybody({ needs = [], inHandler = [], listed }: Permission): boolean {
   return needs.length + inHandler.length === 0 && listed === undefined
 }
@@ -113,7 +113,7 @@ export function partsOf(right: Right): [Operation, ResourceType] {
   return right.split(' ') as [Operation, ResourceType]
 }
 
-/** The error for a missing right, by type of resource. */
+/** The authorization error for each resource type. */
 export const refusalCodes: Readonly<Record<ResourceType, number>> = {
   Topic: errorCode.TOPIC_AUTHORIZATION_FAILED,
   Group: errorCode.GROUP_AUTHORIZATION_FAILED,

@@ -4,7 +4,7 @@ import type { Block, BlockPool } from './block-pool.ts'
 /** Memory that each connection may always use, even if many others read their responses slowly. */
 const guaranteedBytes = 64 * 1024
 
-/** Memory for the response that a connection is preparing. It is used again as soon as the response has been sent. */
+/** Memory for the response that a connection is preparing. It is reused as soon as the response has been sent. */
 export class ResponseMemory {
   readonly #pool: BlockPool
   #parts: ResponseParts
@@ -15,8 +15,8 @@ export class ResponseMemory {
   }
 
   /**
-   * Largest size of a response for now. It shrinks while clients read slowly, so that together they hold at most the limit of the
-   * pool and 64 KB each.
+   * The current maximum response size. It shrinks while clients read slowly, so that together they hold at most the pool's limit
+   * plus 64 KB each.
    */
   get fairBytes(): number {
     return Math.max(guaranteedBytes, Math.floor(this.#pool.unusedBytes / 4))

@@ -8,10 +8,10 @@ import {
 import type { ClusterFeatures, FeatureName } from '../metadata/cluster-features.ts'
 import type { BrokerSettings } from '../settings.ts'
 
-/** Versions that are announced to clients only while a feature is on. */
+/** Versions that are advertised to clients only while a feature is enabled. */
 export interface Extension {
   readonly feature: FeatureName
-  /** Oldest and newest version that are announced otherwise: those of Apache's brokers in a cluster with ZooKeeper. */
+  /** Oldest and newest version that are advertised otherwise: those of Apache Kafka in ZooKeeper mode. */
   readonly otherwise: readonly [number, number]
 }
 

@@ -2,7 +2,7 @@ import { clusterName, type Operation, operations, operationsOf, type ResourceTyp
 import type { Authorizer } from './acls/authorizer.ts'
 import type { SaslSession } from './sasl-session.ts'
 
-/** User of connections that need no login. */
+/** The principal of unauthenticated connections. */
 export const anonymous = 'User:ANONYMOUS'
 
 /** The user at the other end of a connection. */
@@ -13,7 +13,7 @@ export class Client {
   readonly listenerName: string
   /** When the connection was opened. */
   readonly connectedMs: number
-  /** The login, which the client repeats before it expires; null without SASL. */
+  /** The SASL session, which the client renews by re-authenticating; null without SASL. */
   readonly login: SaslSession | null
   readonly #authorizer: Authorizer | null
 
@@ -40,7 +40,7 @@ export class Client {
     return this.#authorizer !== null
   }
 
-  /** Whether the client may do this. The answer goes to the audit log. */
+  /** Whether the client may do this. The decision goes to the audit log. */
   may(operation: Operation, type: ResourceType, name: string = clusterName): boolean {
     if (this.#authorizer === null) return true
     const question = this.#question(operation, type, name)
@@ -49,7 +49,7 @@ export class Client {
     return isAllowed
   }
 
-  /** Whether a list shows this to the client. A list omits other resources without a refusal, so nothing is logged. */
+  /** Whether a listing shows this resource to the client. Listings silently omit unauthorized resources, so nothing is logged. */
   sees(operation: Operation, type: ResourceType, name: string = clusterName): boolean {
     return this.#authorizer?.isAllowed(this.#question(operation, type, name)) ?? true
   }

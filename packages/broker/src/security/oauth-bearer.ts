@@ -6,7 +6,7 @@ import type { ListenerTexts } from './listener-settings.ts'
 const message =
   /^n,(?:a=([^,]*))?,\x01(?:[A-Za-z]+=[^\x01]*\x01)*auth=Bearer ([\w.~+/-]+=*)\x01(?:[A-Za-z]+=[^\x01]*\x01)*\x01$/i
 
-/** Signatures of the provider's private key. Other algorithms, above all "none", would accept tokens from anybody. */
+/** Asymmetric signature algorithms. Others, above all "none", would accept tokens from anybody. */
 const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256', 'ES384', 'ES512', 'EdDSA']
 
 export interface TokenRules {
@@ -15,11 +15,11 @@ export interface TokenRules {
   readonly issuer: string | null
   readonly audiences: readonly string[]
   readonly clockSkewSeconds: number
-  /** Field of the token that holds the user name. */
+  /** The claim that holds the user name. */
   readonly userField: string
 }
 
-/** Reads how a listener checks tokens. Without the provider's keys, anybody could make them, so they are required. */
+/** Reads how a listener validates tokens. Without the provider's keys, anybody could forge tokens, so they are required. */
 export function tokenRules(texts: ListenerTexts): TokenRules {
   const key = 'sasl.oauthbearer.jwks.endpoint.url'
   const found = texts.find(key)
@@ -30,7 +30,7 @@ export function tokenRules(texts: ListenerTexts): TokenRules {
         ? {}
         : { value: found.value, ...(found.where === undefined ? {} : { where: found.where }) }),
       problem: found === null ? 'is missing, and OAUTHBEARER needs it' : 'is not an https URL',
-      fix: 'give the https URL at which your OAuth provider publishes its keys',
+      fix: 'set the https URL at which your OAuth provider publishes its keys (JWKS)',
     })
   return {
     keys: remoteKeys(new URL(found.value), {
@@ -85,8 +85,8 @@ export function oauthServer(rules: TokenRules, wallMs: () => number): SaslServer
         const reason =
           error instanceof errors.JOSEError
             ? (reasons[error.code] ?? 'it is invalid')
-            : 'the keys of the OAuth provider cannot be read'
-        return { refused: `Authentication failed: the OAuth token is refused: ${reason}` }
+            : 'the OAuth provider’s keys cannot be fetched'
+        return { refused: `Authentication failed: the OAuth token was rejected: ${reason}` }
       }
     },
   }
@@ -98,5 +98,5 @@ const reasons: Readonly<Record<string, string>> = {
   ERR_JWS_SIGNATURE_VERIFICATION_FAILED: 'its signature is wrong',
   ERR_JWKS_NO_MATCHING_KEY: 'it was signed with an unknown key',
   ERR_JOSE_ALG_NOT_ALLOWED: 'its signature algorithm is not allowed',
-  ERR_JWKS_TIMEOUT: 'the OAuth provider does not answer',
+  ERR_JWKS_TIMEOUT: 'the OAuth provider is not responding',
 }

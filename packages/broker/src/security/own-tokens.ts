@@ -7,8 +7,8 @@ const endpoint = 'sasl.oauthbearer.token.endpoint.url'
 const defaultTimeoutMs = 10_000
 
 /**
- * Returns a function that gets the tokens with which this broker logs in at others (KIP-768). `options` are those of its login
- * module.
+ * Returns a function that fetches the tokens with which this broker authenticates to other brokers (KIP-768). `options` are those
+ * of its login module.
  */
 export function ownTokens(
   texts: ListenerTexts,
@@ -22,8 +22,10 @@ export function ownTokens(
       ...(found === null ? {} : { value: found.value }),
       where: found?.where ?? file,
       problem:
-        found === null ? 'is missing, and brokers log in at each other with tokens' : 'is not an https URL',
-      fix: 'give the https URL at which your OAuth provider issues tokens',
+        found === null
+          ? 'is missing, but brokers authenticate to each other with OAuth tokens'
+          : 'is not an https URL',
+      fix: 'set the https URL at which your OAuth provider issues tokens',
     })
   const [clientId, clientSecret] = [options?.get('clientId'), options?.get('clientSecret')]
   if (clientId === undefined || clientSecret === undefined)

@@ -1,4 +1,7 @@
-/** Turns the name in a client's certificate into a user name. Returns null if no rule matches, and the client is refused. */
+/**
+ * Maps the distinguished name of a client's certificate to a user name. Returns null if no rule matches; the client is then
+ * rejected.
+ */
 export type PrincipalMapping = (name: string) => string | null
 
 const rule = /\s*(?:(DEFAULT)|RULE:((?:\\.|[^/\\])*)\/((?:\\.|[^/\\])*)\/([LU]?))\s*(?:,|$)/y

@@ -1,25 +1,25 @@
 import type { Certified } from '@vivarium/platform/certificates'
 
 const dayMs = 86_400_000
-/** Browsers refuse servers whose certificates are valid for longer. */
+/** Browsers reject servers whose certificates are valid for longer. */
 const validDays = 825
 const authorityDays = 3650
 
-/** Everything that protects a cluster on one machine: an authority, a certificate for its servers, and two users. */
+/** Everything that secures a cluster on one machine: a certificate authority (CA), a server certificate, and two users. */
 export interface ClusterProtection {
-  /** Certificate of the authority, which clients must trust. */
+  /** The CA certificate, which clients must trust. */
   readonly authority: string
-  /** The authority's key, with which the servers get new certificates. Protections of the first version lack it. */
+  /** The CA's key, which signs new server certificates. Missing in the first version of this format. */
   readonly authorityKey?: string
   /** The servers' key and certificate. */
   readonly server: Certified
-  /** Password of `admin`, who may do everything. */
+  /** Password of the superuser `admin`. */
   readonly adminPassword: string
-  /** The password with which brokers log in at each other. */
+  /** The password with which brokers authenticate to each other. */
   readonly brokerPassword: string
 }
 
-/** May do everything in such a cluster. */
+/** The superusers of such a cluster. */
 export const superUsers: readonly string[] = ['User:admin', 'User:broker']
 
 interface Sources {
@@ -27,12 +27,12 @@ interface Sources {
   randomBytes: (count: number) => Buffer
 }
 
-/** Makes new keys and passwords. */
+/** Generates new keys and passwords. */
 export async function protectCluster(
   hosts: readonly string[],
   { wallMs, randomBytes }: Sources,
 ): Promise<ClusterProtection> {
-  // Loaded here, because clusters without protection should not wait for it.
+  // Loaded lazily, so that unsecured clusters do not wait for it.
   const { makeCertificate } = await import('@vivarium/platform/certificates')
   const { key, certificate } = makeCertificate({
     name: 'Vivarium cluster authority',
@@ -42,7 +42,7 @@ export async function protectCluster(
   return certify({ authority: certificate, authorityKey: key, ...passwords }, hosts, wallMs)
 }
 
-/** Makes a new key and certificate for the servers, for example because their host has another name. The rest stays. */
+/** Issues a new key and certificate for the servers, for example because their host name has changed. Everything else is kept. */
 export async function certify(
   protection: Omit<ClusterProtection, 'server'> & { authorityKey: string },
   hosts: readonly string[],
@@ -62,13 +62,13 @@ function newPassword(randomBytes: Sources['randomBytes']): string {
   return randomBytes(18).toString('base64url')
 }
 
-/** The files that hold the servers' key with its certificate, and the authority's certificate. */
+/** The files that hold the servers' key with its certificate, and the CA certificate. */
 export interface ProtectionFiles {
   readonly server: string
   readonly authority: string
 }
 
-/** Settings of a broker that listens at `address` with TLS, logins and ACLs. */
+/** Settings of a broker that listens at `address` with TLS, SASL and ACLs. */
 export function protectedBrokerSettings(
   { adminPassword, brokerPassword }: ClusterProtection,
   files: ProtectionFiles,
@@ -107,7 +107,7 @@ export function adminProperties(
   }
 }
 
-/** The same for `@vivarium/kafka-client`. */
+/** Options with which `@vivarium/kafka-client` connects as `admin`. */
 export function adminSecurity({ adminPassword, authority }: ClusterProtection): {
   tls: { ca: string }
   sasl: { mechanism: 'PLAIN'; username: string; password: string }

@@ -6,13 +6,13 @@ export interface AllowedChanges {
   readonly distinguishedName: boolean
   readonly alternativeNames: boolean
   /**
-   * Whether the authority may change. It must not if other brokers connect to the listener, because they still have the old key and
-   * trust stores.
+   * Whether the CA may change. It must not if other brokers connect to the listener, because they still have the old key and trust
+   * stores.
    */
   readonly authority: boolean
 }
 
-/** Explains why clients of a listener could refuse its next key store, and names a fix; null if there is no problem. */
+/** Explains why clients of a listener could reject its next key store, and names a fix; null if there is no problem. */
 export function replacementProblem(
   now: TlsIdentity,
   next: TlsIdentity,
@@ -32,14 +32,14 @@ export function replacementProblem(
   const lost = alternativeNames(old).filter(name => !kept.includes(name))
   if (!allowed.alternativeNames && lost.length > 0)
     return {
-      problem: `has a certificate that lacks the alternative name ${lost.join(', ')}`,
+      problem: `has a certificate that lacks the subject alternative name ${lost.join(', ')}`,
       fix: 'keep the names, or set ssl.allow.san.changes=true in server.properties and restart the broker',
     }
   if (allowed.authority || (isTrusted(next, now.trusted) && isTrusted(now, next.trusted))) return null
   return {
     problem:
-      'would cut this broker off from others: no authority that both trust has signed their certificates',
-    fix: 'add the new authority to the trust stores of all brokers first, and remove the old one last',
+      'would cut this broker off from the others: their certificates are not signed by a CA that both trust',
+    fix: 'add the new CA to the trust stores of all brokers first, and remove the old one last',
   }
 }
 
@@ -53,8 +53,8 @@ function alternativeNames({ subjectAltName }: X509Certificate): string[] {
 }
 
 /**
- * Whether a trusted authority has signed the first certificate, directly or through the others. Returns true if `trusted` is null,
- * because an authority of the system may have signed it.
+ * Whether a trusted CA has signed the first certificate, directly or through the chain. Returns true if `trusted` is null, because
+ * a system CA may have signed it.
  */
 function isTrusted({ certificates }: TlsIdentity, trusted: TlsIdentity['trusted']): boolean {
   if (trusted === null) return true

@@ -5,7 +5,7 @@ import { scramHashes } from '@vivarium/kafka-protocol'
 /** Limits of Kafka's brokers. */
 export const scramIterations = { min: 4096, max: 16_384 } as const
 
-/** Kafka's numbers for the mechanisms. */
+/** Kafka's codes for the mechanisms. */
 export const scramMechanisms = [
   { id: 1, name: 'SCRAM-SHA-256' },
   { id: 2, name: 'SCRAM-SHA-512' },
@@ -17,7 +17,7 @@ export function writeScramCredential({ salt, storedKey, serverKey, iterations }:
   return `salt=${texts[0]},stored_key=${texts[1]},server_key=${texts[2]},iterations=${iterations}`
 }
 
-/** Returns null if the text is no credential. */
+/** Returns null if the text is not a valid credential. */
 export function readScramCredential(text: string): ScramCredential | null {
   const fields = new Map(
     text.split(',').map(field => {
@@ -38,8 +38,8 @@ export function readScramCredential(text: string): ScramCredential | null {
 }
 
 /**
- * A credential that nobody can log in with, for a user that does not exist. It is the same at each attempt, like a real one, so
- * that a stranger cannot find out which users exist.
+ * A decoy credential for a nonexistent user, which no password matches. It is stable across attempts, like a real one, to prevent
+ * user enumeration.
  */
 export function decoyCredential(mechanism: ScramMechanism, user: string, secret: Buffer): ScramCredential {
   const derive = (purpose: string) =>

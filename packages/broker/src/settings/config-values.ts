@@ -2,7 +2,7 @@ import type { ConfigKey } from '@vivarium/platform'
 import type { BrokerSettings } from '../settings.ts'
 import { brokerKeys } from './keys.ts'
 
-/** Kafka's numbers for the sources of values. */
+/** Kafka's ConfigSource codes. */
 export const configSource = {
   topic: 1,
   dynamicBroker: 2,
@@ -20,13 +20,15 @@ export interface ConfigSynonym {
   source: number
 }
 
-/** The value of a key that applies. */
+/** The effective value of a key. */
 export interface ConfigInForce extends Omit<ConfigSynonym, 'name'> {
-  /** All values that the key could take, the one in force first. Each has the unit of its own name: hours in `log.retention.hours`. */
+  /**
+   * All values that the key could take, the effective one first. Each has the unit of its own name: hours in `log.retention.hours`.
+   */
   synonyms: ConfigSynonym[]
 }
 
-/** All values of a broker's key, the one in force first. The last one is the default. */
+/** All values of a broker's key, the effective one first. The last one is the default. */
 export function brokerSynonyms({ stored, given }: BrokerSettings, name: string): ConfigSynonym[] {
   const texts = [
     [stored.own.get(name), configSource.dynamicBroker],

@@ -8,10 +8,9 @@ export function connectionsPerAddress(text: string): ReadonlyMap<string, number>
     const colon = entry.lastIndexOf(':')
     const host = entry.slice(0, colon).replace(/^\[(.*)\]$/, '$1')
     const count = entry.slice(colon + 1)
-    if (!/^\d{1,9}$/.test(count))
-      throw new Error(`needs a number of connections after the colon of "${entry}"`)
-    // A name would have to be looked up for each connection, and could then belong to another machine.
-    if (isIP(host) === 0) throw new Error(`takes addresses, not names such as "${host}"`)
+    if (!/^\d{1,9}$/.test(count)) throw new Error(`needs a connection limit after the colon in "${entry}"`)
+    // A host name would have to be resolved for each connection, and could then point to another machine.
+    if (isIP(host) === 0) throw new Error(`takes IP addresses, not host names such as "${host}"`)
     limits.set(host, Number(count))
   }
   return limits

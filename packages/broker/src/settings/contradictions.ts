@@ -4,7 +4,7 @@ import { retentionMs } from './log-config.ts'
 
 type Key = keyof BrokerValues
 
-/** A rule of Apache's brokers about a combination of settings. */
+/** A constraint that Apache Kafka places on a combination of settings. */
 interface Rule {
   /** The settings in the rule. An error names the first of them that is set. */
   readonly keys: readonly Key[]
@@ -21,13 +21,13 @@ const rules: readonly Rule[] = [
     keys: ['log.retention.ms', 'log.retention.minutes', 'log.retention.hours'],
     isBroken: values => retentionMs(values) === 0,
     problem: 'would delete all records of all topics',
-    fix: 'give a time, or -1 to keep records for ever; to empty a topic, set its own retention.ms to 0',
+    fix: 'set a duration, or -1 to keep records forever; to empty a topic, set its own retention.ms to 0',
   },
   {
     keys: ['log.cleaner.threads'],
     isBroken: values => values['log.cleaner.threads'] === 0,
-    problem: 'leaves nobody to compact logs',
-    fix: 'give 1 or more, or set log.cleaner.enable=false',
+    problem: 'leaves no cleaner thread to compact logs',
+    fix: 'set it to at least 1, or set log.cleaner.enable=false',
   },
   {
     keys: ['log.cleaner.dedupe.buffer.size', 'log.cleaner.threads'],
@@ -40,14 +40,14 @@ const rules: readonly Rule[] = [
     keys: ['replica.fetch.wait.max.ms', 'replica.socket.timeout.ms'],
     isBroken: values => values['replica.fetch.wait.max.ms'] > values['replica.socket.timeout.ms'],
     problem:
-      'makes replica.fetch.wait.max.ms longer than replica.socket.timeout.ms, so that followers give up too early',
+      'makes replica.fetch.wait.max.ms longer than replica.socket.timeout.ms, so that followers time out too early',
     fix: 'lower the former, or raise the latter',
   },
   {
     keys: ['replica.fetch.wait.max.ms', 'replica.lag.time.max.ms'],
     isBroken: values => values['replica.fetch.wait.max.ms'] > values['replica.lag.time.max.ms'],
     problem:
-      'makes replica.fetch.wait.max.ms longer than replica.lag.time.max.ms, so that idle followers leave the in-sync replicas',
+      'makes replica.fetch.wait.max.ms longer than replica.lag.time.max.ms, so that idle followers drop out of the ISR',
     fix: 'lower the former, or raise the latter',
   },
   {
@@ -61,32 +61,32 @@ const rules: readonly Rule[] = [
     keys: ['max.connections.per.ip'],
     isBroken: values =>
       values['max.connections.per.ip'] === 0 && values['max.connections.per.ip.overrides'] === '',
-    problem: 'lets nobody connect',
-    fix: 'give a larger number, or name the addresses that may connect in max.connections.per.ip.overrides',
+    problem: 'allows no connections',
+    fix: 'raise it, or list the addresses that may connect in max.connections.per.ip.overrides',
   },
   {
     keys: ['connection.failed.authentication.delay.ms', 'connections.max.idle.ms'],
     isBroken: ({ 'connections.max.idle.ms': idleMs, 'connection.failed.authentication.delay.ms': delayMs }) =>
       idleMs >= 0 && delayMs >= idleMs,
     problem:
-      'closes idle connections before connection.failed.authentication.delay.ms is over, so that clients never learn why they were refused',
+      'closes idle connections before connection.failed.authentication.delay.ms has elapsed, so that clients never see the authentication error',
     fix: 'make connections.max.idle.ms the longer one',
   },
   {
     keys: ['offsets.commit.required.acks', 'offsets.topic.replication.factor'],
     isBroken: values => values['offsets.commit.required.acks'] > values['offsets.topic.replication.factor'],
-    problem: 'asks for more acknowledgements than __consumer_offsets has replicas',
+    problem: 'requires more acknowledgements than __consumer_offsets has replicas',
     fix: 'remove offsets.commit.required.acks',
   },
   {
     keys: ['group.coordinator.rebalance.protocols'],
     isBroken: values => !values['group.coordinator.rebalance.protocols'].includes('classic'),
-    problem: 'lacks classic, which cannot be switched off',
+    problem: 'must include classic, which cannot be disabled',
     fix: 'add classic',
   },
 ]
 
-/** The rules that these values break. */
+/** The rules that these values violate. */
 export function brokenRules(values: BrokerValues): readonly Rule[] {
   return rules.filter(rule => rule.isBroken(values))
 }

@@ -1,6 +1,6 @@
 import { type ConfigKey, type ConfigKeys, config } from '@vivarium/platform'
 
-// Short ways to declare settings, so that a table has one line for each.
+// Shorthands that let the table declare each setting on one line.
 
 type Extra = { dynamic?: 'per-broker' | 'cluster-wide' }
 type Range = Extra & { min?: number; max?: number }
@@ -36,12 +36,12 @@ export const { checked } = config
 
 /** Java's Long.MAX_VALUE, which stands for "no limit". */
 export const longest = Number.MAX_SAFE_INTEGER
-/** Can be changed while the broker runs, for one broker or for all. */
+/** Dynamic: can be changed at runtime, per broker or cluster-wide. */
 export const live = { dynamic: 'cluster-wide' } as const
-/** Can be changed while the broker runs, but only for one broker. */
+/** Dynamic, but only per broker. */
 export const livePerBroker = { dynamic: 'per-broker' } as const
 
-/** Keys that Kafka's brokers know and this one does not act on. It names them at start if they are set. */
+/** Keys that Apache Kafka knows and this broker ignores. It warns about them at startup if they are set. */
 export function withoutEffect<K extends ConfigKeys>(unsupported: string, keys: K): K {
   return Object.fromEntries(Object.entries(keys).map(([name, key]) => [name, { ...key, unsupported }])) as K
 }

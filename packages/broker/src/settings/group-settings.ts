@@ -3,8 +3,8 @@ import { boolean, checked, int, string } from './declare.ts'
 import { type BrokerValues, brokerKeys } from './keys.ts'
 
 /**
- * The numbers that a group of a new kind can have of its own, with the broker's bounds for them: consumer groups (KIP-848) and share groups
- * (KIP-932). Other groups have the broker's value, whose key begins with `group.`. `min` holds for every broker.
+ * Numeric group configs of consumer groups (KIP-848) and share groups (KIP-932), with the broker settings that bound them. A group
+ * without an override uses the broker's value, whose key starts with `group.`. `min` applies on every broker.
  */
 const bounds = {
   'consumer.heartbeat.interval.ms': {
@@ -58,31 +58,31 @@ export type GroupNumber = keyof typeof bounds
 
 const groupNumbers = Object.keys(bounds) as GroupNumber[]
 
-/** The settings without such bounds. Most have no value of the broker's. */
+/** Group configs without such bounds. Most have no broker-level default. */
 const others = {
   'share.auto.offset.reset': checked(
     string(
       'latest',
-      'Where a new share group begins: earliest, latest, or by_duration: with an ISO 8601 duration such as PT1H.',
+      'Where a new share group starts: earliest, latest, or by_duration: followed by an ISO 8601 duration such as PT1H.',
     ),
     offsetResetProblem,
   ),
   'share.isolation.level': string(
     'read_uncommitted',
-    'Whether a share group gets only records of committed transactions: read_committed or read_uncommitted.',
+    'Isolation level of a share group: read_committed (only records of committed transactions) or read_uncommitted.',
     { oneOf: ['read_committed', 'read_uncommitted'] },
   ),
   'share.renew.acknowledge.enable': boolean(
     true,
-    'Whether members of a share group can extend the time that they have for a record (KIP-1222).',
+    'Whether members of a share group can renew their acquisition lock on a record (KIP-1222).',
   ),
   'errors.deadletterqueue.topic.name': string(
     '',
-    'Topic for records that members of a share group reject or fail to handle too often; empty: none (KIP-1191).',
+    'Dead letter queue of a share group: the topic for records that are rejected or reach the delivery limit; empty: none (KIP-1191).',
   ),
   'errors.deadletterqueue.copy.record.enable': boolean(
     false,
-    'Whether that topic gets a copy of each such record, not only headers that say which one it is.',
+    'Whether the dead-letter topic gets a copy of each record, rather than only headers that identify it.',
   ),
   'consumer.assignor.offload.enable': brokerKeys['group.consumer.assignor.offload.enable'],
   'share.assignor.offload.enable': brokerKeys['group.share.assignor.offload.enable'],
@@ -95,7 +95,7 @@ type GroupValues = { [K in GroupNumber]: number } & {
   [K in keyof Others]: Others[K] extends ConfigKey<infer T> ? T : never
 }
 
-/** Every setting of a group. `ofBroker` names the broker's setting for groups without a value of their own. */
+/** Every group config. `ofBroker` names the broker setting that provides its default. */
 export const groupKeys: readonly {
   readonly name: keyof GroupValues
   readonly key: ConfigKey<unknown>
@@ -131,20 +131,20 @@ export function checkGroupNumbers(
   for (const key of groupNumbers) {
     const { least, most } = bounds[key]
     check(most, values[most] < values[least] ? `must be greater than or equals to ${least}` : null)
-    // Kafka 4.2 had no bounds for this one, and settings made for it are still good.
+    // Kafka 4.2 had no bounds for this setting, and configurations written for it remain valid.
     if (key === 'share.partition.max.record.locks') continue
     check(`group.${key}`, brokenBound(values, key, values[`group.${key}`]))
   }
 }
 
-/** Names the bound that a value breaks, in Apache's words; null: none. */
+/** Describes the bound that a value violates, in Apache Kafka's words; null if there is none. */
 function brokenBound(values: BrokerValues, key: GroupNumber, value: number): string | null {
   const { least, most } = bounds[key]
   if (value < values[least]) return `must be greater than or equals to ${least}`
   return value > values[most] ? `must be less than or equals to ${most}` : null
 }
 
-/** Returns why a group cannot have these settings, or null. */
+/** Returns why these group configs are invalid, or null. */
 export function groupConfigProblem(
   values: BrokerValues,
   config: Readonly<Record<string, string>>,
@@ -168,8 +168,8 @@ export function groupConfigProblem(
 }
 
 /**
- * The effective value for a group with these settings. If the group's value is unusable, for example because the broker's bounds have changed
- * and exclude it, the broker's applies.
+ * The effective value for a group with these configs. If the group's value is invalid, for example because the broker's bounds have
+ * changed, the broker's value applies.
  */
 export function groupValue<K extends keyof GroupValues>(
   values: BrokerValues,
@@ -183,12 +183,12 @@ export function groupValue<K extends keyof GroupValues>(
   return value as GroupValues[K]
 }
 
-/** Whether a topic may have this name if it is for records that share groups give up. */
+/** Whether this is a valid name for a dead-letter topic. */
 export function isDeadLetterTopic(name: string, prefix: string): boolean {
   return name.startsWith(prefix) && !name.startsWith('__')
 }
 
-/** The place where a new share group begins. */
+/** Where a new share group starts. */
 export type OffsetReset = 'earliest' | 'latest' | { readonly ageMs: number }
 
 const byDuration = 'by_duration:'
@@ -203,11 +203,11 @@ function offsetResetProblem(text: string): string | null {
   if (text === 'earliest' || text === 'latest') return null
   const ageMs = text.startsWith(byDuration) ? durationMs(text.slice(byDuration.length)) : null
   return ageMs === null
-    ? 'is neither earliest nor latest nor by_duration: with a duration such as PT1H'
+    ? 'must be earliest, latest, or by_duration: followed by a duration such as PT1H'
     : null
 }
 
-/** Reads an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Null if it is none. */
+/** Parses an ISO 8601 duration of days, hours, minutes and seconds, such as `P1DT2H`. Null if it is invalid. */
 function durationMs(text: string): number | null {
   const match = /^P(?:(\d{1,9})D)?(?:T(?:(\d{1,9})H)?(?:(\d{1,9})M)?(?:(\d{1,9}(?:\.\d{1,9})?)S)?)?$/i.exec(
     text,

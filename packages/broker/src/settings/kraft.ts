@@ -1,5 +1,5 @@
-// Reads configurations that were written for KRaft, as those of Kafka 4 are. A single node runs as it is, with an embedded ZooKeeper
-// server in the place of its controller. Any other node is told what to change.
+// Reads configurations written for KRaft, such as Kafka 4's. A single node runs unchanged, with an embedded ZooKeeper server
+// instead of its controller. Any other node gets an error that lists what to change.
 import { hostname } from 'node:os'
 import { ConfigError, type Property } from '@vivarium/platform'
 
@@ -35,7 +35,7 @@ export function withoutKraft(file: string, properties: Properties): Properties {
   return changed.set('zookeeper.connect', { value: embeddedConnect, where: properties.get(key)!.where })
 }
 
-/** The new values of all keys that ZooKeeper mode needs otherwise; null for a key to remove. */
+/** The keys that must change for ZooKeeper mode, with their new values; null for a key to remove. */
 function changesFor(properties: Properties): Map<string, string | null> {
   const changes = new Map<string, string | null>(
     kraftKeys.filter(key => properties.has(key)).map(key => [key, null]),
@@ -108,8 +108,8 @@ function refusal(
     ...properties.get(key)!,
     problem: `is a KRaft setting. Vivarium accepts those only for a single node, but ${obstacle}`,
     fix: isController
-      ? 'run a ZooKeeper server in the place of this controller'
-      : `run a ZooKeeper ensemble in the place of the controllers, and change these settings:${lines.map(line => `\n  ${line}`).join('')}`,
+      ? 'run a ZooKeeper server instead of this controller'
+      : `run a ZooKeeper ensemble instead of the controllers, and change these settings:${lines.map(line => `\n  ${line}`).join('')}`,
   })
 }
 

@@ -2,7 +2,7 @@ import { ConfigError, isWildcard, type Property } from '@vivarium/platform'
 import type { BrokerValues } from './keys.ts'
 import { securityProtocols } from './value-checks.ts'
 
-/** An address on which the broker listens, and the address it gives to clients. */
+/** An address on which the broker listens, and the address that it advertises to clients. */
 export interface ListenerSettings {
   name: string
   securityProtocol: string
@@ -10,13 +10,13 @@ export interface ListenerSettings {
   port: number
   advertisedHost: string
   advertisedPort: number
-  /** No address was given for clients, so `advertisedHost` is this machine's name. */
+  /** No advertised address was configured, so `advertisedHost` is this machine's host name. */
   hasOwnName: boolean
 }
 
 type Parsed = Pick<ListenerSettings, 'name' | 'host' | 'port'>
 
-/** Reads all listeners. Those without an address for clients get `localhost`, until `withOwnName` names this machine. */
+/** Reads all listeners. Those without an advertised address get `localhost` until `withOwnName` fills in the host name. */
 export function readListeners(
   file: string,
   values: BrokerValues,
@@ -44,7 +44,7 @@ export function readListeners(
         key: 'listeners',
         value: `${name}://${host}:${port}`,
         where: whereOf('listeners'),
-        problem: 'has a name that is missing in listener.security.protocol.map',
+        problem: 'has a name that is missing from listener.security.protocol.map',
         fix: `add ${name}:… with one of ${securityProtocols.join(', ')}`,
       })
     }
@@ -80,13 +80,16 @@ function readAdvertised(
     throw new ConfigError({
       key,
       ...given,
-      problem: 'tells clients to connect to 0.0.0.0, which is no address of a machine',
-      fix: 'give a name or an address of this machine that clients can reach, or remove the line for its own name',
+      problem: 'advertises 0.0.0.0, which clients cannot connect to',
+      fix: 'use a host name or address that clients can reach, or remove the line to advertise this machine’s host name',
     })
   return advertised
 }
 
-/** Gives this machine's name to the listeners without an address for clients. `warnings` receives what an operator should know. */
+/**
+ * Advertises this machine's host name for the listeners without an advertised address. Adds to `warnings` what an operator should
+ * know.
+ */
 export async function withOwnName(
   {
     listeners,
@@ -106,11 +109,11 @@ export async function withOwnName(
     host = await ownName()
     if (text !== undefined && /0\.0\.0\.0|\[::\]/.test(text.value))
       warnings.push(
-        `${text.where}: clients and other brokers are told to connect to ${host}, this machine's name, because listeners names no address that they could use; if they need another one, set advertised.listeners`,
+        `${text.where}: clients and other brokers are told to connect to ${host}, this machine's host name, because listeners has no address that they could use; to advertise another one, set advertised.listeners`,
       )
   } catch (error) {
     warnings.push(
-      `Only programs on this machine can connect, because its name cannot be looked up: ${(error as Error).message}. Fix: set advertised.listeners`,
+      `Only clients on this machine can connect, because its host name cannot be resolved: ${(error as Error).message}. Fix: set advertised.listeners`,
     )
   }
   return listeners.map(one => (one.hasOwnName ? { ...one, advertisedHost: host } : one))
@@ -126,12 +129,16 @@ function parseListeners(key: string, text: string, where: string): Parsed[] {
     const match = /^\s*([\w.-]+):\/\/(\[[^\]]*\]|[^:]*):(\d+)\s*$/.exec(entry)
     const port = Number(match?.[3])
     if (match === null || port > 65535)
-      throw refuse(entry, 'is not a valid listener', 'write NAME://host:port, with commas between several')
+      throw refuse(
+        entry,
+        'is not a valid listener',
+        'use NAME://host:port, and separate listeners with commas',
+      )
     return { name: match[1]!.toUpperCase(), host: match[2]!.replace(/^\[|\]$/g, ''), port }
   })
   const names = listeners.map(({ name }) => name)
   const twice = names.find((name, at) => names.indexOf(name) !== at)
-  if (twice !== undefined) throw refuse(text, `names ${twice} twice`, 'give each listener a name of its own')
+  if (twice !== undefined) throw refuse(text, `names ${twice} twice`, 'give each listener a unique name')
   return listeners
 }
 
@@ -160,12 +167,12 @@ export function interBrokerListener(
     key,
     value: name ?? protocol,
     where: properties.get(key)?.where ?? file,
-    problem: name === null ? 'is the protocol of none of the listeners' : 'is not among listeners',
+    problem: name === null ? 'is not the protocol of any listener' : 'is not among listeners',
     fix: `set it to one of ${listeners.map(listener => listener.name).join(', ')}`,
   })
 }
 
-/** The listener through which the controller and the brokers talk (KIP-291): that between brokers, unless it has one of its own. */
+/** The listener between the controller and the brokers (KIP-291). Defaults to the inter-broker listener. */
 export function controlPlaneListener(
   file: string,
   values: BrokerValues,
@@ -181,8 +188,7 @@ export function controlPlaneListener(
     key,
     value: values[key],
     where: properties.get(key)?.where ?? file,
-    problem:
-      name === interBroker ? 'is the listener for all requests between brokers' : 'is not among listeners',
+    problem: name === interBroker ? 'is also the inter-broker listener' : 'is not among listeners',
     fix: 'remove the line, or name a listener that only the controller uses',
   })
 }

@@ -3,7 +3,7 @@ import type { LogManagerSettings, TopicLogConfig } from '@vivarium/log-storage'
 import type { BrokerValues } from './keys.ts'
 import { withRemoteStorage } from './remote-log-config.ts'
 
-/** Settings of a topic's log: the topic's own (`topic`, as text by key), otherwise the broker's. */
+/** The log configuration of a topic: its overrides (`topic`, as strings by key), or else the broker's defaults. */
 export function topicLogConfig(
   values: BrokerValues,
   topic: ReadonlyMap<string, string> = new Map(),
@@ -63,7 +63,7 @@ export function topicLogConfig(
   })
 }
 
-/** Whether a topic with these settings of its own keeps old segments in remote storage. */
+/** Whether a topic with these overrides uses tiered storage. */
 export function usesRemoteStorage(topic: ReadonlyMap<string, string>): boolean {
   return isTrue(topic.get('remote.storage.enable'))
 }
@@ -90,7 +90,7 @@ function compressionOf(
   }
 }
 
-/** How a broker maintains its logs. Settings that can change while it runs are read each time. */
+/** Settings of the log manager. Dynamic settings are read on each access. */
 export function logManagerSettings(values: BrokerValues): LogManagerSettings {
   return {
     initialTaskDelayMs: values['log.initial.task.delay.ms'],
@@ -135,7 +135,7 @@ export function minInSyncReplicas(values: BrokerValues, topic: ReadonlyMap<strin
   return Number(topic.get('min.insync.replicas') ?? values['min.insync.replicas'])
 }
 
-/** How long topics without a value of their own keep records; −1: for ever. */
+/** The default retention time of topics; −1: unlimited. */
 export function retentionMs(values: BrokerValues): number {
   const { 'log.retention.ms': ms, 'log.retention.minutes': minutes, 'log.retention.hours': hours } = values
   return Math.max(-1, ms ?? (minutes === null ? hours * 3_600_000 : minutes * 60_000))

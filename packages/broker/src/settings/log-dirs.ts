@@ -13,17 +13,17 @@ import type { BrokerValues } from './keys.ts'
 
 type Given = ReadonlyMap<string, Property>
 
-/** The folders for records, with the setting that names them. Throws a ConfigError if it names none. */
+/** The log directories, with the setting that lists them. Throws a ConfigError if there are none. */
 export function readLogDirs(file: string, values: BrokerValues, given: Given): readonly DirectorySetting[] {
   const key = values['log.dirs'] === null ? 'log.dir' : 'log.dirs'
   const where = given.get(key)?.where ?? file
   const paths = pathsIn(values[key]!)
   if (paths.length > 0) return paths.map(path => ({ key, path, where }))
-  const [problem, fix] = ['names no folder for records', 'give at least one path']
+  const [problem, fix] = ['names no log directory', 'give at least one path']
   throw new ConfigError({ key, value: values[key], where, problem, fix })
 }
 
-/** Checks the folders before a broker starts there. Rejects with a ConfigError if their data is elsewhere. Returns warnings. */
+/** Checks the log directories before the broker starts. Rejects with a ConfigError if their data is elsewhere. Returns warnings. */
 export async function examineLogDirs(
   disk: Disk,
   directories: readonly DirectorySetting[],
@@ -37,7 +37,9 @@ export async function examineLogDirs(
   return directories.map(pathWarning).filter(warning => warning !== null)
 }
 
-/** KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics would be strangers here. */
+/**
+ * KRaft writes version 1 of `meta.properties`. Its metadata is in a log that we cannot read, so its topics would be unknown here.
+ */
 async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySetting): Promise<void> {
   const content = await disk.readFile(join(path, 'meta.properties')).catch(error => {
     // A missing file marks a new directory. A failing disk is reported when the broker opens it.
@@ -50,11 +52,14 @@ async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySettin
     value: path,
     where,
     problem: 'holds the data of a KRaft cluster, which Vivarium cannot open; nothing was changed',
-    fix: 'name an empty directory, and copy the topics with MirrorMaker',
+    fix: 'use an empty directory, and copy the topics with MirrorMaker',
   })
 }
 
-/** Returns the folder for the data of a single node's ZooKeeper server. Rejects if there are partitions, but that data is missing. */
+/**
+ * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if there are partitions but that data is
+ * missing.
+ */
 export async function findEmbeddedZooKeeper(
   disk: Disk,
   directories: readonly DirectorySetting[],
@@ -68,8 +73,8 @@ export async function findEmbeddedZooKeeper(
       key,
       value: path,
       where,
-      problem: 'has partitions, but not the folder embedded-zookeeper with their metadata',
-      fix: 'restore that folder; or set zookeeper.connect to the ensemble that these partitions belong to; or name an empty directory',
+      problem: 'has partitions, but not the directory embedded-zookeeper with their metadata',
+      fix: 'restore that directory; or set zookeeper.connect to the ensemble that these partitions belong to; or use an empty directory',
     })
   }
   return folders[0]!

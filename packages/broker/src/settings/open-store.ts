@@ -2,7 +2,7 @@ import { DirectoryStore, type ObjectStore, S3Store, withPrefix } from '@vivarium
 import type { Disk } from '@vivarium/platform'
 import type { RemoteStore } from './remote-store.ts'
 
-/** Time after which a shared folder that does not answer counts as failed. */
+/** Timeout for operations on a shared directory. */
 const folderTimeoutMs = 30_000
 
 /** Rejects with a ConfigError if the library for S3 is missing. */

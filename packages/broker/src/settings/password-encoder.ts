@@ -18,7 +18,7 @@ const tagBytes = 16
 /** How passwords are encrypted. */
 export interface PasswordEncryption {
   readonly secret: string
-  /** One of `keyFactories`, which makes a key of the secret. */
+  /** One of `keyFactories`: derives the key from the secret. */
   readonly keyFactory: string
   /** One of `passwordCiphers`. */
   readonly cipher: string
@@ -81,7 +81,7 @@ export function decodePassword(text: string, secret: string): string {
   try {
     password = Buffer.concat([decipher.update(encrypted), decipher.final()]).toString('utf8')
   } catch {}
-  // With one of 256 wrong secrets, decryption seems to succeed.
+  // About one wrong secret in 256 appears to decrypt successfully.
   if (password?.length !== Number(field('passwordLength')))
     throw new Error('was encrypted with another secret')
   return password

@@ -11,7 +11,7 @@ export function withRemoteStorage(
   const expires = config.cleanupPolicy.includes('delete')
   const retentionMs = expires ? config.retentionMs : -1
   const retentionBytes = expires ? config.retentionBytes : -1
-  // Without copies, a segment that leaves the disk is gone.
+  // With remote copying disabled, a deleted local segment is gone for good.
   const localLimit = (local: number, total: number) => (areCopied ? withinTotal(local, total) : total)
   return {
     ...config,

@@ -32,8 +32,8 @@ export function readRemoteStore(
     throw new ConfigError({
       key: 'rsm.config.storage.aws.access.key.id',
       where: given.get('rsm.config.storage.aws.access.key.id')?.where ?? file,
-      problem: 'and rsm.config.storage.aws.secret.access.key belong together',
-      fix: 'set both, or neither, to use the key that AWS tools would find',
+      problem: 'and rsm.config.storage.aws.secret.access.key must be set together',
+      fix: 'set both, or neither to use the standard AWS credential chain',
     })
   return {
     kind: 's3',
@@ -52,7 +52,7 @@ export function readRemoteStore(
 /** Keys of Aiven's plugin that ask the service to encrypt objects. */
 const serverSideEncryption = /^rsm\.config\.storage\..*\b(sse|kms|encryption)\b/
 
-/** Without this check, segments would be uploaded in clear although the operator has asked for encryption. */
+/** Without this check, segments would be uploaded unencrypted although the operator has asked for encryption. */
 function refuseEncryption(values: BrokerValues, given: ReadonlyMap<string, Property>): void {
   for (const [key, { value, where }] of given) {
     const isAsked =

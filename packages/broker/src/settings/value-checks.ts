@@ -52,5 +52,5 @@ export function versionProblem(text: string): string | null {
   const steps = Object.hasOwn(releases, release) ? releases[release]! : -1
   return steps >= 0 && (step === undefined || Number(step) < steps)
     ? null
-    : 'is not a version of Kafka up to 3.9'
+    : 'is not a Kafka version up to 3.9'
 }

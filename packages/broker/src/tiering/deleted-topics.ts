@@ -6,8 +6,8 @@ import { usesRemoteStorage } from '../settings/log-config.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /**
- * Whether remote storage keeps segments of a topic that does not use them any more: it was deleted, or has switched remote storage off.
- * Both this broker's state and ZooKeeper must say so.
+ * Whether remote storage holds segments of a topic that no longer uses them, because it was deleted or has disabled remote storage.
+ * Both this broker's state and ZooKeeper must agree.
  */
 export async function isGivenUp(
   { topic, topicId }: RemoteLog,

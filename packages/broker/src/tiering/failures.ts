@@ -1,6 +1,6 @@
 import type { Clock, Log } from '@vivarium/platform'
 
-/** Number of different errors that are logged for one failure. A service in trouble gives several answers in turn. */
+/** Maximum number of distinct errors logged per outage. A degraded service alternates between several errors. */
 const maxLogged = 10
 
 export interface Failure {
@@ -39,7 +39,7 @@ export class Failures {
   }
 
   recovered(name: string): void {
-    if (this.#failures.delete(name)) this.#log.info(`[${name}] Remote storage works again`)
+    if (this.#failures.delete(name)) this.#log.info(`[${name}] Remote storage has recovered`)
   }
 
   keepOnly(isRelevant: (failure: Failure) => boolean): void {

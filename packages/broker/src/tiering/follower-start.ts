@@ -7,8 +7,8 @@ import type { MetadataTopic } from './metadata-topic.ts'
 const requestVersion = 4
 
 /**
- * Finds what a follower needs to begin with the first records on its leader's disk: where the remote part before them ends, the leader
- * epochs up to there, and the state of producers. Rejects if remote storage does not have that yet.
+ * Finds what a follower needs in order to start at its leader's local log start offset: where the remote part before it ends, the
+ * leader epochs up to there, and the producer state. Rejects if remote storage does not have that yet.
  */
 export async function findRemotePart(
   partition: Partition,
@@ -55,6 +55,6 @@ async function isInLeadersLog(
   )
   const end = response.topics[0]?.partitions[0]
   if (end === undefined || end.errorCode !== errorCode.NONE)
-    throw new Error(`the leader refused OffsetForLeaderEpoch (${errorName(end?.errorCode ?? -1)})`)
+    throw new Error(`the leader rejected OffsetForLeaderEpoch (${errorName(end?.errorCode ?? -1)})`)
   return end.leaderEpoch === leaderEpoch && end.endOffset > endOffset
 }

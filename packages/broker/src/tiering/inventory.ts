@@ -15,7 +15,7 @@ import { readSegments } from './stored-segments.ts'
 
 const storeCheckIntervalMs = 60_000
 const mountHint =
-  'Fix: check that all brokers use the same bucket and prefix, or have mounted the same folder'
+  'Fix: check that all brokers use the same bucket and prefix, or have mounted the same directory'
 
 /**
  * Reconciles three things that can lose data independently: a partition's log, the list in `__remote_log_metadata`, and the store as this
@@ -30,7 +30,7 @@ export class Inventory {
   readonly #checkedMs = new WeakMap<PartitionLog, number>()
   /** The listed segments that this broker has seen in the store. */
   readonly #confirmed = new WeakSet<RemoteSegment>()
-  /** Lists that were compared with the store, or for which that failed. */
+  /** Segment lists that have been compared with the store, or for which that failed. */
   readonly #discoveries = new WeakMap<RemoteLog, 'done' | 'failed'>()
   readonly #running = new WeakMap<RemoteLog, Promise<void>>()
 
@@ -41,7 +41,7 @@ export class Inventory {
     this.#log = log.named('kafka.log.remote.RemoteLogManager')
   }
 
-  /** Notes an upload of an announced segment, which then needs no confirmation. */
+  /** Records the upload of an announced segment, which then needs no confirmation. */
   noteUploaded(uploaded: RemoteSegment): void {
     const listed = this.#topic.logOf(uploaded)?.segment(uploaded.id)
     if (listed !== undefined) this.#confirmed.add(listed)
@@ -53,7 +53,7 @@ export class Inventory {
    */
   async confirm(log: PartitionLog, remote: RemoteLog): Promise<string | null> {
     const absent = new Set<RemoteSegment>()
-    // A replica that is behind cannot know yet whether it will get the same records.
+    // A lagging replica cannot know yet whether it will get the same records.
     const isReached = ({ endOffset }: RemoteSegment) => endOffset < log.logEndOffset
     for (;;) {
       const isConfirmed = (segment: RemoteSegment) => isReached(segment) && this.#confirmed.has(segment)
@@ -95,7 +95,7 @@ export class Inventory {
     return this.#discoveries.get(remote) === 'done'
   }
 
-  /** Runs `discover` until it has succeeded once. Copies need no permission to list, so they go on without it. */
+  /** Runs `discover` until it has succeeded once. Uploads need no list permission, so they continue without it. */
   async tryToDiscover(remote: RemoteLog): Promise<void> {
     if (this.hasListed(remote)) return
     try {
@@ -109,7 +109,7 @@ export class Inventory {
     }
   }
 
-  /** Adds the segments to the list that only the store knows, because `__remote_log_metadata` has lost records. */
+  /** Adds segments that exist only in the store to the list, in case `__remote_log_metadata` has lost records. */
   discover(remote: RemoteLog): Promise<void> {
     const running =
       this.#running.get(remote) ?? this.#discover(remote).finally(() => this.#running.delete(remote))
@@ -135,7 +135,7 @@ export class Inventory {
     this.#discoveries.set(remote, 'done')
   }
 
-  /** Records which segments the leader's log has lost, or got back. `epochs`: as for `orphanChanges`. */
+  /** Records which segments the leader's log has lost or regained. `epochs`: as for `orphanChanges`. */
   async markOrphans(log: PartitionLog, remote: RemoteLog, epochs: LeaderEpochs): Promise<void> {
     const { orphaned, recovered } = orphanChanges(remote, log, epochs)
     await this.#topic.advance(orphaned, 'copied', true)

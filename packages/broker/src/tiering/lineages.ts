@@ -10,13 +10,13 @@ import { lastEpochOf } from './remote-log.ts'
 
 /** One history of a partition in remote storage. There are several after a lost disk or an unclean election. */
 export interface Lineage {
-  /** The epoch of its last record, which tells it from the others. */
+  /** The epoch of its last record, which distinguishes it from the others. */
   readonly leaderEpoch: number
   readonly epochs: readonly EpochStart[]
   readonly startOffset: number
   /** Offset after the last record. */
   readonly endOffset: number
-  /** The stretches without a gap, in order. */
+  /** The contiguous offset ranges, in order. */
   readonly runs: readonly Run[]
 }
 
@@ -29,8 +29,8 @@ export interface Run {
 type ReadIndexes = (segment: RemoteSegment) => Promise<SegmentIndexes>
 
 /**
- * Sorts the segments of a partition into lineages, the newest first. A segment holds all leader epochs of its log, so the last one of a
- * lineage tells which others belong to it. `unreadable` has an error message for each segment with damaged indexes.
+ * Groups the segments of a partition into lineages, the newest first. A segment holds all leader epochs of its log, so the last one
+ * of a lineage tells which others belong to it. `unreadable` has an error message for each segment with corrupt indexes.
  */
 export async function findLineages(
   segments: readonly RemoteSegment[],

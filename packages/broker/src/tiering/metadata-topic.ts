@@ -24,7 +24,7 @@ const listOffsetsVersion = 7
 const produceVersion = 9
 const latestOffset = -1
 const earliestOffset = -2
-/** How long a leader may hold back an answer without records. */
+/** How long a leader may delay an empty Fetch response. */
 const waitMs = 1_000
 const retryBackoffMs = 500
 /** Keeps a batch of changes well below `message.max.bytes`. */
@@ -32,7 +32,7 @@ const maxChangesPerBatch = 500
 const maxBytes = 4 * 1024 * 1024
 const purpose = 'remote log metadata'
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `MetadataTopic` uses. */
 export interface MetadataTopicHost {
   readonly id: number
   readonly channels: BrokerChannels
@@ -47,13 +47,13 @@ interface Reading {
   readonly logs: Map<string, RemoteLog>
   /** Offset of the next record to read; null until it is known where the partition begins. */
   offset: number | null
-  /** Called after each answer. */
+  /** Called after each response. */
   readonly waiting: Set<() => void>
 }
 
 /**
- * The topic that lists the segments in remote storage. A change counts when it has come back from the topic, so all brokers agree on
- * the order of changes. Brokers read the partitions that concern them.
+ * The topic that lists the segments in remote storage. A change takes effect when it is read back from the topic, so all brokers
+ * agree on the order of changes. Each broker reads only the partitions that concern it.
  */
 export class MetadataTopic {
   readonly #host: MetadataTopicHost
@@ -96,7 +96,7 @@ export class MetadataTopic {
     return this.#readings.get(index)?.logs.values() ?? []
   }
 
-  /** The list for a partition as far as it has been read. Empty if there is none yet. */
+  /** The segment list of a partition, as far as it has been read. Empty if there is none yet. */
   logOf(of: RemotePartition): RemoteLog | null {
     const reading = this.#readings.get(this.partitionFor(of.topicId, of.partition))
     return reading === undefined ? null : logIn(reading, of)
@@ -133,7 +133,7 @@ export class MetadataTopic {
     return this.#writeAll(segments, segment => [writeSegment(segment)])
   }
 
-  /** Stores the next state of segments of one partition. Returns false if another leader has moved one of them further. */
+  /** Stores the next state of segments of one partition. Returns false if another leader has already advanced one of them. */
   async advance(
     segments: readonly RemoteSegment[],
     state: SegmentState,
@@ -183,7 +183,7 @@ export class MetadataTopic {
     )
     const result = response.responses[0]?.partitionResponses[0]
     if (result === undefined || result.errorCode !== errorCode.NONE)
-      throw new Error(`${metadataTopic}-${index} refused a change: ${errorName(result?.errorCode ?? -1)}`)
+      throw new Error(`${metadataTopic}-${index} rejected a change: ${errorName(result?.errorCode ?? -1)}`)
     await this.#reached(index, result.baseOffset + values.length)
   }
 
@@ -213,7 +213,7 @@ export class MetadataTopic {
       { timeoutMs: this.#timeoutMs, purpose: `${purpose}, changes` },
     )
     const found = response.topics[0]?.partitions[0]
-    // A new leader answers OFFSET_NOT_AVAILABLE until it knows which records are on all replicas.
+    // A new leader returns OFFSET_NOT_AVAILABLE until it knows its high watermark.
     if (found === undefined || found.errorCode !== errorCode.NONE)
       throw new Error(`${metadataTopic}-${index} refused ListOffsets: ${errorName(found?.errorCode ?? -1)}`)
     return found.offset
@@ -281,12 +281,12 @@ export class MetadataTopic {
       if (reading === undefined) continue
       if (partition.errorCode === errorCode.NONE) this.#take(reading, partition)
       else if (partition.errorCode === errorCode.OFFSET_OUT_OF_RANGE) this.#reset(reading)
-      else problem = `partition ${reading.index} answers ${errorName(partition.errorCode)}`
+      else problem = `partition ${reading.index} returned ${errorName(partition.errorCode)}`
     }
     if (problem !== null) throw new Error(problem)
   }
 
-  /** The topic has lost records, or was created again. Leaders then find their segments in remote storage. */
+  /** The topic has lost records, or was re-created. Leaders then find their segments in remote storage. */
   #reset(reading: Reading): void {
     this.#log.warn(
       `${metadataTopic}-${reading.index} no longer has offset ${reading.offset}; reading it from its start`,

@@ -1,7 +1,7 @@
 import type { LeaderEpochs, RemotePartition, RemoteSegment } from '@vivarium/log-storage'
 
 /**
- * How far a segment is, in Apache's order. It only moves forward, so events may arrive twice:
+ * The states of a segment, in Apache Kafka's order. The state only moves forward, so events may arrive twice:
  *
  *     copying    its objects are being written
  *     copied     readers may use it
@@ -17,7 +17,7 @@ const maxAbandoned = 100
 export interface ListedSegment {
   readonly segment: RemoteSegment
   state: SegmentState
-  /** Whether a leader has noted that its log lost these records, through a lost disk or an unclean election. */
+  /** Whether a leader has recorded that its log lost these records, through a lost disk or an unclean election. */
   isOrphaned: boolean
 }
 
@@ -27,7 +27,10 @@ export class RemoteLog {
   readonly topicId: string
   readonly partition: number
   readonly #segments = new Map<string, ListedSegment>()
-  /** The copied ones, by ascending start offset; null after a change, because a start applies thousands of them. */
+  /**
+   * The copied segments, by ascending start offset. Computed lazily (null after a change), because startup applies thousands of
+   * changes.
+   */
   #copied: readonly RemoteSegment[] | null = []
   #abandoned: readonly RemoteSegment[] = []
 
@@ -86,7 +89,10 @@ export class RemoteLog {
     return this.copied.filter(({ id }) => this.#segments.get(id)!.isOrphaned)
   }
 
-  /** Segments that were given up before their copy was complete. Their writer may not have known, and stored more objects. */
+  /**
+   * Segments that were abandoned before their copy was complete. Their writer may not have noticed, and may have stored more
+   * objects.
+   */
   get abandoned(): readonly RemoteSegment[] {
     return this.#abandoned
   }
@@ -102,7 +108,7 @@ export class RemoteLog {
     accepts: (segment: RemoteSegment) => boolean = () => true,
   ): RemoteSegment | null {
     const { copied } = this
-    // Those of different leaders may overlap.
+    // Segments of different leaders may overlap.
     for (let at = countUpTo(copied, offset) - 1; at >= 0; at--) {
       const segment = copied[at]!
       if (offset <= segment.endOffset && isPartOf(segment, epochs) && accepts(segment)) return segment

@@ -14,12 +14,12 @@ import type { Inventory } from './inventory.ts'
 import { type MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import { isPartOf, type RemoteLog } from './remote-log.ts'
 
-/** A failure that has not recurred in this time has lost its consumer. */
+/** A failure that has not recurred within this time is dropped: its consumer is gone. */
 const forgetFailureMs = 120_000
 
 export interface ReadOptions {
   readonly maxBytes: number
-  /** Whether the consumer reads only committed records. */
+  /** Whether the consumer uses `read_committed`. */
   readonly wantsAborted: boolean
 }
 
@@ -27,7 +27,7 @@ export interface ReadOptions {
 export interface RemoteRecords {
   readonly bytes: Buffer
   readonly endOffset: number
-  /** The aborted transactions among them, for consumers of committed records. */
+  /** The aborted transactions among them, for `read_committed` consumers. */
   readonly aborted: readonly AbortedTransaction[]
 }
 
@@ -85,7 +85,7 @@ export class RemoteReads {
     }
   }
 
-  /** Like `read`, but returns null if remote storage fails. The consumer gets no records then, and asks again. */
+  /** Like `read`, but returns null if remote storage fails. The consumer gets no records then, and retries. */
   async tryToRead(log: PartitionLog, offset: number, options: ReadOptions): Promise<RemoteRecords | null> {
     const records = await this.#attempt(log, `Offset ${offset}`, () => this.read(log, offset, options))
     return records === 'unavailable' ? null : records
@@ -146,7 +146,7 @@ export class RemoteReads {
     }
   }
 
-  /** This broker may have got its role a moment ago, and not have read the whole list yet. */
+  /** This broker may have only just become a replica, and not have read the whole segment list yet. */
   async #knownLog(log: PartitionLog, offset: number): Promise<RemoteLog | null> {
     if (log.topicId === null || this.#topic.partitionCount === 0) return null
     const known = this.#topic.logOf({ topic: log.topic, topicId: log.topicId, partition: log.partition })
@@ -176,8 +176,8 @@ export class RemoteReads {
   }
 
   /**
-   * Returns the first record that is only in remote storage and not older than `time`, or the newest one there. 'unavailable': remote
-   * storage does not answer.
+   * Returns the first record that is only in remote storage and not older than `time`, or the newest one there. 'unavailable':
+   * remote storage is not responding.
    */
   tryToFind(log: PartitionLog, time: number | 'newest'): Promise<TimestampedOffset | null | 'unavailable'> {
     return this.#attempt(log, 'The offset for a timestamp', () => this.#find(log, time))
@@ -203,7 +203,7 @@ export class RemoteReads {
   }
 }
 
-/** Returns null if there is no batch, or if the segment has left the disk meanwhile. */
+/** Returns null if there is no batch, or if the local segment has been deleted in the meantime. */
 async function readLocally(log: PartitionLog, offset: number, maxBytes: number, upTo: number) {
   const [bytes] = await log.read(offset, maxBytes, upTo)
   if (bytes === undefined || offset < log.localLogStartOffset) return null

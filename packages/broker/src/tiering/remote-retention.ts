@@ -1,7 +1,7 @@
 import type { LeaderEpochs, RemoteSegment, SegmentInfo } from '@vivarium/log-storage'
 import { isPartOf, type ListedSegment, type RemoteLog } from './remote-log.ts'
 
-/** The parts of a leader's log that decide about its remote segments. */
+/** The parts of a leader's log that determine what happens to its remote segments. */
 export interface TieredLog {
   readonly logStartOffset: number
   readonly localLogStartOffset: number
@@ -29,9 +29,9 @@ export function segmentsToCopy(
 }
 
 /**
- * Returns the segments whose mark must change: those whose records the leader's log has lost, and those that it has got back. A log
- * forgets the epochs before its start, so without a mark, an orphan there would look like a segment whose records were deleted.
- * `epochs` are those that the log had when its leader was elected.
+ * Returns the segments whose orphan mark must change: those whose records the leader's log has lost, and those that it has
+ * regained. A log forgets the epochs before its start, so without a mark, an orphan there would look like a segment whose records
+ * were deleted. `epochs` are those that the log had when its leader was elected.
  */
 export function orphanChanges(
   remote: RemoteLog,
@@ -127,7 +127,7 @@ export function expiredOrphans(
   })
 }
 
-/** Returns the segments before the start of the log, and unfinished ones. `isOurs`: this broker is copying it. */
+/** Returns the segments before the log start offset, and unfinished ones. `isOurs`: this broker is copying it. */
 export function segmentsToDelete(
   remote: RemoteLog,
   { logStartOffset }: TieredLog,

@@ -28,7 +28,7 @@ export interface RestoreSource {
   readonly endOffset: number
 }
 
-/** A restore that runs, or has ended. */
+/** A running or completed restore. */
 export interface Restore {
   readonly key: string
   copiedBytes: number
@@ -58,8 +58,8 @@ interface Parts {
 }
 
 /**
- * Fills an empty partition with segments from remote storage. The leader adds what is missing to the store, and then begins its log after
- * the last segment, in one step. Followers do the same as any new replica. No existing object is changed.
+ * Fills an empty partition with segments from remote storage. The leader adds what is missing to the store, and then starts its log
+ * after the last segment, in one step. Followers do the same as any new replica. No existing object is changed.
  */
 export class Restorer {
   readonly #host: UpkeepHost
@@ -114,7 +114,7 @@ export class Restorer {
     return restore
   }
 
-  /** Lets the next request start again, after a failure has been reported. */
+  /** Lets the next request start over, after a failure has been reported. */
   forget(partition: Partition, restore: Restore): void {
     if (this.#restores.get(partition) === restore) this.#restores.delete(partition)
   }
@@ -172,7 +172,7 @@ export class Restorer {
           `Another leader of ${log.name} has removed the copies`,
         )
       check()
-      // From this call on, the log refuses appends.
+      // From this call on, the log rejects appends.
       start = log.truncateFullyAndStartAt(endOffset, { startOffset: lineage.startOffset, epochs, producers })
     } catch (error) {
       await this.#rollBack(partition, leaderEpoch, added)

@@ -25,10 +25,10 @@ import {
   startAfterExpiry,
 } from './remote-retention.ts'
 
-/** An earlier leader may store objects for this many intervals after another one has given its copy up. */
+/** An earlier leader may still store objects for this many intervals after another one has abandoned its copy. */
 const lateIntervals = 20
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `SegmentUpkeep` uses. */
 export interface UpkeepHost {
   readonly id: number
   readonly clock: Clock
@@ -38,7 +38,7 @@ export interface UpkeepHost {
   readonly settings: BrokerSettings
 }
 
-/** Numbers for metrics, since the start. */
+/** Counters for metrics, since startup. */
 export interface UpkeepCounts {
   copies: number
   copiedBytes: number
@@ -82,13 +82,13 @@ export class SegmentUpkeep {
     for (const local of this.#copying.values()) local.release()
   }
 
-  /** `remote` and its marks must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
+  /** `remote` and its orphan marks must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
   async tend(
     partition: Partition,
     remote: RemoteLog,
     { isCurrent, onCopied }: { isCurrent: () => boolean; onCopied: () => void },
   ): Promise<void> {
-    // A store that refuses deletions may still take copies.
+    // A store that rejects deletions may still accept uploads.
     const [expiry] = await Promise.allSettled([this.#expire(partition, remote, isCurrent)])
     const onProgress = () => expiry.status === 'fulfilled' && onCopied()
     if (isCurrent()) await this.#copyClosed(partition, remote, { isCurrent, onCopied: onProgress })
@@ -103,12 +103,12 @@ export class SegmentUpkeep {
       if (!this.#inventory.hasListed(remote))
         throw new Error(`no known segment has ${missing}, and ${this.#store.address} cannot be listed`)
       this.#log.warn(
-        `[${log.name}] Giving up ${missing}: they are neither on the disk nor in ${this.#store.address}`,
+        `[${log.name}] Discarding ${missing}: they are neither on the disk nor in ${this.#store.address}`,
       )
     }
     const start = startAfterExpiry(log, remote, log.config, nowMs)
     if (start > available)
-      this.#log.info(`[${log.name}] begins at offset ${start} now; earlier records have expired`)
+      this.#log.info(`[${log.name}] Log start offset is now ${start}; earlier records have expired`)
     if (start > log.logStartOffset) await log.deleteRecordsBefore(start)
     await this.removeLateObjects(remote)
     const isOurs = ({ id }: RemoteSegment) => this.#copying.has(id)
@@ -153,7 +153,7 @@ export class SegmentUpkeep {
     this.#inventory.noteUploaded(segment)
   }
 
-  /** Removes the objects of abandoned copies once more, when nobody can be storing them any more. */
+  /** Removes the objects of abandoned copies a second time, once no writer can still be storing them. */
   async removeLateObjects(remote: RemoteLog): Promise<void> {
     const { clock, settings } = this.#host
     const nowMs = clock.monotonicMs()
@@ -189,14 +189,14 @@ export class SegmentUpkeep {
     }
     const { id } = segment
     this.#copying.set(id, local)
-    // The log may have to be deleted while remote storage does not answer.
+    // The log may have to be deleted while remote storage is not responding.
     const endWatch = partition.onChange(() => isCurrent() || local.release())
     this.counts.copies++
     try {
       await this.#topic.announce([segment])
       await this.upload(segment, local)
       if (!(await this.#topic.advance([segment], 'copied'))) {
-        // Another leader has given the copy up, and may have deleted the objects before this broker stored the last one.
+        // Another leader has abandoned the copy, and may have deleted the objects before this broker stored the last one.
         await removeSegments(this.#store, [segment])
         return false
       }

@@ -12,7 +12,7 @@ const concurrency = 8
 
 export interface StoredSegments {
   readonly segments: readonly RemoteSegment[]
-  /** An error message for each segment whose manifest is damaged. */
+  /** An error message for each segment whose manifest is corrupt. */
   readonly unreadable: readonly string[]
 }
 

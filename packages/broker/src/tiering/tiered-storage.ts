@@ -29,15 +29,15 @@ import { SegmentUpkeep, type UpkeepHost } from './segment-upkeep.ts'
 
 /** Memory for the indexes of remote segments. */
 const indexCacheBytes = 64 * 1024 * 1024
-/** Time after the start of a broker before it copies. It learns its roles first. */
+/** Delay between broker startup and the first copy, so that the broker learns its roles first. */
 const firstTaskMs = 1_000
 /** Name of the task that starts the others. */
 const allPartitions = 'all partitions'
-/** Failures may last for so long before they count as a problem. */
+/** How long failures may last before they are reported as a problem. */
 const toleratedStallMs = 120_000
 const toleratedReadFailureMs = 60_000
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `TieredStorage` uses. */
 export interface TieringHost extends UpkeepHost {
   readonly replicas: ReplicaManager
   readonly metadata: MetadataCache
@@ -63,7 +63,7 @@ export class TieredStorage {
   readonly #topic: MetadataTopic
   readonly #inventory: Inventory
   readonly #copiers: Turns
-  /** The last task of each partition, by name, until it ends. Tasks of one partition never overlap. */
+  /** The latest task of each partition, by name, until it completes. Tasks of one partition never overlap. */
   readonly #tasks = new Map<string, Promise<unknown>>()
   readonly #timers: Timer[] = []
   readonly #failures: Failures
@@ -116,7 +116,7 @@ export class TieredStorage {
       clock.after(firstTaskMs, run),
       clock.every(settings.values['remote.log.manager.task.interval.ms'], run),
     )
-    // Another leader of the list must not make consumers wait.
+    // A leader change in the metadata topic must not make consumers wait.
     metadata.onUpdate(() => this.#followLists())
   }
 
@@ -155,7 +155,7 @@ export class TieredStorage {
       problems.push(
         name.startsWith(metadataTopic)
           ? `Segments of deleted topics have waited ${minutes(forMs)} for remote storage to remove them: ${message}.`
-          : `Segments of ${name} have waited ${minutes(forMs)} for remote storage, and fill the disk: ${message}.`,
+          : `Segments of ${name} have waited ${minutes(forMs)} for remote storage, and are filling the disk: ${message}.`,
       )
     }
     if (failing !== null && failing.lastMs - failing.sinceMs > toleratedReadFailureMs)
@@ -176,7 +176,7 @@ export class TieredStorage {
     const partition = this.#host.replicas.partition(topic, index)
     if (role === 'deleted') this.reads.forget(`${topic}-${index}`)
     else if (role === 'leader' && partition !== null) this.#noteEpochs(partition)
-    // Another role must not make consumers wait.
+    // A role change must not make consumers wait.
     if (partition?.log.config.localRetention != null || topic === metadataTopic) this.#followLists()
   }
 
@@ -196,7 +196,7 @@ export class TieredStorage {
     this.#topic.follow(wanted)
   }
 
-  /** Partitions of the list that this broker leads. It deletes the segments of topics that no longer exist. */
+  /** Partitions of the metadata topic that this broker leads. For these, it deletes the segments of topics that no longer exist. */
   #ledLists(): number[] {
     return [...this.#host.replicas.partitions()]
       .filter(({ topic, isSureLeader }) => topic === metadataTopic && isSureLeader)
@@ -223,7 +223,7 @@ export class TieredStorage {
     for (const [name, task] of this.#tasksDue()) this.#schedule(name, () => this.#copiers.run(task))
   }
 
-  /** Runs the task unless the last one of this name still runs. Failed tasks are retried in the next interval. */
+  /** Runs the task unless the previous one of this name is still running. Failed tasks are retried in the next interval. */
   #schedule(name: string, task: () => Promise<void>): void {
     if (!this.#tasks.has(name)) this.#run(name, task)
   }
@@ -234,8 +234,8 @@ export class TieredStorage {
     background(done, error => {
       if (this.#isStopped) return
       const effect = name.startsWith(metadataTopic)
-        ? 'Segments of deleted topics stay'
-        : 'Segments wait on the disk'
+        ? 'Segments of deleted topics cannot be removed'
+        : 'Segments stay on local disk'
       this.#failures.note(name, `${effect}, because remote storage failed`, error, startMs)
     })
   }
@@ -291,7 +291,7 @@ export class TieredStorage {
       await this.#inventory.tryToDiscover(remote)
     if (!isCurrent()) return
     await this.#inventory.markOrphans(log, remote, this.#electionEpochs.get(partition) ?? log.leaderEpochs)
-    // Copying what has piled up meanwhile may take long.
+    // Copying the backlog may take a long time.
     const onCopied = () => this.#failures.recovered(log.name)
     if (isCurrent()) await this.upkeep.tend(partition, remote, { isCurrent, onCopied })
   }

@@ -13,7 +13,7 @@ import { type Entry, recordOf, TransactionsOfPartition } from './transactions-of
 
 export const transactionTopic = '__transaction_state'
 const retryMs = 100
-/** Time that a request waits for the end of the producer's last transaction, which usually ends sooner. */
+/** How long a request waits for the producer's previous transaction to complete. It usually completes sooner. */
 const maxWaitMs = 50
 
 /** The parts of its broker that the coordinator uses. */
@@ -27,9 +27,9 @@ export interface TransactionHost extends MarkerHost {
 type Place = Coordinated<TransactionsOfPartition>
 
 /**
- * Coordinates the transactions whose ids belong to partitions of `__transaction_state` that this broker leads. transaction.ts
- * decides; this class stores each decision before it takes effect, and has markers written to the partitions of a transaction
- * once its end is stored.
+ * Coordinates the transactional ids that map to the partitions of `__transaction_state` that this broker leads. transaction.ts
+ * decides; this class persists each decision before it takes effect, and sends transaction markers once the commit or abort is
+ * stored.
  */
 export class TransactionCoordinator {
   readonly #broker: TransactionHost
@@ -83,7 +83,7 @@ export class TransactionCoordinator {
     return this.#runtime.partitionFor(transactionalId)
   }
 
-  /** The last coordinator may not have finished these transactions. */
+  /** The previous coordinator may not have finished these transactions. */
   #serve(place: Place): void {
     const { entries } = place.state
     for (const entry of entries.values())
@@ -92,7 +92,7 @@ export class TransactionCoordinator {
       this.#log.info(`Loaded ${entries.size} transactional ids from ${transactionTopic}-${place.index}`)
   }
 
-  // ---- requests of producers ------------------------------------------------------------------------------------------------
+  // ---- producer requests --- ------------------------------------------------------------------------------------------------
 
   async initialize(
     transactionalId: string,
@@ -132,8 +132,8 @@ export class TransactionCoordinator {
   ): Promise<number> {
     const { clock } = this.#broker
     const endMs = clock.monotonicMs() + maxWaitMs
-    // In protocol 2 partition leaders ask, each over one connection for all producers. Waiting for the end of the last transaction
-    // would hold the others up. A change that is being written is soon done.
+    // In transaction protocol 2 this request comes from partition leaders, each on one connection for all producers. Waiting for
+    // the previous transaction to complete would block the others. A pending write completes quickly.
     const isBusy = ({ isChanging, transaction }: Entry) =>
       isChanging || (protocol === 0 && transaction !== null && decide.isEnding(transaction))
     for (;;) {
@@ -148,12 +148,12 @@ export class TransactionCoordinator {
     )
   }
 
-  /** Resolves when the outcome is certain. The partitions of the transaction learn it a moment later. */
+  /** Resolves once the commit or abort is durable. The transaction markers are written afterwards. */
   end(id: string, producer: ProducerIdentity, isCommit: boolean): Promise<number> {
     return this.#changeKnown(id, (current, nowMs) => decide.end(current, producer, isCommit, nowMs))
   }
 
-  /** The same in protocol 2. Also returns the identity with which the producer continues. */
+  /** Like `end`, for transaction protocol 2. Also returns the producer id and epoch to continue with. */
   async endWithNewEpoch(
     id: string,
     producer: ProducerIdentity,
@@ -174,7 +174,7 @@ export class TransactionCoordinator {
     return { errorCode: code, ...(code === errorCode.NONE ? next : decide.nobody) }
   }
 
-  /** Returns −1 if that fails. The client must repeat its request then. */
+  /** Returns −1 on failure, in which case the client must retry. */
   async #reserveProducerId(): Promise<number> {
     try {
       return await this.#broker.producerIds.next()
@@ -208,7 +208,7 @@ export class TransactionCoordinator {
     return this.#change(id, decision)
   }
 
-  /** Decides and stores, without a pause between both. Returns the error code for the client. */
+  /** Decides and appends without yielding in between. Returns the error code for the client. */
   async #change(
     id: string,
     decision: (current: Transaction | null, nowMs: number) => Decision,
@@ -224,7 +224,7 @@ export class TransactionCoordinator {
     return code
   }
 
-  /** Resolves after the next change, at the latest after `timeoutMs`. */
+  /** Resolves after the next change, or after `timeoutMs`. */
   #nextChange({ waiting }: Entry, timeoutMs: number): Promise<void> {
     return new Promise(resolve => {
       const wake = () => {
@@ -259,7 +259,7 @@ export class TransactionCoordinator {
     return coordinatorErrors.get(error) ?? error
   }
 
-  /** Sends the markers of a transaction whose end is stored, then stores that it is complete. */
+  /** Sends the markers of a prepared commit or abort, then stores that the transaction is complete. */
   #finish(place: Place, entry: Entry): void {
     const ended = entry.transaction!
     const isWanted = () =>
@@ -278,7 +278,7 @@ export class TransactionCoordinator {
     background(complete(), error => this.#log.error(`Could not end the transaction of ${entry.id}`, error))
   }
 
-  // ---- regular work ----------------------------------------------------------------------------------------------------------
+  // ---- periodic tasks ----------------------------------------------------------------------------------------------------------
 
   *#idle(): Generator<{ place: Place; entry: Entry; transaction: Transaction }> {
     for (const place of this.#runtime.loaded()) {
@@ -302,14 +302,14 @@ export class TransactionCoordinator {
     }
   }
 
-  /** Forgets transactional ids that nobody has used for `transactional.id.expiration.ms`. */
+  /** Expires transactional ids that have been unused for `transactional.id.expiration.ms`. */
   #forgetUnused(): void {
     const nowMs = this.#broker.clock.wallMs()
     const expirationMs = this.#broker.settings.values['transactional.id.expiration.ms']
     for (const { place, entry, transaction } of this.#idle()) {
       if (!decide.hasExpired(transaction, nowMs, expirationMs)) continue
       background(this.#store(place, entry, null), error =>
-        this.#log.error(`Could not forget the transactional id ${entry.id}`, error),
+        this.#log.error(`Could not expire the transactional id ${entry.id}`, error),
       )
     }
   }
@@ -327,7 +327,7 @@ export class TransactionCoordinator {
     return typeof place === 'number' ? place : (place.state.entries.get(id)?.transaction ?? null)
   }
 
-  /** The partitions of a transaction, as `topic partition`, without those that already have the marker of its end. */
+  /** The partitions of a transaction, as `topic partition`, without those that already have its marker. */
   partitionsOf(transaction: Transaction): ReadonlySet<string> {
     return this.#markers.unfinished(transaction)
   }

@@ -9,7 +9,7 @@ import type { Transaction } from './transaction.ts'
 /** The parts of its broker that the coordinator needs to reach partition leaders. */
 export interface MarkerHost {
   readonly metadata: MetadataCache
-  /** Tells whether the metadata names all topics. */
+  /** Tells whether the topic metadata is complete. */
   readonly earlyRequests: { readonly isClusterKnown: boolean }
   readonly channels: BrokerChannels
   readonly clock: Clock
@@ -17,7 +17,7 @@ export interface MarkerHost {
   readonly settings: BrokerSettings
 }
 
-/** The end of one transaction, on its way to the partitions. */
+/** The markers of one transaction, on their way to its partitions. */
 interface Delivery {
   readonly transaction: Transaction
   /** Partitions without the marker, as `topic partition`. */
@@ -36,13 +36,13 @@ const fenced: ReadonlySet<number> = new Set([
 ])
 
 /**
- * Tells the leaders of partitions how transactions have ended. Each broker gets one request at a time, with the markers of all
- * transactions that ended meanwhile. Repeats what fails for as long as this broker coordinates the transaction.
+ * Sends transaction markers to partition leaders. Each broker has one request in flight at a time, which batches all markers queued
+ * since the last. Retries failures for as long as this broker coordinates the transaction.
  */
 export class TransactionMarkers {
   readonly #host: MarkerHost
   readonly #log: Log
-  /** By broker: partitions of deliveries that wait for its next request. */
+  /** By broker: the markers queued for its next request. */
   readonly #queues = new Map<number, Map<Delivery, string[]>>()
   readonly #busy = new Set<number>()
   /** Partitions without the marker, of transactions that are ending. */
@@ -107,7 +107,7 @@ export class TransactionMarkers {
     else keys.push(key)
     if (this.#busy.has(broker)) return
     this.#busy.add(broker)
-    // Send all markers of this turn of the event loop together.
+    // Batch all markers queued in this tick of the event loop.
     queueMicrotask(() =>
       background(this.#drain(broker), error => {
         this.#busy.delete(broker)
@@ -164,7 +164,7 @@ export class TransactionMarkers {
       for (const [delivery, keys] of sent)
         this.#settle(delivery, keys, key => codes.get(`${delivery.transaction.producerId} ${key}`))
     } catch (error) {
-      this.#log.info(`Markers for broker ${broker} must be repeated: ${(error as Error).message}`)
+      this.#log.info(`Will retry the transaction markers for broker ${broker}: ${(error as Error).message}`)
       for (const [delivery, keys] of sent) this.#dispatchLater(delivery, keys)
     }
   }

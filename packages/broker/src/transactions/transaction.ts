@@ -1,6 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 
-/** In the order of their numbers in `__transaction_state`. */
+/** Indexed by their numeric code in `__transaction_state`. */
 export const transactionStatuses = [
   'Empty',
   'Ongoing',
@@ -12,8 +12,8 @@ export const transactionStatuses = [
 export type TransactionStatus = (typeof transactionStatuses)[number]
 
 /**
- * The protocol that a producer used last. In protocol 2 it gets a new epoch with the end of each transaction, and partitions join
- * a transaction with their first batch (KIP-890). The numbers are stored.
+ * The transaction protocol that a producer used last. In protocol 2 its epoch is bumped at the end of each transaction, and
+ * partitions are added implicitly with their first batch (KIP-890). These numbers are persisted.
  */
 export type TransactionProtocol = 0 | 2
 
@@ -22,11 +22,11 @@ export interface ProducerIdentity {
   readonly producerEpoch: number
 }
 
-/** The state of a transactional id, as its coordinator stores it. Each change makes a new one. */
+/** The state of a transactional id, as its coordinator stores it. Immutable. */
 export interface Transaction extends ProducerIdentity {
-  /** Identity that the same producer had before it asked for a new epoch. It may repeat that request (KIP-360). Not stored. */
+  /** The producer id and epoch before the last epoch bump, so that the producer can retry that request (KIP-360). Not stored. */
   readonly previous: ProducerIdentity
-  /** Id with which the producer continues after this transaction, because its epochs are used up; −1 if it keeps its id. */
+  /** The producer id to use after this transaction, because the epochs are exhausted; −1 if the id is unchanged. */
   readonly nextProducerId: number
   readonly protocol: TransactionProtocol
   readonly timeoutMs: number
@@ -54,7 +54,7 @@ export const nobody: ProducerIdentity = { producerId: -1, producerEpoch: -1 }
 
 export interface InitRequest {
   timeoutMs: number
-  /** The producer's identity so far, if it continues after an error (KIP-360). */
+  /** The producer's current id and epoch, if it is recovering from an error (KIP-360). */
   expected: ProducerIdentity | null
   /** An unused producer id, if `needsProducerId` asked for one. */
   newProducerId: number
@@ -67,8 +67,8 @@ export function needsProducerId(current: Transaction | null, expected: ProducerI
 }
 
 /**
- * A producer starts, or continues after an error. It gets a new epoch, so that nothing of an earlier producer with the same
- * transactional id can take effect any more. A transaction that is still open is aborted first, and the producer must ask again.
+ * InitProducerId: a producer starts, or recovers from an error. The epoch bump fences earlier producers with the same transactional
+ * id. An open transaction is aborted first, and the producer must retry.
  */
 export function initialize(current: Transaction | null, request: InitRequest, nowMs: number): Decision {
   const { timeoutMs, expected, newProducerId } = request
@@ -92,7 +92,7 @@ export function initialize(current: Transaction | null, request: InitRequest, no
       ? { ...fresh, producerId: newProducerId, producerEpoch: 0, previous }
       : { ...fresh, producerId, producerEpoch: producerEpoch + 1, previous }
   }
-  // The producer repeats this request, because it did not get the response.
+  // The producer is retrying, because it did not get the response.
   if (expected?.producerEpoch === current.previous.producerEpoch)
     return { ...current, ...fresh, producerId, producerEpoch }
   return errorCode.PRODUCER_FENCED
@@ -111,13 +111,16 @@ export function isEnding({ status }: Transaction): boolean {
   return status === 'PrepareCommit' || status === 'PrepareAbort'
 }
 
-/** Aborts an open transaction with a new epoch, which no producer gets: late requests of the old one are refused everywhere. */
+/**
+ * Aborts an open transaction with a bumped epoch that no producer gets, so that late requests of the old producer are fenced
+ * everywhere.
+ */
 export function fence(current: Transaction, nowMs: number): Transaction {
   const producerEpoch = current.producerEpoch + 1
   return { ...current, producerEpoch, previous: nobody, status: 'PrepareAbort', updatedMs: nowMs }
 }
 
-/** The identity with which the producer begins its next transaction. */
+/** The producer id and epoch for the producer's next transaction. */
 export function successor({ producerId, producerEpoch, nextProducerId }: Transaction): ProducerIdentity {
   return nextProducerId < 0 ? { producerId, producerEpoch } : { producerId: nextProducerId, producerEpoch: 0 }
 }
@@ -157,7 +160,7 @@ export function addPartitions(
   }
 }
 
-/** The producer commits or aborts. It may repeat the request if it got no answer. */
+/** The producer commits or aborts. It may retry if it got no response. */
 export function end(
   current: Transaction | null,
   producer: ProducerIdentity,
@@ -188,9 +191,9 @@ export function end(
 }
 
 /**
- * The same in protocol 2: the producer continues with the next epoch, so that a late batch of this transaction cannot become part of
- * the next one (KIP-890). It may abort without knowing whether the transaction has begun. `newProducerId` is an unused one if
- * `needsSuccessor` asked for it.
+ * Like `end`, for transaction protocol 2: the producer continues with the next epoch, so that a late batch of this transaction
+ * cannot become part of the next one (KIP-890). It may abort without knowing whether the transaction has begun. `newProducerId` is
+ * an unused one if `needsSuccessor` asked for it.
  */
 export function endWithNewEpoch(
   current: Transaction | null,
@@ -227,7 +230,7 @@ export function needsSuccessor(current: Transaction): boolean {
   return !isEnding(current) && current.producerEpoch >= lastEpoch
 }
 
-/** Whether the last transaction of this producer was ended already: it has not got the answer, or the coordinator aborted it. */
+/** Whether this producer's last transaction has already ended: it missed the response, or the coordinator aborted it. */
 function hasEnded(current: Transaction, { producerId, producerEpoch }: ProducerIdentity): boolean {
   if (current.status === 'Empty' || current.status === 'Ongoing') return false
   if (current.producerId !== producerId)

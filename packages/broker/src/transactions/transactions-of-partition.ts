@@ -14,7 +14,7 @@ export interface Entry {
   readonly id: string
   /** Null until the first producer of this id is stored. */
   transaction: Transaction | null
-  /** Whether a change is being written. Requests that arrive meanwhile must be repeated. */
+  /** Whether a state transition is pending. Requests that arrive in the meantime must be retried. */
   isChanging: boolean
   /** Called after the next change, or when another broker takes over. */
   readonly waiting: Set<() => void>
@@ -43,7 +43,7 @@ export class TransactionsOfPartition implements CoordinatorState {
   /** This topic has no transactions of its own. */
   endTransaction(): void {}
 
-  /** Clients whose change is being written get their answer from that append. */
+  /** Requests whose change is being written complete with that append. */
   resign(): void {
     for (const { waiting } of this.entries.values()) for (const wake of waiting) wake()
   }

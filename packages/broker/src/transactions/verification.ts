@@ -18,10 +18,10 @@ export interface VerificationHost {
   readonly settings: BrokerSettings
 }
 
-/** A transactional producer as it names itself in a request. */
+/** A transactional producer, as identified in a request. */
 export interface TransactionalProducer extends ProducerIdentity {
   readonly transactionalId: string
-  /** In protocol 2 the producer leaves it to the partition to join the transaction. */
+  /** In protocol 2 the partition leader adds the partition to the transaction on the producer's behalf. */
   readonly protocol: TransactionProtocol
 }
 
@@ -34,15 +34,15 @@ interface Question {
 /** Versions 4 and later are for brokers. */
 const version = 4
 
-/** Pauses between questions about a producer whose last transaction is still being ended, and their time limit. */
+/** Backoff and timeout for retries while a producer's previous transaction is still completing. */
 const minBackoffMs = 1
 const maxBackoffMs = 50
 const retryTimeoutMs = 1_000
 
 /**
- * Asks coordinators whether a partition belongs to a producer's open transaction before the partition takes the transaction's first
- * batch, or has them add it. Otherwise a batch that arrives after the end of its transaction would open another one that nobody ends
- * (KIP-890).
+ * Verifies with the coordinator that a partition is part of a producer's open transaction, or has it added, before the partition
+ * accepts the transaction's first batch. Otherwise a batch that arrives after its transaction has ended would cause a hanging
+ * transaction (KIP-890).
  */
 export class TransactionVerification {
   readonly #host: VerificationHost
@@ -50,7 +50,7 @@ export class TransactionVerification {
   /** Finds the partition of `__transaction_state` for a transactional id. */
   readonly #partitionFor: (transactionalId: string) => number
   readonly #underway = new Map<string, Promise<number>>()
-  /** Questions for the next request to each coordinator. */
+  /** Verifications queued for the next request to each coordinator. */
   readonly #questions = new Map<number, Question[]>()
   /** A late marker would end the next transaction of its producer. */
   readonly lateMarkers = new LateRequests()
@@ -62,8 +62,8 @@ export class TransactionVerification {
   }
 
   /**
-   * Returns null if the partition takes the producer's transactional batches. Otherwise asks the coordinator; the promise resolves
-   * to the error code. Callers that arrive meanwhile get their results in order.
+   * Returns null if the partition already accepts the producer's transactional batches. Otherwise asks the coordinator; the promise
+   * resolves to the error code. Concurrent callers get their results in order.
    */
   verify(
     partition: Partition,
@@ -92,8 +92,8 @@ export class TransactionVerification {
   }
 
   /**
-   * In protocol 2 a producer begins its next transaction while the coordinator still has the markers of the last one written. Asking
-   * again is quicker than leaving that to the producer.
+   * In protocol 2 a producer starts its next transaction while the markers of the previous one are still being written. Retrying
+   * here is faster than leaving it to the producer.
    */
   async #askUntilEnded(producer: TransactionalProducer, key: string): Promise<number> {
     const { clock, metrics } = this.#host
@@ -106,7 +106,8 @@ export class TransactionVerification {
         metrics.transactionVerifications.record(nowMs - startMs, nowMs)
         return code
       }
-      // Transactions usually end within milliseconds. The pauses grow with the time waited, so that little of it is lost at the end.
+      // Transactions usually complete within milliseconds. The backoff grows with the time already waited, which keeps the
+      // overshoot small.
       const backoffMs = Math.min(Math.max((nowMs - startMs) / 4, minBackoffMs), maxBackoffMs)
       await sleep(clock, backoffMs)
     }
@@ -125,7 +126,7 @@ export class TransactionVerification {
       const question = { producer, key, answer }
       if (waiting !== undefined) return waiting.push(question)
       this.#questions.set(leader, [question])
-      // One request for everything that is asked in this turn.
+      // Batch everything that is queued in this tick into one request.
       queueMicrotask(() => {
         const questions = this.#questions.get(leader)!
         this.#questions.delete(leader)
@@ -164,7 +165,7 @@ export class TransactionVerification {
         },
         error => {
           this.#log.info(
-            `Could not ask broker ${coordinator} about transactions: ${(error as Error).message}`,
+            `Could not verify transactions with broker ${coordinator}: ${(error as Error).message}`,
           )
           for (const { answer } of questions) answer(errorCode.NETWORK_EXCEPTION)
         },
@@ -172,7 +173,7 @@ export class TransactionVerification {
   }
 }
 
-/** Responses name only the transactional id, so producers that share one, because the newer fences the older, are asked for apart. */
+/** Responses carry only the transactional id, so producers that share one (the newer fences the older) go in separate requests. */
 function oneProducerPerId(all: readonly Question[]): { questions: Question[]; others: Question[] } {
   const first = new Map<string, TransactionalProducer>()
   for (const { producer } of all)
@@ -184,7 +185,7 @@ function oneProducerPerId(all: readonly Question[]): { questions: Question[]; ot
   return { questions: all.filter(isFirst), others: all.filter(question => !isFirst(question)) }
 }
 
-/** Failures that pass: the producer should repeat its batch. */
+/** Retriable errors: the producer should retry its batch. */
 const passing: ReadonlySet<number> = new Set([
   errorCode.CONCURRENT_TRANSACTIONS,
   errorCode.NETWORK_EXCEPTION,
@@ -195,7 +196,7 @@ const passing: ReadonlySet<number> = new Set([
   errorCode.OPERATION_NOT_ATTEMPTED,
 ])
 
-/** Translates the outcome for a Produce request. Clients since Kafka 3.8 know that they may abort and continue. */
+/** Maps the result to a Produce error. Clients since Kafka 3.8 understand abortable errors. */
 export function produceError(code: number, knowsAbortable: boolean): number {
   if (passing.has(code)) return errorCode.NOT_ENOUGH_REPLICAS
   return verificationError(code, knowsAbortable)

@@ -40,7 +40,7 @@ test('followers keep their segments while the leader writes to a store that they
   await write(30)
   await world.pass(10_000)
   assert.equal(local.objects.size, 0)
-  assert.match(stray.log, /lacks the segments before offset \d+\. Fix: .* mounted the same folder/)
+  assert.match(stray.log, /lacks the segments before offset \d+\. Fix: .* mounted the same directory/)
 
   // A stale copy of the store passes for the real one.
   for (const [name, object] of store.objects) local.objects.set(name, object)

@@ -139,7 +139,10 @@ test('while remote storage is away, segments stay on the disk, and the broker re
   await world.pass(150_000)
   const { broker } = cluster.brokers[leaderIn(cluster)!.id - 1]!
   assert.ok(log().localLogStartOffset <= copied)
-  assert.match(broker!.problems().join(), /t-0 have waited \d minutes for remote storage, and fill the disk/)
+  assert.match(
+    broker!.problems().join(),
+    /t-0 have waited \d minutes for remote storage, and are filling the disk/,
+  )
   store.heal()
   await world.until('copies go on', 60_000, () => log().localLogStartOffset > copied)
   await world.pass(5_000)

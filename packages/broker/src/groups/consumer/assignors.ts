@@ -4,11 +4,11 @@ export type Partitions = ReadonlySet<string>
 /** A member as an assignor sees it. */
 export interface Subscriber {
   readonly id: string
-  /** Static members keep their place in the order when they restart (KIP-345). */
+  /** Static members keep their position in the sort order across restarts (KIP-345). */
   readonly instanceId: string | null
-  /** Ids of the topics that it reads. */
+  /** Ids of its subscribed topics. */
   readonly topicIds: ReadonlySet<string>
-  /** Its partitions in the previous target. */
+  /** Its partitions in the previous target assignment. */
   readonly target: Partitions
 }
 
@@ -20,7 +20,7 @@ export type Assignor = (
 
 export const assignors: Readonly<Record<string, Assignor>> = { uniform, range }
 
-/** Settings may name the class in which Apache's brokers have an assignor. */
+/** Settings may name an assignor by its Java class in Apache Kafka. */
 export function assignorName(setting: string): string {
   return setting.endsWith('RangeAssignor')
     ? 'range'
@@ -30,8 +30,8 @@ export function assignorName(setting: string): string {
 }
 
 /**
- * Gives members that read the same topics equally many partitions, and moves as few as possible: only from members that have at least
- * two more than another one that reads the topic.
+ * Balances partitions evenly among members with the same subscription, and is sticky: a partition moves only from a member that has
+ * at least two more than another subscriber of the topic.
  */
 function uniform(
   members: readonly Subscriber[],
@@ -72,7 +72,7 @@ function uniform(
   return owned
 }
 
-/** The same for members that read the same topics, in a time that grows only with the number of partitions. */
+/** Uniform assignment for homogeneous subscriptions, in time linear in the number of partitions. */
 function equalShares(
   members: readonly Subscriber[],
   topicIds: ReadonlySet<string>,
@@ -97,10 +97,7 @@ function equalShares(
   return new Map(members.map(({ id }, at) => [id, new Set(owned[at])]))
 }
 
-/**
- * Divides each topic into ranges, in the order of the members. Members that read several topics with equally many partitions get the same numbers of
- * each, which joins need.
- */
+/** Divides each topic into ranges, in member order. Topics with equal partition counts are co-partitioned, as joins require. */
 function range(
   members: readonly Subscriber[],
   partitionCounts: ReadonlyMap<string, number>,
@@ -119,7 +116,7 @@ function range(
   return owned
 }
 
-/** Ids of the members that read each topic. */
+/** Ids of the members that subscribe to each topic. */
 function readersOf(members: readonly Subscriber[]): Map<string, string[]> {
   const readers = new Map<string, string[]>()
   for (const { id, topicIds } of members)

@@ -18,18 +18,18 @@ import { awaitsOthers } from './reconciliation.ts'
 import { byTopic } from './stored-group.ts'
 import { partitionsNamed, type TopicCatalogue } from './targets.ts'
 
-/** The parts of its coordinator that this uses. */
+/** The parts of the coordinator that `ClassicMembers` uses. */
 export interface ClassicHost {
   readonly options: GroupOptions
   newMemberId(prefix: string): string
   findTopic: TopicCatalogue['find']
-  /** Called if an answer is missing because of a bug. */
+  /** Called if a bug leaves a request without a response. */
   onError(error: Error): void
 }
 
 /**
- * Lets clients of the classic protocol take part in a group with the consumer protocol, so that they can be updated one by one. A member's epoch is
- * its generation. It is asked to join again when the coordinator has other partitions for it, and never assigns any itself.
+ * Lets classic-protocol clients take part in a group that uses the consumer protocol, which allows a rolling upgrade. A member's
+ * epoch is its generation. It is asked to rejoin when its assignment changes, and never computes assignments itself.
  */
 export class ClassicMembers {
   readonly #group: LiveGroup
@@ -69,7 +69,7 @@ export class ClassicMembers {
         owned: partitionsNamed(subscription.ownedPartitions, this.#host.findTopic),
         classic: { sessionTimeoutMs: request.sessionTimeoutMs, protocols },
       },
-      // Only heartbeats of members with regular expressions look up topics for these.
+      // Regex subscriptions are resolved only in the heartbeats of members that have one.
       { find: this.#host.findTopic, matching: () => [] },
       nowMs,
     )
@@ -82,7 +82,7 @@ export class ClassicMembers {
     }
   }
 
-  /** Whether all classic members know one of the protocols. They may have to assign partitions again. */
+  /** Whether all classic members support one of the protocols. After a downgrade they assign partitions themselves again. */
   #supportsOneOf(protocols: readonly MemberProtocol[]): boolean {
     const others = [...this.#group.current.members.values()].flatMap(({ classic }) => classic ?? [])
     return protocols.some(({ name }) =>
@@ -131,7 +131,7 @@ export class ClassicMembers {
   }
 }
 
-/** The partitions as a classic client expects them from the leader of its group. */
+/** The assignment, encoded as a classic client expects it from its group leader. */
 export function assignmentOf({ topics }: ConsumerGroup, partitions: Partitions): Buffer {
   const names = new Map(Array.from(topics, ([name, { id }]) => [id, name]))
   return encodeStored(consumerProtocolAssignment, 0, {

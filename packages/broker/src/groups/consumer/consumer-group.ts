@@ -21,10 +21,10 @@ export interface Heartbeat {
   readonly clientHost: string
   readonly rebalanceTimeoutMs: number | null
   readonly topicNames: readonly string[] | null
-  /** Empty: the member no longer has one. */
+  /** An empty string clears the regex subscription. */
   readonly topicRegex: string | null
   readonly assignor: string | null
-  /** The partitions that the member has now. */
+  /** The partitions that the member currently owns. */
   readonly owned: Partitions | null
   readonly classic: ClassicClient | null
 }
@@ -40,7 +40,7 @@ export type Decision = { readonly group: ConsumerGroup; readonly member: Consume
 
 const none: Partitions = new Set()
 
-/** A member joins, stays or changes its subscription. Leaving is `without` and `pause`. */
+/** Handles a member that joins, stays or changes its subscription. For leaving, see `without` and `pause`. */
 export function heartbeat(
   group: ConsumerGroup,
   request: Heartbeat,
@@ -52,7 +52,7 @@ export function heartbeat(
   const found = findMember(group, request)
   if (typeof found === 'number') return found
   const member = updated(found, request)
-  // A static member that returns takes over the target of its former self, so the others need no new ones.
+  // A rejoining static member inherits its previous target assignment, so the other targets stay valid.
   const isNew = !group.members.has(found.id) && !isReturning(group, found)
   if (isNew && group.members.size >= rules.maxSize) return errorCode.GROUP_MAX_SIZE_REACHED
   let next = taking(group, member)
@@ -66,7 +66,7 @@ export function heartbeat(
   return { group: withMember(next, reconciled), member: reconciled }
 }
 
-/** Whether a static member with a new id takes the place of its former self. */
+/** Whether a static member is rejoining under a new member id. */
 function isReturning({ members }: ConsumerGroup, { instanceId }: ConsumerMember): boolean {
   return instanceId !== null && members.values().some(member => member.instanceId === instanceId)
 }
@@ -79,7 +79,7 @@ function hasNewSubscription(before: ConsumerMember, after: ConsumerMember): bool
   )
 }
 
-/** Removes a member that has left, or whose session or time to revoke partitions has ended. */
+/** Removes a member that has left, or whose session timeout or rebalance timeout has expired. */
 export function without(group: ConsumerGroup, memberId: string): ConsumerGroup {
   if (!group.members.has(memberId)) return group
   const members = new Map(group.members)
@@ -93,9 +93,7 @@ export function pause(group: ConsumerGroup, member: ConsumerMember): ConsumerGro
   return withMember(group, { ...member, epoch: pausing })
 }
 
-/**
- * Checks that a member of this epoch may use the group's offsets. Consumers that are no members may do so if the group is empty.
- */
+/** Checks that a member of this epoch may use the group's offsets. Non-members may do so if the group is empty. */
 export function checkOffsetsAccess(group: ConsumerGroup, memberId: string, memberEpoch: number): number {
   if (memberEpoch < 0 && group.members.size === 0) return errorCode.NONE
   const member = group.members.get(memberId)
@@ -114,7 +112,7 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
     instanceId === null ? undefined : [...group.members.values()].find(one => one.instanceId === instanceId)
   if (former !== undefined && former !== known) {
     if (!isJoining) return errorCode.FENCED_INSTANCE_ID
-    // The new process takes the place of the old one, with its partitions. Classic members do not tell when they pause.
+    // The new process replaces the old one and inherits its partitions. Classic members do not announce a temporary leave.
     const isReleased = former.epoch === pausing || former.classic !== null || request.classic !== null
     return isReleased ? { ...former, id: memberId } : errorCode.UNRELEASED_INSTANCE_ID
   }
@@ -122,7 +120,7 @@ function findMember(group: ConsumerGroup, request: Heartbeat): ConsumerMember | 
   return isJoining ? known : checkEpoch(known, request)
 }
 
-/** A member that did not get the last response repeats its heartbeat with the previous epoch. */
+/** A member that missed the last response retries its heartbeat with the previous epoch. */
 function checkEpoch(member: ConsumerMember, { memberEpoch, owned }: Heartbeat): ConsumerMember | number {
   if (memberEpoch === member.epoch) return member
   const isRepeated =
@@ -149,7 +147,7 @@ function withMember(group: ConsumerGroup, member: ConsumerMember): ConsumerGroup
   return { ...group, members: new Map(group.members).set(member.id, member) }
 }
 
-/** Adds or changes a member. A static one that was away takes the place of its former self. */
+/** Adds or updates a member. A static member that left temporarily replaces its previous entry. */
 function taking(group: ConsumerGroup, member: ConsumerMember): ConsumerGroup {
   const members = new Map(group.members)
   const targets = new Map(group.targets)

@@ -3,7 +3,7 @@ import type { Partitions } from './assignors.ts'
 
 /** Epoch in the first heartbeat of a member. */
 export const joining = 0
-/** Epoch of a static member that is away for a while. Nobody else gets its partitions until its session expires. */
+/** Epoch of a static member that has left temporarily. It keeps its partitions until its session expires. */
 export const pausing = -2
 
 export interface ConsumerMember {
@@ -14,11 +14,11 @@ export interface ConsumerMember {
   readonly clientHost: string
   readonly rebalanceTimeoutMs: number
   readonly topicNames: readonly string[]
-  /** It also reads the topics whose names match this (RE2 syntax). */
+  /** Also subscribes to the topics that match this regex (RE2 syntax). */
   readonly topicRegex: string | null
   /** The assignor that it prefers; null: no preference. */
   readonly assignor: string | null
-  /** Epoch of the assignment that it has; −2 while a static member is away. */
+  /** Epoch of its current assignment; −2 while a static member has left temporarily. */
   readonly epoch: number
   readonly previousEpoch: number
   /**
@@ -26,7 +26,7 @@ export interface ConsumerMember {
    */
   readonly state: 'stable' | 'unrevoked' | 'unreleased'
   readonly assigned: Partitions
-  /** Partitions that it must give up before it gets others. */
+  /** Partitions that it must revoke before it gets new ones. */
   readonly revoking: Partitions
   /** Set for members that still use the classic protocol. */
   readonly classic: ClassicClient | null
@@ -34,22 +34,22 @@ export interface ConsumerMember {
 
 export interface ClassicClient {
   readonly sessionTimeoutMs: number
-  /** The ways of assigning partitions that it knows, each with its subscription. The coordinator assigns in its place. */
+  /** Its supported assignors, each with its subscription. The coordinator computes the assignment on its behalf. */
   readonly protocols: readonly MemberProtocol[]
 }
 
-/** A consumer group in the protocol of KIP-848, in which the coordinator assigns the partitions. Each change makes a new object. */
+/** A group that uses the consumer protocol (KIP-848), in which the coordinator assigns the partitions. Immutable. */
 export interface ConsumerGroup {
-  /** Rises whenever the partitions must be assigned again. */
+  /** The group epoch. Bumped whenever a new assignment is needed. */
   readonly epoch: number
-  /** The epoch for which the targets were computed. */
+  /** The group epoch for which the target assignment was computed. */
   readonly targetEpoch: number
   readonly members: ReadonlyMap<string, ConsumerMember>
-  /** The partitions that each member should have. */
+  /** The target assignment: the partitions that each member should own. */
   readonly targets: ReadonlyMap<string, Partitions>
-  /** The topics that members read, by name, as they were when the targets were computed. */
+  /** Metadata of the subscribed topics, by name, as of the last target assignment. */
   readonly topics: ReadonlyMap<string, Topic>
-  /** The names of topics that match each regular expression of a member. */
+  /** The topic names that match each regex subscription. */
   readonly regexes: ReadonlyMap<string, readonly string[]>
 }
 

@@ -16,11 +16,11 @@ import { type TopicCatalogue, topicNamesOf } from './targets.ts'
 export interface GroupHost {
   readonly rules: GroupRules
   sessionTimeoutMs(groupId: string): number
-  /** Rises whenever a topic or partition is created or deleted. */
+  /** Incremented whenever a topic or partition is created or deleted. */
   topicsVersion(): number
   /**
-   * Appends records to the group's partition of `__consumer_offsets`, at once. `settled` resolves to the error for the member when all
-   * in-sync replicas have them.
+   * Appends records synchronously to the group's partition of `__consumer_offsets`. `settled` resolves to the member's error code
+   * once all in-sync replicas have them.
    */
   append(groupId: string, changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
   /** Called when a rebalance begins. */
@@ -30,13 +30,13 @@ export interface GroupHost {
 
 interface Session {
   endsAtMs: number
-  /** A member for which others wait is removed if it has not given up its partitions by then. */
+  /** Rebalance deadline: a member that blocks others is removed if it has not revoked its partitions by then. */
   patienceEndsAtMs: number
 }
 
 /**
- * Serves a group with the consumer protocol (KIP-848). `consumer-group.ts` decides; this class stores each decision before a member
- * learns of it, and handles timeouts.
+ * Serves a group that uses the consumer protocol (KIP-848). `consumer-group.ts` decides; this class persists each decision before a
+ * member sees it, and handles timeouts.
  */
 export class LiveGroup {
   readonly type = 'consumer'
@@ -77,7 +77,7 @@ export class LiveGroup {
 
   // ---- members ----------------------------------------------------------------------------------------------------------------
 
-  /** Returns the member after its heartbeat, and whether its partitions have changed; or the error code for it. */
+  /** Returns the member after its heartbeat and whether its assignment has changed, or an error code. */
   async beat(
     request: Heartbeat,
     topics: Omit<TopicCatalogue, 'hasChanged'>,
@@ -85,7 +85,7 @@ export class LiveGroup {
   ): Promise<{ member: ConsumerMember; hasNewPartitions: boolean } | number> {
     const before = this.#group.members.get(request.memberId)
     const version = this.#host.topicsVersion()
-    // Only new members know which topics match regular expressions.
+    // Only consumer-protocol members can resolve regex subscriptions.
     const hasChanged = request.classic === null && version !== this.#topicsVersion
     const catalogue = { ...topics, hasChanged }
     const decision = heartbeat(this.#group, request, catalogue, this.#host.rules)
@@ -98,7 +98,7 @@ export class LiveGroup {
     return (await code) || { member, hasNewPartitions }
   }
 
-  /** A static member that will be back keeps its partitions until its session ends. */
+  /** A static member that leaves temporarily keeps its partitions until its session expires. */
   async leave(memberId: string, instanceId: string | null, willReturn: boolean): Promise<number> {
     const member = this.find(memberId, instanceId)
     if (typeof member === 'number') return member
@@ -117,7 +117,7 @@ export class LiveGroup {
 
   #remove(memberId: string, reason: string): Promise<number> {
     const code = this.#put(without(this.#group, memberId))
-    // If nothing could be written, the member is still there, and `elapse` tries again.
+    // If the write failed, the member is still there, and `elapse` retries.
     if (this.#group.members.has(memberId)) return code
     this.#sessions.delete(memberId)
     this.#host.log(`Member ${memberId} of group ${this.id} ${reason}`)
@@ -126,7 +126,7 @@ export class LiveGroup {
 
   // ---- time -------------------------------------------------------------------------------------------------------------------
 
-  /** Restarts the member's session. It has a limited time to give up partitions, or to join again if it `mustRejoin`. */
+  /** Restarts the member's session timer. The rebalance timeout applies while it must revoke partitions, or if it `mustRejoin`. */
   heard(member: ConsumerMember, nowMs: number, mustRejoin = false): void {
     const known = this.#sessions.get(member.id)
     const isAwaited = mustRejoin || member.state === 'unrevoked'
@@ -138,18 +138,18 @@ export class LiveGroup {
     })
   }
 
-  /** Removes members that have sent nothing in time, or that keep partitions for which others wait. */
+  /** Removes members whose session has expired, or that did not revoke their partitions in time. */
   elapse(nowMs: number): void {
     for (const [memberId, { endsAtMs, patienceEndsAtMs }] of this.#sessions) {
       // If a static member returns with another id, its old session remains.
       if (!this.#group.members.has(memberId)) this.#sessions.delete(memberId)
-      else if (endsAtMs <= nowMs) void this.#remove(memberId, 'sent no heartbeat in time')
+      else if (endsAtMs <= nowMs) void this.#remove(memberId, 'missed its session timeout')
       else if (patienceEndsAtMs <= nowMs)
-        void this.#remove(memberId, 'did not give up its partitions in time')
+        void this.#remove(memberId, 'did not revoke its partitions within the rebalance timeout')
     }
   }
 
-  /** Call it when this coordinator begins to serve the group. Each member then has one session timeout to send a heartbeat. */
+  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
   resume(nowMs: number): void {
     for (const member of this.#group.members.values()) this.heard(member, nowMs)
   }
@@ -163,15 +163,15 @@ export class LiveGroup {
     return code === errorCode.NONE && isOutdated ? errorCode.UNSUPPORTED_VERSION : code
   }
 
-  /** The same for offsets in a transaction. Old producers do not say for which member they commit. */
+  /** Validates a transactional offset commit. Old producers do not identify the member they commit for. */
   checkTransactionalCommit(memberId: string, instanceId: string | null, memberEpoch: number): number {
     if (memberEpoch < 0 && memberId === '' && instanceId === null) return errorCode.NONE
     const code = checkOffsetsAccess(this.#group, memberId, memberEpoch)
-    // Producers know no epochs of members.
+    // Producers do not know member epochs.
     return code === errorCode.STALE_MEMBER_EPOCH ? errorCode.ILLEGAL_GENERATION : code
   }
 
-  /** Checks that a member of this epoch may ask for offsets. Tools do not name any. */
+  /** Checks that a member of this epoch may fetch offsets. Admin tools send no member id. */
   checkFetch(memberId: string | null, memberEpoch: number): number {
     if (memberId === null && memberEpoch < 0) return errorCode.NONE
     return checkOffsetsAccess(this.#group, memberId ?? '', memberEpoch)
@@ -182,7 +182,7 @@ export class LiveGroup {
     return new Set(group.members.values().flatMap(member => topicNamesOf(group, member)))
   }
 
-  /** The time from which the retention of an offset counts. Offsets that members may still need are always new. */
+  /** When an offset's retention period starts. Offsets that members may still need never expire. */
   unusedSinceMs(topic: string, committedMs: number): number {
     const { members, topics } = this.#group
     return members.size > 0 && topics.has(topic) ? Number.POSITIVE_INFINITY : committedMs
@@ -190,7 +190,7 @@ export class LiveGroup {
 
   // ---- records ----------------------------------------------------------------------------------------------------------------
 
-  /** Applies a decision. Resolves to the error for the member when it is safe. */
+  /** Applies a decision. Resolves to the member's error code once the write is replicated. */
   #put(next: ConsumerGroup): Promise<number> {
     const before = this.#group
     const settled = this.#decisions.put(next)
@@ -202,12 +202,12 @@ export class LiveGroup {
     this.#decisions.current = replayed(this.#group, key, value)
   }
 
-  /** The records that delete the group. It must be empty. */
+  /** The tombstones that delete the group, which must be empty. */
   deletion(): Change[] {
     return deletionOf(this.id, this.#group)
   }
 
-  /** Waiting members get their answers from the writes that they wait for. */
+  /** Nothing to do: pending requests complete with the writes that they wait for. */
   end(): void {}
 }
 

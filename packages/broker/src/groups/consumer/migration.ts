@@ -7,8 +7,8 @@ import { type ConsumerGroup, type ConsumerMember, emptyGroup, newMember } from '
 import { partitionsNamed, type TopicCatalogue, withTopics } from './targets.ts'
 
 /**
- * Converts a classic group into one with the consumer protocol, whose members keep their partitions. Returns null if only clients can read the
- * members' metadata.
+ * Upgrades a classic group to the consumer protocol; its members keep their partitions. Returns null if the members' metadata is
+ * opaque to the broker.
  */
 export function upgraded(group: Group, catalogue: TopicCatalogue): ConsumerGroup | null {
   if (group.protocolType !== 'consumer') return null
@@ -40,7 +40,7 @@ export function upgraded(group: Group, catalogue: TopicCatalogue): ConsumerGroup
   return { ...emptyGroup, epoch: generation, targetEpoch: generation, members, targets, topics }
 }
 
-/** Whether all members use the classic protocol, so that they can continue without the coordinator's assignments. */
+/** Whether all members use the classic protocol, so that the group can be downgraded. */
 export function hasOnlyClassicMembers({ members }: ConsumerGroup): boolean {
   return members.size > 0 && members.values().every(({ classic }) => classic !== null)
 }

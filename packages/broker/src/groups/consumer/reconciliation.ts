@@ -3,7 +3,9 @@ import type { ConsumerGroup, ConsumerMember } from './group-state.ts'
 
 const none: Partitions = new Set()
 
-/** Brings a member as near to its target as the others allow: a partition has no new owner before the old one has given it up. */
+/**
+ * Moves a member as close to its target assignment as possible: a partition gets no new owner before the old one has revoked it.
+ */
 export function reconcile(
   group: ConsumerGroup,
   member: ConsumerMember,
@@ -29,7 +31,7 @@ export function reconcile(
   }
 }
 
-/** Whether the member still lacks partitions that others have not given up. */
+/** Whether the member is still waiting for partitions that others have not revoked. */
 export function awaitsOthers(group: ConsumerGroup, member: ConsumerMember): boolean {
   const target = group.targets.get(member.id) ?? none
   return [...target.difference(member.assigned)].some(partition => !isFree(group, member.id, partition))

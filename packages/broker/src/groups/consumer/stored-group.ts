@@ -22,11 +22,11 @@ import type { Partitions } from './assignors.ts'
 import { without } from './consumer-group.ts'
 import { type ConsumerGroup, type ConsumerMember, emptyGroup, newMember } from './group-state.ts'
 
-/** In the order of their numbers in records. */
+/** Indexed by their numeric code in records. */
 const states: readonly ConsumerMember['state'][] = ['stable', 'unrevoked', 'unreleased']
 const none: Partitions = new Set()
 
-/** The records that lead from one state of a group to the next. */
+/** The records that turn one group state into the next. */
 export function changesBetween(groupId: string, before: ConsumerGroup, after: ConsumerGroup): Change[] {
   const ofGroup = { groupId }
   const changes: Change[] = []
@@ -76,7 +76,7 @@ export function changesBetween(groupId: string, before: ConsumerGroup, after: Co
   return changes
 }
 
-/** The records that delete a group without members. */
+/** The tombstones that delete an empty group. */
 export function deletionOf(groupId: string, { regexes }: ConsumerGroup): Change[] {
   return [
     ...Array.from(regexes.keys(), regularExpression =>
@@ -149,7 +149,7 @@ const keySchemas = [
   consumerGroupRegexKey,
 ]
 
-/** The group that a record is about; null if it is no record of a group with the consumer protocol. */
+/** The group that a record belongs to; null if it is not a consumer-protocol group record. */
 export function groupIdIn(key: Buffer): string | null {
   const schema = keySchemas.find(({ versions }) => versions[0] === key.readInt16BE(0))
   return schema === undefined ? null : decodeStored(schema, key).value.groupId

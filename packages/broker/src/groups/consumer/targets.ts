@@ -3,7 +3,7 @@ import type { ConsumerGroup, ConsumerMember, Topic } from './group-state.ts'
 
 const none: Partitions = new Set()
 
-/** The topics of the cluster that a member may see. */
+/** The topics that a member is authorized to see. */
 export interface TopicCatalogue {
   /** Whether topics may have changed since the last heartbeat in the group. */
   readonly hasChanged: boolean
@@ -26,7 +26,7 @@ export function partitionsNamed(
   )
 }
 
-/** The names of the topics that a member reads. */
+/** The names of a member's subscribed topics. */
 export function topicNamesOf(
   { regexes }: ConsumerGroup,
   { topicNames, topicRegex }: ConsumerMember,
@@ -34,7 +34,7 @@ export function topicNamesOf(
   return topicRegex === null ? [...topicNames] : [...topicNames, ...(regexes.get(topicRegex) ?? [])]
 }
 
-/** Updates the topics that members read. If they have changed, the group needs new targets. */
+/** Refreshes the metadata of the subscribed topics. If it has changed, the group needs a new target assignment. */
 export function withTopics(group: ConsumerGroup, catalogue: TopicCatalogue): ConsumerGroup {
   const regexes = regexesOf(group, catalogue)
   const next = areSame(regexes, group.regexes, isSame) ? group : { ...group, regexes }
@@ -61,7 +61,7 @@ function regexesOf(
   return found
 }
 
-/** Divides the partitions among the members, with the assignor that most of them prefer. The first in the list is the default. */
+/** Computes the target assignment with the assignor that most members prefer. The first in the list is the default. */
 export function withTargets(group: ConsumerGroup, allowed: readonly string[]): ConsumerGroup {
   const subscribers = Array.from(group.members.values(), member => ({
     id: member.id,

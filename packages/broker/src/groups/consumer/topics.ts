@@ -3,11 +3,11 @@ import { RE2JS, RE2JSException } from 're2js'
 import type { MetadataCache } from '../../metadata/metadata-cache.ts'
 import type { TopicCatalogue } from './targets.ts'
 
-/** Compiling an expression blocks the broker for a time that grows with its length and its repetitions. */
+/** Compiling a regex blocks the event loop for a time that grows with its length and repetition counts. */
 const maxRegexLength = 5_000
 const maxRepetitions = 1_000
 
-/** The topics of the cluster. `isVisible` tells whether the member may see a topic that it has not named. */
+/** The topics of the cluster. `isVisible` authorizes topics that the member has not subscribed to by name. */
 export function topicsFor(
   metadata: MetadataCache,
   isVisible: (name: string) => boolean,
@@ -15,7 +15,8 @@ export function topicsFor(
   return {
     find: name => {
       const topic = metadata.topic(name)
-      // Members know partitions by the topic's id. Topics from before Kafka 2.8 get theirs from the first controller that has ids.
+      // Members identify partitions by topic id. Topics from before Kafka 2.8 get theirs from the first controller that supports
+      // ids.
       if (topic === null || topic.topicId === ZERO_UUID) return null
       return { id: topic.topicId, partitionCount: topic.partitions.size }
     },
@@ -26,9 +27,9 @@ export function topicsFor(
   }
 }
 
-/** Returns the problem of a regular expression, or null. Its syntax is RE2's, whose matching takes linear time. */
+/** Returns why a regex is invalid, or null. The syntax is RE2's, which matches in linear time. */
 export function regexProblem(regex: string): string | null {
-  if (regex.length > maxRegexLength) return `it has more than ${maxRegexLength} characters`
+  if (regex.length > maxRegexLength) return `it is longer than ${maxRegexLength} characters`
   const repetitions = regex.matchAll(/\{(\d+)(?:,(\d*))?\}/g)
   if (repetitions.reduce((sum, [, least, most]) => sum + Number(most || least), 0) > maxRepetitions)
     return `it repeats more than ${maxRepetitions} times`

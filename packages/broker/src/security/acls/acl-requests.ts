@@ -13,7 +13,7 @@ import {
   resourceTypes,
 } from './acl.ts'
 
-/** The response to requests about ACLs if there are none. */
+/** The response to ACL requests if no authorizer is configured. */
 export const securityDisabled: { errorCode: number; errorMessage: string } = {
   errorCode: errorCode.SECURITY_DISABLED,
   errorMessage: 'No Authorizer is configured on the broker',
@@ -54,7 +54,7 @@ export function isSameEntry(a: AclEntry, b: AclEntry): boolean {
 
 type Filter = Omit<DescribeAclsRequest, 'throttleTimeMs'>
 
-/** Finds the ACLs that a filter asks for, with the numbers that responses use. */
+/** Finds the ACLs that a filter matches, with the codes that responses use. */
 export function* matchingAcls(
   acls: Iterable<readonly [ResourcePattern, readonly AclEntry[]]>,
   filter: Filter,

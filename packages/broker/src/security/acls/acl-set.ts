@@ -41,7 +41,7 @@ export class AclSet {
     }
   }
 
-  /** A matching Deny always wins. Returns null if no ACL is for the resource. */
+  /** A matching Deny always wins. Returns null if no ACL applies to the resource. */
   isAllowed(question: Question): boolean | null {
     const entries = this.#entriesFor(question.type, question.name)
     if (entries.length === 0) return null

@@ -33,14 +33,14 @@ export function readAcls(path: string, data: Buffer | null): AclEntry[] {
   try {
     json = JSON.parse(data?.toString('utf8') ?? '')
   } catch (cause) {
-    throw new ZnodeError(path, 'is not JSON', { cause })
+    throw new ZnodeError(path, 'is not valid JSON', { cause })
   }
   if (json?.version !== 1 || !Array.isArray(json.acls))
     throw new ZnodeError(path, 'holds no ACLs of version 1')
   return json.acls.map((acl: Record<string, unknown>) => {
     const operation = wordIn(operations, acl.operation) as Operation | null
     const permissionType = wordIn(permissionTypes, acl.permissionType) as AclEntry['permissionType'] | null
-    // An entry that is not understood could be a Deny, so all of them are refused together.
+    // An entry that is not understood could be a Deny, so all of them are rejected together.
     if (operation === null || permissionType === null || typeof acl.principal !== 'string')
       throw new ZnodeError(path, `has an invalid entry: ${JSON.stringify(acl)}`)
     return { principal: acl.principal, permissionType, operation, host: String(acl.host ?? '*') }
@@ -74,7 +74,7 @@ function extended(path: string, text: string): [unknown, string] {
     const { resourceType, name } = JSON.parse(text)
     return [resourceType, String(name)]
   } catch (cause) {
-    throw new ZnodeError(path, 'is not JSON', { cause })
+    throw new ZnodeError(path, 'is not valid JSON', { cause })
   }
 }
 

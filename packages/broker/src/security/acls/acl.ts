@@ -1,4 +1,4 @@
-// Kafka's words for permissions, with the numbers that requests use.
+// Kafka's ACL vocabulary, with the codes that requests use.
 
 export const resourceTypes = {
   Topic: 2,
@@ -71,7 +71,7 @@ export const operationsOf: Readonly<Record<ResourceType, readonly Operation[]>> 
   User: ['CreateTokens', 'DescribeTokens'],
 }
 
-/** Looks a number or word up in one of the tables above. */
+/** Looks up a code or name in one of the tables above. */
 export function nameOf<T extends Readonly<Record<string, number>>>(table: T, code: number): keyof T | null {
   return Object.keys(table).find(name => table[name] === code) ?? null
 }

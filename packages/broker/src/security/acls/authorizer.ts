@@ -18,7 +18,7 @@ import {
   writeAcls,
 } from './acl-znodes.ts'
 
-/** Decisions that are remembered, so that a busy connection asks the ACLs once. */
+/** Maximum number of cached decisions. The cache saves a busy connection from evaluating the ACLs on each request. */
 const maxRemembered = 10_000
 
 interface AuthorizerHost {
@@ -28,8 +28,8 @@ interface AuthorizerHost {
 }
 
 /**
- * Decides what a principal may do, by the ACLs in ZooKeeper. Other brokers, also Apache's, follow the same znodes. Denials are logged
- * at level INFO, permissions at DEBUG.
+ * Decides what a principal may do, by the ACLs in ZooKeeper. Other brokers, including Apache's, watch the same znodes. Denials are
+ * logged at level INFO, grants at DEBUG.
  */
 export class Authorizer {
   readonly #broker: AuthorizerHost
@@ -69,7 +69,7 @@ export class Authorizer {
     for (const notices of this.#notices) notices.stop()
   }
 
-  /** Resolves when the changes that other brokers have confirmed are in force here. */
+  /** Resolves when the changes that other brokers have confirmed are in effect here. */
   async catchUp(): Promise<void> {
     await Promise.all(this.#notices.map(notices => notices.catchUp()))
   }
@@ -105,7 +105,7 @@ export class Authorizer {
     return this.#acls.all()
   }
 
-  /** Changes the entries of a pattern. Repeats that if another broker changes them at the same time. */
+  /** Changes the entries of a pattern. Retries if another broker changes them concurrently. */
   async change(pattern: ResourcePattern, next: (entries: readonly AclEntry[]) => AclEntry[]): Promise<void> {
     const { zookeeper } = this.#broker
     const path = aclPath(pattern)

@@ -1,6 +1,6 @@
 import { defaultEntity, sanitized } from '../../metadata/zookeeper-layout.ts'
 
-/** All quotas, and the entities that can have them. `isWhole`: Kafka stores the value without fraction. */
+/** All quotas, and the entities that can have them. `isWhole`: Kafka stores the value as an integer. */
 export const quotaKeys = {
   producer_byte_rate: { of: 'clients', isWhole: true },
   consumer_byte_rate: { of: 'clients', isWhole: true },
@@ -10,7 +10,7 @@ export const quotaKeys = {
 } as const
 export type QuotaKey = keyof typeof quotaKeys
 
-/** The parts of an entity, as requests name them. Null stands for the default of all. */
+/** The parts of an entity, as requests name them. Null stands for the default entity. */
 export type QuotaEntity = ReadonlyMap<string, string | null>
 
 const folders: Readonly<Record<string, string>> = { user: 'users', 'client-id': 'clients', ip: 'ips' }
@@ -27,7 +27,7 @@ function nameIn(name: string | null): string {
   return name === null ? defaultEntity : sanitized(name)
 }
 
-/** Reads a path below `/config`. Returns null if it is not of clients or addresses. */
+/** Reads a path below `/config`. Returns null if it is not a quota entity. */
 export function readEntity(path: string): QuotaEntity | null {
   const parts = path.split('/')
   const entity = new Map<string, string | null>()

@@ -5,7 +5,7 @@ import type { BrokerSettings } from '../../settings.ts'
 import { candidates, type QuotaKey, quotaKeys } from './quota-entities.ts'
 import { RateLimit } from './rate-limit.ts'
 
-/** Limits that nobody has used for this time are forgotten. */
+/** Rate limiters that are unused for this long expire. */
 const idleMs = 60 * 60_000
 const maxIdleLimits = 10_000
 
@@ -15,7 +15,7 @@ interface QuotasHost {
   readonly clock: Clock
 }
 
-/** The client of a request. `mute` holds it back. */
+/** The client of a request. `mute` throttles it. */
 interface Asker {
   readonly client: { readonly principal: string }
   readonly clientId: string
@@ -27,12 +27,12 @@ interface Limit {
   readonly rate: RateLimit
 }
 
-/** The limits of clients, as ZooKeeper holds them for users, client ids and addresses. Each broker measures on its own. */
+/** Client quotas, as stored in ZooKeeper for users, client ids and IP addresses. Each broker enforces them independently. */
 export class Quotas {
   readonly #broker: QuotasHost
   /** Measured rates, by quota and entity. */
   readonly #rates = new Map<string, RateLimit>()
-  /** The limit of each client that has asked, null if it has none. */
+  /** The cached quota of each client, null if it has none. */
   readonly #limits = new Map<string, Limit | null>()
   /** Quotas with at least one limit. The others are not measured. */
   readonly #inUse = new Set<string>()
@@ -54,7 +54,7 @@ export class Quotas {
     return this.#inUse.size > 0
   }
 
-  /** Counts what a client has used, and returns for how many milliseconds to hold it back. */
+  /** Records a client's usage, and returns the throttle time in milliseconds. */
   use(key: QuotaKey, principal: string, clientId: string, amount: number): number {
     const limit = this.#limit(key, principal, clientId)
     if (limit === null) return 0
@@ -62,8 +62,8 @@ export class Quotas {
   }
 
   /**
-   * Counts partitions that a client creates or deletes. Returns false if it has used up its quota and must try later (KIP-599).
-   * Clients that do not know this answer, `isPatient` false, are held back instead.
+   * The controller mutation quota: counts partitions that a client creates or deletes. Returns false if it has exceeded its quota
+   * and must retry later (KIP-599). Older clients that do not know this error (`isPatient` false) are throttled instead.
    */
   mayChange({ client, clientId, mute }: Asker, partitions: number, isPatient: boolean): boolean {
     const key = 'controller_mutation_rate'
@@ -75,14 +75,14 @@ export class Quotas {
     return true
   }
 
-  /** Most bytes that one response may have, so that a client need not wait for long after it. */
+  /** Maximum response size that does not cause a long throttle time. */
   largestResponse(principal: string, clientId: string): number {
     const limit = this.#limit('consumer_byte_rate', principal, clientId)
     if (limit === null) return Number.POSITIVE_INFINITY
     return Math.max(1, (limit.perSecond * this.#windowMs('consumer_byte_rate')) / 1000)
   }
 
-  /** Counts a connection, and returns how long its address must wait. */
+  /** Counts a connection, and returns the throttle time for its address. */
   connected(host: string): number {
     const key = 'connection_creation_rate'
     if (!this.#inUse.has(key)) return 0

@@ -1,6 +1,6 @@
 /**
- * Measures how much a client uses, and says how long it must wait. Use within one window may exceed the rate; for anything beyond
- * that, the client must wait. Pure.
+ * Measures a client's usage and computes its throttle time. Usage may burst above the rate for one window; beyond that, the client
+ * is throttled. Pure.
  */
 export class RateLimit {
   /** Used, and not yet covered by the rate. */
@@ -12,14 +12,14 @@ export class RateLimit {
     return this.#updatedMs
   }
 
-  /** Counts `amount`, and returns for how many milliseconds to hold the client back. */
+  /** Records `amount`, and returns the throttle time in milliseconds. */
   use(amount: number, perSecond: number, windowMs: number, nowMs: number): number {
     this.#owed = this.#left(perSecond, nowMs) + amount
     this.#updatedMs = nowMs
     return Math.max(0, Math.round((this.#owed / perSecond) * 1000 - windowMs))
   }
 
-  /** Whether more may be used at once. */
+  /** Whether more may be used right now. */
   isOpen(perSecond: number, windowMs: number, nowMs: number): boolean {
     return this.delayMs(perSecond, windowMs, nowMs) === 0
   }

@@ -28,8 +28,8 @@ interface TokensHost {
 type Found = DelegationToken | number
 
 /**
- * Tokens with which jobs log in as the user who started them, without the password (KIP-48). ZooKeeper holds them without their
- * secret, which every broker derives from the id and `delegation.token.secret.key`.
+ * Delegation tokens, with which jobs authenticate as the user who started them, without the password (KIP-48). ZooKeeper stores
+ * them without their HMAC, which every broker derives from the id and `delegation.token.secret.key`.
  */
 export class DelegationTokens {
   readonly #broker: TokensHost
@@ -41,8 +41,8 @@ export class DelegationTokens {
 
   constructor(broker: TokensHost, secret: string) {
     if (secret === '') {
-      const problem = 'is empty: everybody could make delegation tokens'
-      const fix = 'give a long random text, the same on all brokers'
+      const problem = 'is empty: anybody could forge delegation tokens'
+      const fix = 'set a long random string, the same on all brokers'
       throw new ConfigError({ key: 'delegation.token.secret.key', problem, fix })
     }
     this.#broker = broker
@@ -70,7 +70,7 @@ export class DelegationTokens {
     this.#notices.stop()
   }
 
-  /** Resolves when the changes that other brokers have confirmed are in force here. */
+  /** Resolves when the changes that other brokers have confirmed are in effect here. */
   catchUp(): Promise<void> {
     return this.#notices.catchUp()
   }
@@ -89,7 +89,7 @@ export class DelegationTokens {
     } else this.#tokens.set(id, readToken(tokenPath(id), found.data))
   }
 
-  /** The secret of a token, which its owner gets and logs in with. */
+  /** The HMAC of a token, which its owner authenticates with. */
   hmacOf({ id }: DelegationToken): Buffer {
     return createHmac('sha512', this.#secret).update(id).digest()
   }
@@ -113,7 +113,7 @@ export class DelegationTokens {
     return token
   }
 
-  /** Moves the end of a token. Returns the new end, or an error code. */
+  /** Extends a token's expiry time. Returns the new one, or an error code. */
   async renew(hmac: Buffer, principal: string, periodMs: number): Promise<{ expiryMs: number } | number> {
     const token = await this.#findFor(hmac, principal)
     if (typeof token === 'number') return token
@@ -124,7 +124,7 @@ export class DelegationTokens {
     return { expiryMs }
   }
 
-  /** Ends a token after a time, or now if that is negative. */
+  /** Expires a token after a delay, or now if that is negative. */
   async expire(hmac: Buffer, principal: string, periodMs: number): Promise<{ expiryMs: number } | number> {
     const token = await this.#findFor(hmac, principal)
     if (typeof token === 'number') return token
@@ -166,7 +166,7 @@ export class DelegationTokens {
     await this.#load(id)
   }
 
-  /** The credential for a login with a token: its id is the user name, and its secret in base64 the password. */
+  /** The SCRAM credential of a token: its id is the user name, and its HMAC in base64 the password. */
   login(
     mechanism: ScramMechanism,
     id: string,

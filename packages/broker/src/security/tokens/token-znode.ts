@@ -46,7 +46,7 @@ export function readToken(path: string, data: Buffer | null): DelegationToken {
   throw new ZnodeError(path, 'holds a delegation token without times')
 }
 
-/** Divides `User:anna` into type and name, as responses name principals. */
+/** Splits `User:anna` into type and name, as responses name principals. */
 export function principalParts(principal: string): { principalType: string; principalName: string } {
   const colon = principal.indexOf(':')
   return { principalType: principal.slice(0, colon), principalName: principal.slice(colon + 1) }

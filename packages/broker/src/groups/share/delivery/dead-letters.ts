@@ -22,7 +22,7 @@ import type { SharePartitionId } from '../state/share-progress.ts'
 import type { DeadLetters } from './deliveries.ts'
 import { readRecords } from './read-records.ts'
 
-/** The parts of its broker that write dead letters. */
+/** The parts of the broker that the dead-letter writer uses. */
 export interface DeadLetterHost extends TopicHost {
   readonly id: number
   readonly configs: EntityConfigs
@@ -43,7 +43,7 @@ interface Source {
 
 export interface DeadLetterSettings {
   readonly topic: string
-  /** Whether the topic gets the records themselves. Otherwise it only learns which ones they were. */
+  /** Whether the dead-letter topic gets copies of the records. Otherwise it gets only headers that identify them. */
   readonly copies: boolean
 }
 
@@ -58,12 +58,13 @@ export function deadLetterSettings(
 
 const retryBackoff = { initialMs: 100, maxMs: 10_000 }
 const readBytes = 1024 * 1024
-/** Bytes of a record besides its key, value and headers, and more than those of a batch. */
+/** Upper bound on the overhead of a record and its batch, beyond key, value and headers. */
 const overheadBytes = 100
 
 /**
- * Writes records that share groups give up to their dead-letter topics, with headers that name the record and the reason (KIP-1191). If such a topic
- * is away, they wait. If it cannot be used, they are given up without a trace other than a warning, as with Apache's brokers.
+ * Writes records that a share group has rejected, or that reached the delivery limit, to its dead letter queue, with headers that
+ * identify the record and the reason (KIP-1191). While the topic is unavailable, they wait. If it is misconfigured, they are
+ * archived with only a warning, as in Apache Kafka.
  */
 export class DeadLetterWriter {
   readonly #broker: DeadLetterHost
@@ -74,20 +75,21 @@ export class DeadLetterWriter {
     this.#log = log
   }
 
-  /** Resolves to false if another broker must go on, because it leads the partition now. */
+  /** Resolves to false if another broker has become the partition's leader and must take over. */
   async write(from: Source, letters: readonly DeadLetters[]): Promise<boolean> {
     const { clock, configs, settings: ofBroker } = this.#broker
     const { groupId } = from.id
     for (let retries = 0; from.isCurrent; retries++) {
       const settings = deadLetterSettings(ofBroker.values, configs.groupTexts(groupId))
-      const problem = settings === null ? 'it has none any more' : await this.#problemOf(settings.topic)
+      const problem =
+        settings === null ? 'the group no longer has one' : await this.#problemOf(settings.topic)
       if (settings === null || problem !== null) {
-        this.#log.warn(`${from} gives up records without its dead-letter topic: ${problem}`)
+        this.#log.warn(`${from} is archiving records without writing them to a dead-letter topic: ${problem}`)
         return true
       }
       const code = await this.#writeAll(from, letters, settings)
       if (code === errorCode.NONE) return true
-      this.#log.info(`${from} cannot write to ${settings.topic} now: error ${code}`)
+      this.#log.info(`${from} cannot write to ${settings.topic} at the moment: error ${code}`)
       await sleep(clock, backoff(retryBackoff, retries, this.#broker.random))
     }
     return false
@@ -97,7 +99,7 @@ export class DeadLetterWriter {
   async #problemOf(topic: string): Promise<string | null> {
     const { settings, metadata, configs } = this.#broker
     const prefix = settings.values['errors.deadletterqueue.topic.name.prefix']
-    if (!isDeadLetterTopic(topic, prefix)) return `the name ${topic} does not begin with ${prefix}`
+    if (!isDeadLetterTopic(topic, prefix)) return `the name ${topic} does not start with ${prefix}`
     if (metadata.topic(topic) !== null) {
       await configs.loadTopic(topic)
       return configs.topicTexts(topic).get('errors.deadletterqueue.group.enable') === 'true'
@@ -152,7 +154,7 @@ export class DeadLetterWriter {
     return { key: null, value: null, headers, timestampMs: this.#broker.clock.wallMs() }
   }
 
-  /** Keeps the record's own headers, too. Readers take the last one of a name. */
+  /** Keeps the record's own headers too. Of duplicate header keys, readers use the last. */
   #copy({ key, value, headers }: DecodedRecord, more: readonly RecordHeader[]): RecordToWrite {
     return { ...this.#empty([...headers, ...more]), key, value }
   }
@@ -213,7 +215,7 @@ export class DeadLetterWriter {
   }
 }
 
-/** The headers that Apache's brokers write, all as text. */
+/** The headers that Apache's brokers write, all as strings. */
 function headersOf(
   { id, partition }: Source,
   { deliveryCount, isRejected }: DeadLetters,

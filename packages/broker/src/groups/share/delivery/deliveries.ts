@@ -3,25 +3,25 @@ import { push, recordState, type StateBatch } from '../state/share-progress.ts'
 
 const { available, acquired, accepted, archiving, archived } = recordState
 
-/** Neighbouring records with the same state. */
+/** A range of consecutive records with the same state. */
 interface Run {
   first: number
   last: number
   state: number
-  /** How often they were given to a member. */
+  /** How many times they have been delivered. */
   deliveryCount: number
-  /** The member that has them; empty unless they are acquired. */
+  /** The member that holds their acquisition lock; empty unless they are acquired. */
   holder: string
-  /** They become available again at this time, unless the holder acknowledges them. */
+  /** When the acquisition lock expires. They then become available again, unless acknowledged. */
   lockEndsMs: number
   /** The state that they get when `change` is stored. */
   next: number
   change: Change | null
-  /** Whether it was a member that gave it up, not the limit on deliveries. */
+  /** Whether a member rejected it, as opposed to its reaching the delivery limit. */
   isRejected: boolean
 }
 
-/** Records that nobody could handle. */
+/** Records bound for the dead-letter topic. */
 export interface DeadLetters {
   readonly first: number
   readonly last: number
@@ -31,11 +31,11 @@ export interface DeadLetters {
 
 /** An acknowledgement that takes effect once it is stored. */
 export interface Change {
-  /** The states to store. Empty if the change only extends locks, which are not stored. */
+  /** The states to store. Empty if the change only renews locks, which are not stored. */
   readonly batches: readonly StateBatch[]
 }
 
-/** Types of acknowledgements, with their numbers in requests. A gap is an offset without a record. */
+/** Acknowledgement types, with their codes in requests. A gap is an offset without a record. */
 export const acknowledgeType = { gap: 0, accept: 1, release: 2, reject: 3, renew: 4 } as const
 
 export interface Acknowledgement {
@@ -48,7 +48,7 @@ export interface Acknowledgement {
 export interface ReadBatch {
   readonly first: number
   readonly last: number
-  /** Whether it has records for consumers: no markers, and none of aborted transactions if the group reads only committed ones. */
+  /** Whether the batch is deliverable: not a control batch and, with `read_committed`, not part of an aborted transaction. */
   readonly isWanted: boolean
 }
 
@@ -58,9 +58,9 @@ export interface Acquired {
   readonly deliveryCount: number
 }
 
-/** Neighbouring records that were delivered equally often. */
+/** Consecutive records with the same delivery count. */
 export interface Attempts {
-  /** Whether a member has them now. */
+  /** Whether they are currently acquired. */
   readonly isHeld: boolean
   readonly deliveryCount: number
   readonly count: number
@@ -68,20 +68,20 @@ export interface Attempts {
 
 export interface AcquireLimits {
   readonly maxRecords: number
-  /** Whether `maxRecords` may cut a batch of the log. Otherwise the member gets the whole batch. */
+  /** Whether `maxRecords` may split a record batch. Otherwise the member acquires the whole batch. */
   readonly isStrict: boolean
-  /** Most records that the member should acknowledge together. */
+  /** Maximum number of records that the member should acknowledge together. */
   readonly batchSize: number
   readonly lockEndsMs: number
 }
 
-/** They can change at any time. */
+/** Delivery limits, which can change at any time. */
 export interface DeliveryRules {
-  /** After so many deliveries a record is given up. */
+  /** A record is archived after this many delivery attempts. */
   readonly maxDeliveries: number
-  /** Most records between the first that is not done and the last that was delivered. */
+  /** Maximum number of in-flight records, from the start offset to the last delivered record. */
   readonly maxLocks: number
-  /** Whether records that are given up are kept in another topic. */
+  /** Whether records go to a dead-letter topic before they are archived. */
   readonly keepsDeadLetters: boolean
 }
 
@@ -98,7 +98,7 @@ export interface DeliveryRules {
  */
 export class Deliveries {
   readonly #rulesNow: () => DeliveryRules
-  /** Without gaps, from start to end. */
+  /** Contiguous, from the start offset to the end offset. */
   readonly #runs: Run[] = []
   #start: number
   #end: number
@@ -120,7 +120,7 @@ export class Deliveries {
     return this.#rulesNow()
   }
 
-  /** All records before it are done. */
+  /** The share-partition start offset. All earlier records are accepted or archived. */
   get start(): number {
     return this.#start
   }
@@ -130,17 +130,17 @@ export class Deliveries {
     return this.#end
   }
 
-  /** Number of records from the start on that are done, or will be when all changes are stored. */
+  /** Number of records from the start offset on that are accepted or archived, counting changes that are not yet stored. */
   get completeCount(): number {
     return doneIn(this.#runs)
   }
 
-  /** Number of runs of neighbouring records with the same state. */
+  /** Number of runs of consecutive records with the same state. */
   get runCount(): number {
     return this.#runs.length
   }
 
-  /** Records that a member has, or that wait for another attempt. */
+  /** Records that are acquired or awaiting redelivery. */
   *attempts(): Generator<Attempts> {
     for (const { first, last, state, deliveryCount } of this.#runs) {
       const isHeld = state === acquired
@@ -149,14 +149,14 @@ export class Deliveries {
     }
   }
 
-  /** The first offset that a member can get; null if it has to wait until others acknowledge theirs. */
+  /** The first offset that a member can acquire; null if it must wait for others to acknowledge theirs. */
   get nextOffset(): number | null {
     const free = this.#runs.find(isFree)
     if (free !== undefined) return free.first
     return this.#end - this.#start < this.#rules.maxLocks ? this.#end : null
   }
 
-  /** The time at which the first lock ends; null if nobody has records. */
+  /** When the first acquisition lock expires; null if no records are acquired. */
   get nextTimeoutMs(): number | null {
     let soonest = Infinity
     for (const { state, change, lockEndsMs } of this.#runs)
@@ -166,7 +166,7 @@ export class Deliveries {
 
   // ---- acquiring ------------------------------------------------------------------------------------------------------------
 
-  /** Gives records to a member. The batches are all that the log has from `readFrom` on, up to the end of the last one. */
+  /** Acquires records for a member. The batches must cover the log without gaps, from `readFrom` to the end of the last one. */
   acquire(
     memberId: string,
     readFrom: number,
@@ -208,7 +208,7 @@ export class Deliveries {
     }
   }
 
-  /** Nobody gets the records of this range that are available. */
+  /** Archives the available records in this range. */
   #archive(first: number, last: number): void {
     if (last < first) return
     if (last >= this.#end) this.#extend(last, available, 0)
@@ -220,8 +220,8 @@ export class Deliveries {
   // ---- acknowledging ----------------------------------------------------------------------------------------------------------
 
   /**
-   * Checks acknowledgements of a member, in the order of their offsets. Returns the change to store, or an error; then none of them
-   * counts. Renewed locks count at once.
+   * Validates a member's acknowledgements, in offset order. Returns the change to store, or an error, in which case none of them
+   * applies. Lock renewals apply immediately.
    */
   acknowledge(
     memberId: string,
@@ -251,7 +251,7 @@ export class Deliveries {
     return change
   }
 
-  /** Releases everything that a member has. */
+  /** Releases all records that a member has acquired. */
   release(memberId: string): Change {
     const batches: StateBatch[] = []
     const change = { batches }
@@ -262,8 +262,8 @@ export class Deliveries {
   }
 
   /**
-   * Returns the records that must get to the dead-letter topic, and the change to store afterwards; null if there are none. If that cannot be
-   * stored, they are returned again.
+   * Returns the records that must be written to the dead-letter topic, and the change to store afterwards; null if there are none.
+   * If that cannot be stored, they are returned again.
    */
   bury(): { letters: DeadLetters[]; change: Change } | null {
     const batches: StateBatch[] = []
@@ -295,8 +295,8 @@ export class Deliveries {
   }
 
   /**
-   * Applies a change that has been stored. One that could not be stored leaves the records with their holder. Returns the records that are
-   * given up after their last delivery, and that no dead-letter topic gets.
+   * Applies a change once it is stored. If storing failed, the records stay with their holder. Returns the records that reached the
+   * delivery limit and go to no dead-letter topic.
    */
   settle(change: Change, isStored: boolean): StateBatch[] {
     const exhausted: StateBatch[] = []
@@ -313,7 +313,7 @@ export class Deliveries {
     return exhausted
   }
 
-  /** Takes records away from members that have kept them for too long. Returns what to store. */
+  /** Releases records whose acquisition lock has expired. Returns what to store. */
   expire(nowMs: number): StateBatch[] {
     const batches: StateBatch[] = []
     for (const run of this.#runs) {
@@ -327,7 +327,7 @@ export class Deliveries {
     return batches
   }
 
-  /** Forgets the records before this offset, because they are no longer in the log. Returns how many were not done. */
+  /** Drops the records before this offset, because they are no longer in the log. Returns how many were unfinished. */
   moveStart(offset: number): number {
     if (offset <= this.#start) return 0
     const count = offset - this.#start - doneIn(this.#runs.splice(0, this.#cut(offset)))
@@ -342,7 +342,7 @@ export class Deliveries {
   #extend(last: number, state: number, deliveryCount: number): void {
     const first = this.#end
     this.#end = last + 1
-    // After a change of leaders, the reason for giving a record up can only be guessed.
+    // After a leader change, the reason for archiving a record can only be guessed.
     const isRejected = deliveryCount < this.#rules.maxDeliveries
     const none = { holder: '', lockEndsMs: 0, next: state, change: null, isRejected }
     this.#runs.push({ first, last, state, deliveryCount, ...none })
@@ -359,7 +359,7 @@ export class Deliveries {
     return low
   }
 
-  /** Makes a run begin at this offset. Returns its position. */
+  /** Splits a run at this offset. Returns the index of the run that starts there. */
   #cut(offset: number): number {
     const at = this.#indexOf(offset)
     const run = this.#runs[at]
@@ -374,7 +374,7 @@ export class Deliveries {
       yield this.#runs[at]!
   }
 
-  /** Moves the start to the first record that is not done, and joins equal neighbours. */
+  /** Advances the start offset to the first unfinished record, and merges adjacent runs with equal state. */
   #trim(): void {
     const done = this.#runs.findIndex(({ state }) => !isDone(state))
     this.#runs.splice(0, done < 0 ? this.#runs.length : done)
@@ -421,8 +421,8 @@ function batchOf({ first, last, deliveryCount }: Run, deliveryState: number): St
 }
 
 /**
- * The records that a member gets at a time. If a record makes its consumers fail, all those delivered with it fail, too. So records that
- * have failed often come in ever smaller portions, and alone for the last time.
+ * Limits how many records a member acquires at once. A poison record fails everything delivered with it, so records with a high
+ * delivery count are delivered in ever smaller batches, and alone on the last attempt.
  */
 class Portion {
   readonly limits: AcquireLimits

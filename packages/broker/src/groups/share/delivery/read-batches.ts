@@ -1,15 +1,15 @@
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { ReadBatch } from './deliveries.ts'
 
-/** A batch, and its place in the records that were read. */
+/** A batch, and its byte position in the records that were read. */
 export interface PlacedBatch extends ReadBatch {
   readonly start: number
   readonly end: number
 }
 
 /**
- * Finds the batches in records that were read from an offset on. Nobody wants markers of transactions. `aborted` has the transactions
- * whose records nobody wants either, in the order of their markers.
+ * Finds the batches in records that were read from an offset. Control batches are never delivered, nor are the batches of the
+ * transactions in `aborted`, which is in marker order.
  */
 export function batchesIn(
   records: Buffer,

@@ -24,7 +24,8 @@ export async function readRecords(
   if (isRemote()) return (await remote?.tryToRead(log, fromOffset, { maxBytes, wantsAborted })) ?? null
   const slice = await log.slice(fromOffset, maxBytes, upTo)
   if (slice === null) return null
-  // The segment may have left the disk meanwhile. Then these records come after a gap, and the next fetch asks remote storage.
+  // The local segment may have been deleted in the meantime. These records then follow a gap, and the next fetch reads remote
+  // storage.
   if (slice.length < minBytes || isRemote()) {
     slice.release()
     return null

@@ -1,6 +1,6 @@
 import { type Acknowledgement, acknowledgeType } from './deliveries.ts'
 
-/** Acknowledgements as requests have them: one type for all records of the batch, or one for each. */
+/** Acknowledgements in wire format: one type for the whole batch, or one per record. */
 interface RequestedBatch {
   readonly firstOffset: number
   readonly lastOffset: number

@@ -23,9 +23,9 @@ import { readRecords } from './read-records.ts'
 export interface SharingSettings extends DeliveryRules {
   readonly lockMs: number
   readonly wantsCommittedOnly: boolean
-  /** Whether members can extend the time that they have for a record. */
+  /** Whether members can renew their acquisition locks. */
   readonly canRenew: boolean
-  /** Finds the offset at which a new group begins. */
+  /** Finds the offset at which a new group starts. */
   firstOffset(partition: Partition): Promise<number>
 }
 
@@ -41,7 +41,7 @@ export interface SharingHost {
 }
 
 export interface FetchLimits extends Omit<AcquireLimits, 'lockEndsMs'> {
-  /** The member would rather wait than get less. */
+  /** The member waits until this many bytes are available. */
   readonly minBytes: number
   readonly maxBytes: number
   allocate(sizeBytes: number): Buffer
@@ -58,40 +58,40 @@ interface Unstored {
   readonly settle: (code: number) => void
 }
 
-/** Another broker leads, or an administrator has moved or deleted the group. */
+/** Another broker is the leader, or an administrator has reset the group's offsets or deleted it. */
 const outdated: ReadonlySet<number> = new Set([
   errorCode.FENCED_LEADER_EPOCH,
   errorCode.FENCED_STATE_EPOCH,
   errorCode.INVALID_REQUEST,
 ])
 const retryMs = 1_000
-/** Time that the first fetch waits for the stored state. A new group begins with the records that arrive afterwards. */
+/** How long the first fetch waits for the stored state. A new group starts with the records that arrive afterwards. */
 const openingMs = 2_000
 
 /**
- * One partition as a share group reads it, on the broker that leads it. `deliveries.ts` decides who gets which records; this class reads
- * them, stores acknowledgements before they count, and ends locks in time.
+ * A share partition, on the broker that leads it. `deliveries.ts` decides who gets which records; this class reads them, persists
+ * acknowledgements before they take effect, and expires acquisition locks.
  */
 export class SharePartition {
   readonly id: SharePartitionId
   readonly partition: Partition
   readonly #host: SharingHost
-  /** The leader epoch in which the deliveries are known. */
+  /** The leader epoch in which the delivery state was loaded. */
   #epoch: number
   #stateEpoch = 0
   /** Null until the stored state has been read. */
   #deliveries: Deliveries | null = null
   #isReading = false
-  /** A place where nobody wanted what could be read. It is worth another attempt when there is more. */
+  /** Where the last read found nothing to deliver. Reading there again is useful only once the log has grown. */
   #fruitless: { offset: number; end: number } | null = null
   #burying: Promise<void> | null = null
   #isEnded = false
   readonly #unstored: Unstored[] = []
   #storing: Promise<void> | null = null
-  /** Fetches that wait for records, in the order of their arrival. */
+  /** Fetches that are waiting for records, in arrival order. */
   readonly #waiting = new Set<() => void>()
   readonly #stopListening: () => void
-  /** Resolves when the deliveries are known, or will not be soon. */
+  /** Resolves when the delivery state is loaded, or loading has failed or is slow. */
   readonly opened: Promise<void>
   #onOpened: () => void = () => {}
   #timer: { atMs: number; timer: Timer } | null = null
@@ -114,16 +114,16 @@ export class SharePartition {
     this.#inBackground(this.#load(), 'read the state of')
   }
 
-  /** Whether the deliveries are known and no other broker can have changed them. */
+  /** Whether the delivery state is loaded and no other broker can have changed it. */
   get isCurrent(): boolean {
     const { isSureLeader, leaderEpoch } = this.partition
     if (this.#isEnded || !isSureLeader) return false
-    // If another broker had led in between, the epoch would have risen twice.
+    // If another broker had led in between, the epoch would have been bumped twice.
     if (leaderEpoch === this.#epoch + 1) this.#epoch = leaderEpoch
     return leaderEpoch === this.#epoch
   }
 
-  /** Records from the first that is not done to the last that was delivered, and the runs of equal neighbours in them. */
+  /** The number of in-flight records, and of runs with equal state among them. */
   get inFlight(): { records: number; batches: number } {
     if (this.#deliveries === null) return { records: 0, batches: 0 }
     const { start, end, runCount } = this.#deliveries
@@ -134,13 +134,13 @@ export class SharePartition {
     return this.#deliveries?.attempts() ?? []
   }
 
-  /** Resolves when everything is stored, also in the dead-letter topic. */
+  /** Resolves when all writes have completed, including those to the dead-letter topic. */
   async idle(): Promise<void> {
     for (let task = this.#storing ?? this.#burying; task !== null; task = this.#storing ?? this.#burying)
       await task
   }
 
-  /** Gives the partition up, because another broker leads it or nobody in the group reads from here. */
+  /** Closes the share partition, because another broker leads it or no member of the group fetches from it. */
   end(): void {
     if (this.#isEnded) return
     this.#isEnded = true
@@ -159,13 +159,13 @@ export class SharePartition {
       let { errorCode: code, startOffset } = answer
       if (code === errorCode.NONE && startOffset < 0) {
         startOffset = await settingsOf(this.id.groupId).firstOffset(this.partition)
-        // Stored at once: another leader would look for the latest records again and miss those that have arrived meanwhile.
+        // Stored immediately: another leader would look up the latest offset again and miss the records that arrived in between.
         code = await this.#write(startOffset, 0, [])
       }
       let { stateBatches } = answer
       const end = this.partition.log.logEndOffset
       if (code === errorCode.NONE && (stateBatches.at(-1)?.lastOffset ?? startOffset - 1) >= end) {
-        // An unclean leader election has lost records. Those that take their offsets are new jobs.
+        // An unclean leader election has lost records. The records that reuse their offsets must be delivered.
         log.warn(`${this} ends at ${end}, before records that its members have acknowledged`)
         startOffset = Math.min(startOffset, end)
         stateBatches = stateBatches
@@ -188,7 +188,7 @@ export class SharePartition {
     this.end()
   }
 
-  /** Replaces the stored state, which can otherwise only grow. */
+  /** Resets the stored state, whose start offset can otherwise only advance. */
   async #startAgain(startOffset: number, stateBatches: readonly StateBatch[]): Promise<number> {
     const { errorCode: code } = await this.#host.store.ask(initializeState, this.id, {
       stateEpoch: this.#stateEpoch,
@@ -205,14 +205,14 @@ export class SharePartition {
     return wantsCommittedOnly ? this.partition.lastStableOffset : this.partition.highWatermark
   }
 
-  /** Offset from which the next member gets records; null if there are none. */
+  /** The offset of the next record to deliver; null if there is none. */
   get #nextOffset(): number | null {
     if (this.#isReading || this.#deliveries === null || !this.isCurrent) return null
     const { nextOffset } = this.#deliveries
     return nextOffset !== null && nextOffset < this.#readableEnd ? nextOffset : null
   }
 
-  /** Gives records to a member; null if there are none now. Records of one partition are read for one member at a time. */
+  /** Acquires records for a member; null if none are available. Reads of one partition are serialized. */
   async fetch(memberId: string, limits: FetchLimits): Promise<Delivered | null> {
     await this.opened
     this.#skipDeleted()
@@ -229,7 +229,7 @@ export class SharePartition {
     }
   }
 
-  /** Continues at the start of the log if retention or a deletion of records has overtaken the group. */
+  /** Skips to the log start offset if retention or DeleteRecords has overtaken the group. */
   #skipDeleted(): void {
     const { topic, log } = this.partition
     if (this.#deliveries === null || !this.isCurrent) return
@@ -266,7 +266,7 @@ export class SharePartition {
     return { records: records.subarray(first.start, last.end), acquired }
   }
 
-  /** Calls `wake` once when there may be records for its member. Returns a function that ends the wait. */
+  /** Calls `wake` once when there may be records for its member. Returns a function that cancels the wait. */
   wait(wake: () => void): () => void {
     this.#waiting.add(wake)
     if (this.#isEnded) wake()
@@ -303,7 +303,7 @@ export class SharePartition {
     return code
   }
 
-  /** Takes back everything that a member has, because it has gone. */
+  /** Releases all records of a member that has left. */
   async release(memberId: string): Promise<number> {
     if (this.#deliveries === null || !this.isCurrent) return errorCode.NONE
     return this.#settle(this.#deliveries, this.#deliveries.release(memberId))
@@ -323,12 +323,12 @@ export class SharePartition {
     for (const { firstOffset, lastOffset, deliveryCount } of batches) {
       this.#host.counts.addDropped({ ...this.id, topic }, 'delivery_limit', lastOffset - firstOffset + 1)
       this.#host.log.warn(
-        `Share group ${this.id.groupId} gives up offsets ${firstOffset} to ${lastOffset} of ${log.name} after ${deliveryCount} deliveries. To keep such records, set errors.deadletterqueue.topic.name for the group`,
+        `Share group ${this.id.groupId} is archiving offsets ${firstOffset} to ${lastOffset} of ${log.name} after ${deliveryCount} delivery attempts. To keep such records, set errors.deadletterqueue.topic.name for the group`,
       )
     }
   }
 
-  /** Sends records that are given up to the dead-letter topic. They are done when that has them. */
+  /** Writes records in the archiving state to the dead-letter topic. They are archived once the write succeeds. */
   #bury(): void {
     if (this.#burying !== null || !this.isCurrent) return
     const deliveries = this.#deliveries!
@@ -343,10 +343,10 @@ export class SharePartition {
       if (code === errorCode.NONE) this.#bury()
       else clock.after(retryMs, () => this.#bury())
     })
-    this.#inBackground(this.#burying, 'keep dead letters of')
+    this.#inBackground(this.#burying, 'write dead letters of')
   }
 
-  /** Sets a timer for the first lock that ends. */
+  /** Sets a timer for the first acquisition lock to expire. */
   #watchLocks(): void {
     const atMs = this.#deliveries?.nextTimeoutMs ?? null
     if (atMs === null || this.#isEnded || (this.#timer !== null && this.#timer.atMs <= atMs)) return
@@ -359,7 +359,7 @@ export class SharePartition {
       const batches = this.#deliveries!.expire(Math.max(atMs, clock.monotonicMs()))
       for (const { firstOffset, lastOffset } of batches) this.lockTimeouts += lastOffset - firstOffset + 1
       this.#reportExhausted(batches.filter(({ deliveryState }) => deliveryState === recordState.archived))
-      // The records are available in any case. Storing this only keeps the number of their deliveries.
+      // The records are available either way. Storing this only preserves their delivery count.
       if (batches.length > 0) this.#inBackground(this.#store(batches), 'store expired locks of')
       this.#watchLocks()
       this.serveNext()
@@ -370,7 +370,7 @@ export class SharePartition {
 
   // ---- storing ------------------------------------------------------------------------------------------------------------------
 
-  /** Stores changes one after the other. All that come up during a write share the next one. */
+  /** Stores changes sequentially. Those that arrive during a write are batched into the next one. */
   #store(batches: readonly StateBatch[]): Promise<number> {
     return new Promise(settle => {
       this.#unstored.push({ batches, settle })
@@ -391,7 +391,7 @@ export class SharePartition {
       const code = await this.#write(start, completeCount, batches)
       for (const { settle } of changes) settle(code)
     }
-    // Set in the same turn in which the list was empty. A change that comes later begins the next write.
+    // Set in the same tick in which the queue was found empty. A later change starts the next write.
     this.#storing = null
   }
 

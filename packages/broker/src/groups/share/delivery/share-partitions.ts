@@ -30,7 +30,7 @@ export class SharePartitions {
     this.#open.delete(key)
   }
 
-  /** Returns the partition, or the error for members that ask here. */
+  /** Returns the share partition, or the error code for the member. */
   get(id: SharePartitionId): SharePartition | number {
     const { metadata, replicas } = this.#host
     const topic = metadata.topicName(id.topicId)
@@ -47,7 +47,7 @@ export class SharePartitions {
     return opened
   }
 
-  /** The same, but only if members have read from it. */
+  /** Like `get`, but only if the share partition is already open. */
   known(id: SharePartitionId): SharePartition | null {
     return this.#open.get(shareKey(id)) ?? null
   }
@@ -57,8 +57,8 @@ export class SharePartitions {
   }
 
   /**
-   * Closes the partitions of a group from which nobody reads any more. The next reader finds in the stored state whether an administrator
-   * has moved the group meanwhile.
+   * Closes a group's share partitions that no member reads any more. The next reader reloads the stored state, and so sees any
+   * offset reset.
    */
   closeUnused(groupId: string, isUsed: () => boolean): void {
     for (const [key, partition] of this.#open) {

@@ -5,7 +5,7 @@ import type { SharePartitionId } from '../state/share-progress.ts'
 export const firstEpoch = 0
 export const finalEpoch = -1
 
-/** Each request can add partitions, also some that do not exist. */
+/** Bounds a session: each request can add partitions, even nonexistent ones. */
 const maxPartitions = 100_000
 
 /** The partitions that a member reads from this broker. Its requests name only those that change. */
@@ -37,7 +37,7 @@ export class ShareSessions {
     this.#maxCount = maxCount
   }
 
-  /** Returns the session after the request, or an error. Epoch 0 opens a new one in the place of the old. */
+  /** Returns the session after the request, or an error. Epoch 0 opens a new session, replacing the old one. */
   next(request: SessionRequest): ShareSession | number {
     const { groupId, memberId, epoch, added, removed } = request
     const key = keyOf(request)
@@ -62,7 +62,7 @@ export class ShareSessions {
     return known
   }
 
-  /** Whether this is the member's session still, or another has taken its place. */
+  /** Whether this is still the member's current session. */
   has(session: ShareSession): boolean {
     return this.#sessions.get(keyOf(session)) === session
   }
@@ -83,7 +83,7 @@ export class ShareSessions {
   }
 }
 
-/** Reads from this partition last next time, so that all get their turn. */
+/** Moves this partition to the end of the fetch order, for fairness. */
 export function moveToEnd({ partitions }: ShareSession, id: SharePartitionId): void {
   const key = partitionKeyOf(id)
   if (partitions.delete(key)) partitions.set(key, id)

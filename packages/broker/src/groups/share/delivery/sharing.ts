@@ -20,17 +20,17 @@ export interface SharingBroker extends DeadLetterHost {
   readonly log: Log
 }
 
-/** Time that a new leader may need to learn which records consumers can see. */
+/** How long a new leader may take to learn its high watermark. */
 const highWatermarkTimeoutMs = 30_000
-/** Pause after remote storage has not answered. */
+/** Backoff after a failed offset lookup in remote storage. */
 const searchAgainMs = 1_000
 
-/** Gives the records of partitions that this broker leads to the members of share groups (KIP-932). */
+/** Delivers records from the partitions that this broker leads to the members of share groups (KIP-932). */
 export class Sharing {
   readonly #broker: SharingBroker
   readonly #log: Log
   readonly partitions: SharePartitions
-  /** By the texts of a group's own settings, which are replaced when they change. None of the broker's can change while it runs. */
+  /** Cache keyed by a group's configuration object, which is replaced on change. The broker-level defaults are static. */
   readonly #settings = new WeakMap<ReadonlyMap<string, string>, SharingSettings>()
   readonly sessions: ShareSessions
 
@@ -94,7 +94,7 @@ export class Sharing {
     return Math.min(found?.offset ?? partition.highWatermark, partition.highWatermark)
   }
 
-  /** Ends a session and takes back the records that its member has. Resolves to the error of each partition. */
+  /** Closes a session and releases its member's records. Resolves to the error code of each partition. */
   async close(session: ShareSession): Promise<void> {
     if (!this.sessions.has(session)) return
     this.sessions.delete(session)
@@ -111,14 +111,14 @@ export class Sharing {
     this.partitions.closeUnused(groupId, () => this.sessions.isUsed(groupId))
   }
 
-  /** The same for a member whose connection has ended. */
+  /** Closes the session of a member whose connection was lost. */
   lost(session: ShareSession): void {
     background(this.close(session), error =>
       this.#log.error(`Could not end the session of member ${session.memberId}`, error),
     )
   }
 
-  /** Stores acknowledgements of a member; null: they are invalid. Resolves to the error code. */
+  /** Stores a member's acknowledgements (null if they were invalid). Resolves to the error code. */
   async acknowledge(
     id: SharePartitionId,
     memberId: string,

@@ -19,8 +19,8 @@ import {
 import { replayedShare, shareChangesBetween, shareDeletionOf } from './stored-share-group.ts'
 
 /**
- * The start of a partition's state. An offset replaces all progress. The other values keep it: without progress, the group begins at
- * offset 0 (`beginning`), or where `share.auto.offset.reset` says (`configured`).
+ * Where a share partition starts. An offset replaces any progress. The other values keep it; without progress, the group starts at
+ * offset 0 (`beginning`) or according to `share.auto.offset.reset` (`configured`).
  */
 type Start = number | 'beginning' | 'configured'
 
@@ -35,18 +35,18 @@ export interface ShareGroupHost {
   readonly maxSize: number
   sessionTimeoutMs(groupId: string): number
   append(groupId: string, changes: readonly Change[]): { isWritten: boolean; settled: Promise<number> }
-  /** Creates states in `__share_group_state`. Resolves to the error code. */
+  /** Initializes share-partition state in `__share_group_state`. Resolves to the error code. */
   createStates(groupId: string, stateEpoch: number, states: readonly StateToCreate[]): Promise<number>
   deleteStates(groupId: string, topics: ReadonlyMap<string, SharedTopic>): Promise<number>
-  /** Resolves to the outcome of a task, or to an error if that takes long. */
+  /** Resolves to the result of a task, or to an error on timeout. */
   soon(task: Promise<number>): Promise<number>
   rebalancing(): void
   log(message: string): void
 }
 
 /**
- * Serves a share group (KIP-932). `share-group.ts` decides; this class stores each decision before a member learns of it, creates the
- * states of partitions before they are assigned, and ends sessions.
+ * Serves a share group (KIP-932). `share-group.ts` decides; this class persists each decision before a member sees it, initializes
+ * share partitions before they are assigned, and expires sessions.
  */
 export class LiveShareGroup {
   readonly type = 'share'
@@ -54,11 +54,11 @@ export class LiveShareGroup {
   readonly id: string
   readonly #host: ShareGroupHost
   readonly #decisions: Decisions<ShareGroup>
-  /** The time at which each member's session ends. */
+  /** When each member's session expires. */
   readonly #sessions = new Map<string, number>()
-  /** The newest state that had nothing left to assign, with the version of the topics for which that is true. */
+  /** The latest fully assigned state, with the topic metadata version for which that holds. */
   #complete: { group: ShareGroup; topicsVersion: number } | null = null
-  /** The states that are being created. */
+  /** Share-partition initializations in flight. */
   #creating: Promise<number> | null = null
 
   constructor(id: string, host: ShareGroupHost) {
@@ -81,8 +81,8 @@ export class LiveShareGroup {
   }
 
   /**
-   * Returns the member after its heartbeat, and whether its partitions have changed; or the error code for it. `topicsVersion` changes whenever
-   * `find` may find something else.
+   * Returns the member after its heartbeat and whether its assignment has changed, or an error code. `topicsVersion` changes
+   * whenever the results of `find` may change.
    */
   async beat(
     request: ShareHeartbeat,
@@ -90,7 +90,7 @@ export class LiveShareGroup {
     topicsVersion: number,
     nowMs: number,
   ): Promise<{ member: ShareMember; hasNewPartitions: boolean } | number> {
-    // Most heartbeats of a large group change nothing, and must not cost more the more members there are.
+    // Most heartbeats change nothing, and their cost must not grow with the size of the group.
     if (this.#complete?.group === this.current && this.#complete.topicsVersion === topicsVersion) {
       const member = unchangedMember(this.current, request)
       if (member !== null) {
@@ -101,7 +101,7 @@ export class LiveShareGroup {
     const before = this.current.members.get(request.memberId)?.assigned ?? new Set()
     let answer = await this.#decide(request, find, topicsVersion, nowMs)
     const missing = typeof answer === 'number' ? new Map() : uninitialized(this.current, find)
-    // If that fails or takes long, the member gets these partitions with a later heartbeat.
+    // If that fails or times out, the member gets these partitions with a later heartbeat.
     if (missing.size > 0 && (await this.#host.soon(this.#create(missing))) === errorCode.NONE)
       answer = await this.#decide(request, find, topicsVersion, nowMs)
     if (typeof answer === 'number') return answer
@@ -142,18 +142,18 @@ export class LiveShareGroup {
 
   #remove(memberId: string, reason: string): Promise<number> {
     const code = this.#decisions.put(withoutMember(this.current, memberId))
-    // If nothing could be written, the member is still there, and `elapse` tries again.
+    // If the write failed, the member is still there, and `elapse` retries.
     if (this.current.members.has(memberId)) return code
     this.#sessions.delete(memberId)
     this.#host.log(`Member ${memberId} of share group ${this.id} ${reason}`)
     return code
   }
 
-  // ---- states of partitions -------------------------------------------------------------------------------------------------
+  // ---- share-partition state -------------------------------------------------------------------------------------------------
 
   /**
-   * Creates the states of partitions, or moves their start offsets. The group notes them before, so that they can be deleted with it even
-   * if this coordinator dies in between.
+   * Initializes share partitions, or resets their start offsets. The group records them first, so that they can be deleted with it
+   * even if this coordinator crashes in between.
    */
   async initialize(
     topics: ReadonlyMap<string, SharedTopic>,
@@ -169,7 +169,7 @@ export class LiveShareGroup {
     return created || this.#decisions.put(settled(this.current, topics, true))
   }
 
-  /** Moves start offsets. The new epoch keeps leaders that still know the old ones from storing anything. */
+  /** Resets start offsets. The new state epoch fences leaders that still have the old ones. */
   async move(startOffsets: ReadonlyMap<string, SharedTopic & { offsets: ReadonlyMap<number, number> }>) {
     const code = await this.#decisions.put({ ...this.current, epoch: this.current.epoch + 1 })
     return (
@@ -177,7 +177,7 @@ export class LiveShareGroup {
     )
   }
 
-  /** Deletes the states of these topics. */
+  /** Deletes the share-partition state of these topics. */
   async forget(topics: ReadonlyMap<string, SharedTopic>): Promise<number> {
     const code = await this.#decisions.put(unsettled(this.current, topics))
     if (code !== errorCode.NONE) return code
@@ -185,7 +185,7 @@ export class LiveShareGroup {
     return deleted || this.#decisions.put(settled(this.current, topics, false))
   }
 
-  /** Deletes the states of all partitions, because the group is being deleted. */
+  /** Deletes all share-partition state, because the group is being deleted. */
   forgetAll(): Promise<number> {
     const { current } = this
     return this.forget(unsettled(current, current.initialized).unsettled)
@@ -193,21 +193,22 @@ export class LiveShareGroup {
 
   // ---- time -------------------------------------------------------------------------------------------------------------------
 
-  /** Removes members that have sent nothing in time. */
+  /** Removes members whose session has expired. */
   elapse(nowMs: number): void {
     for (const [memberId, endsAtMs] of this.#sessions)
-      if (endsAtMs <= nowMs) void this.#remove(memberId, 'sent no heartbeat in time')
+      if (endsAtMs <= nowMs) void this.#remove(memberId, 'missed its session timeout')
   }
 
-  /** Call it when this coordinator begins to serve the group. Each member then has one session timeout to send a heartbeat. */
+  /** Call when this coordinator takes over the group. Each member then has one session timeout to send a heartbeat. */
   resume(nowMs: number): void {
     const endsAtMs = nowMs + this.#host.sessionTimeoutMs(this.id)
     for (const memberId of this.current.members.keys()) this.#sessions.set(memberId, endsAtMs)
   }
 
-  // ---- as other groups ------------------------------------------------------------------------------------------------------------
+  // ---- common group interface
+  // ------------------------------------------------------------------------------------------------------------
 
-  /** Nobody commits offsets for a share group. Its members acknowledge records. */
+  /** Share groups have no offset commits. Their members acknowledge records instead. */
   checkCommit(): number {
     return errorCode.GROUP_ID_NOT_FOUND
   }
@@ -224,11 +225,11 @@ export class LiveShareGroup {
     this.#decisions.current = replayedShare(this.current, key, value)
   }
 
-  /** The records that delete the group. It must be empty. */
+  /** The tombstones that delete the group, which must be empty. */
   deletion(): Change[] {
     return shareDeletionOf(this.id)
   }
 
-  /** Waiting members get their answers from the writes that they wait for. */
+  /** Nothing to do: pending requests complete with the writes that they wait for. */
   end(): void {}
 }

@@ -4,7 +4,7 @@ import type { ShareStateStore } from '../state/store.ts'
 import type { StateToCreate } from './live-share-group.ts'
 import type { SharedTopic } from './share-group.ts'
 
-/** Creates states in `__share_group_state`, wherever they are coordinated. Resolves to the error code. */
+/** Initializes share partitions at their share coordinators. Resolves to the error code. */
 export function createShareStates(
   store: ShareStateStore,
   groupId: string,
@@ -17,7 +17,7 @@ export function createShareStates(
       const startOffset = typeof start === 'number' ? start : -1
       const created = await store.ask(initializeState, id, { stateEpoch, startOffset })
       if (start !== 'beginning' || created.errorCode !== errorCode.NONE) return created
-      // A write can only raise the start offset, so a late or repeated one does not undo any progress.
+      // A write can only advance the start offset, so a late or retried one does not undo any progress.
       const change = { startOffset: 0, deliveryCompleteCount: 0, stateBatches: [] }
       return store.ask(writeState, id, { stateEpoch, leaderEpoch: -1, ...change })
     }),

@@ -14,7 +14,7 @@ export interface ShareMember {
   readonly clientId: string
   readonly clientHost: string
   readonly topicNames: readonly string[]
-  /** Epoch of the partitions that it has. */
+  /** Epoch of its current assignment. */
   readonly epoch: number
   readonly previousEpoch: number
   readonly assigned: Partitions
@@ -25,17 +25,19 @@ export interface SharedTopic {
   readonly partitions: ReadonlySet<number>
 }
 
-/** A share group (KIP-932). Several members can have the same partition, so nobody waits for others. Each change makes a new object. */
+/**
+ * A share group (KIP-932). Several members can be assigned the same partition, so there is no revocation to wait for. Immutable.
+ */
 export interface ShareGroup {
-  /** Rises whenever the partitions must be assigned again. */
+  /** The group epoch. Bumped whenever a new assignment is needed. */
   readonly epoch: number
-  /** The epoch for which the targets were computed. */
+  /** The group epoch for which the target assignment was computed. */
   readonly targetEpoch: number
   readonly members: ReadonlyMap<string, ShareMember>
   readonly targets: ReadonlyMap<string, Partitions>
   /** Topics, by id, whose partitions have a state in `__share_group_state`. Only these are assigned. */
   readonly initialized: ReadonlyMap<string, SharedTopic>
-  /** Topics whose partitions may have one, because it is being created or deleted. */
+  /** Topics whose share-partition state is being initialized or deleted, and so may or may not exist. */
   readonly unsettled: ReadonlyMap<string, SharedTopic>
 }
 
@@ -61,7 +63,7 @@ export interface ShareHeartbeat {
   readonly topicNames: readonly string[] | null
 }
 
-/** Returns the member if its heartbeat says nothing new and it has the partitions that the group has for it; otherwise null. */
+/** Returns the member if its heartbeat changes nothing and it already has its target assignment; otherwise null. */
 export function unchangedMember(group: ShareGroup, request: ShareHeartbeat): ShareMember | null {
   const { memberId, memberEpoch, rackId, clientId, clientHost, topicNames } = request
   const known = group.members.get(memberId)
@@ -85,7 +87,7 @@ export function shareHeartbeat(
   const known = group.members.get(memberId)
   if (known === undefined && memberEpoch !== joining) return errorCode.UNKNOWN_MEMBER_ID
   if (known === undefined && group.members.size >= maxSize) return errorCode.GROUP_MAX_SIZE_REACHED
-  // A member that did not get the last response repeats its heartbeat with the previous epoch.
+  // A member that missed the last response retries its heartbeat with the previous epoch.
   const isCurrent = memberEpoch === known?.epoch || memberEpoch === known?.previousEpoch
   if (memberEpoch !== joining && !isCurrent) return errorCode.FENCED_MEMBER_EPOCH
   const before = known ?? newMember(memberId)
@@ -109,7 +111,7 @@ export function shareHeartbeat(
   return { group: withMember(targeted, updated), member: updated }
 }
 
-/** Assigns the partitions again if members, subscriptions or topics have changed. */
+/** Recomputes the target assignment if members, subscriptions or topics have changed. */
 function withTargets(group: ShareGroup, hasChanged: boolean, find: FindTopic): ShareGroup {
   const topics = [...new Set(group.members.values().flatMap(({ topicNames }) => topicNames))].flatMap(
     name => find(name) ?? [],
@@ -132,7 +134,7 @@ function withTargets(group: ShareGroup, hasChanged: boolean, find: FindTopic): S
   return { ...group, epoch, targetEpoch: epoch, targets: sharedTargets(subscribers, partitions) }
 }
 
-/** Removes a member that has left, or whose session has ended. */
+/** Removes a member that has left, or whose session has expired. */
 export function withoutMember(group: ShareGroup, memberId: string): ShareGroup {
   if (!group.members.has(memberId)) return group
   const members = new Map(group.members)
@@ -142,9 +144,9 @@ export function withoutMember(group: ShareGroup, memberId: string): ShareGroup {
   return { ...group, epoch: group.epoch + 1, members, targets }
 }
 
-// ---- states of partitions -----------------------------------------------------------------------------------------------------
+// ---- share-partition state -----------------------------------------------------------------------------------------------------
 
-/** The partitions that members want to read and that have no state yet. */
+/** The subscribed partitions that have no share-partition state yet. */
 export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, SharedTopic> {
   const missing = new Map<string, SharedTopic>()
   for (const name of new Set(group.members.values().flatMap(({ topicNames }) => topicNames))) {
@@ -158,14 +160,14 @@ export function uninitialized(group: ShareGroup, find: FindTopic): Map<string, S
 }
 
 /**
- * Whether the group already reads a topic of this name. Then partitions without a state were added, or created again with their topic,
- * after the group began, and all their records are jobs whatever `share.auto.offset.reset` says.
+ * Whether the group already consumes a topic of this name. If so, partitions without state were added, or re-created with their
+ * topic, after the group started, and all their records are delivered regardless of `share.auto.offset.reset`.
  */
 export function isReading({ initialized }: ShareGroup, topicName: string): boolean {
   return initialized.values().some(({ name }) => name === topicName)
 }
 
-/** Notes that the states of these partitions are about to be created or deleted. */
+/** Records that the state of these partitions is about to be initialized or deleted. */
 export function unsettled(group: ShareGroup, topics: ReadonlyMap<string, SharedTopic>): ShareGroup {
   const initialized = new Map(group.initialized)
   for (const [id, { partitions }] of topics) {
@@ -178,7 +180,7 @@ export function unsettled(group: ShareGroup, topics: ReadonlyMap<string, SharedT
   return { ...group, initialized, unsettled: union(group.unsettled, topics) }
 }
 
-/** Notes that the states of these partitions exist, or (`exist` is false) that they are gone. */
+/** Records that the state of these partitions exists or, if `exist` is false, has been deleted. */
 export function settled(
   group: ShareGroup,
   topics: ReadonlyMap<string, SharedTopic>,
@@ -187,7 +189,7 @@ export function settled(
   const rest = new Map(group.unsettled)
   for (const id of topics.keys()) rest.delete(id)
   if (!exist) return { ...group, unsettled: rest }
-  // A topic replaces a deleted one of its name, whose states their coordinators delete by themselves.
+  // A topic replaces a deleted one of the same name, whose state the share coordinators clean up themselves.
   const names = new Set(topics.values().map(({ name }) => name))
   const current = [...group.initialized].filter(([id, { name }]) => topics.has(id) || !names.has(name))
   return { ...group, initialized: union(new Map(current), topics), unsettled: rest }

@@ -3,9 +3,9 @@ import type { Partitions } from '../../consumer/assignors.ts'
 /** A member as the assignor sees it. */
 export interface ShareSubscriber {
   readonly id: string
-  /** Ids of the topics that it reads. */
+  /** Ids of its subscribed topics. */
   readonly topicIds: ReadonlySet<string>
-  /** Its partitions in the previous target. */
+  /** Its partitions in the previous target assignment. */
   readonly target: Partitions
 }
 

@@ -27,7 +27,7 @@ import {
   withoutMember,
 } from './share-group.ts'
 
-/** The records that lead from one state of a group to the next. */
+/** The records that turn one group state into the next. */
 export function shareChangesBetween(groupId: string, before: ShareGroup, after: ShareGroup): Change[] {
   const ofGroup = { groupId }
   const changes: Change[] = []
@@ -67,7 +67,7 @@ export function shareChangesBetween(groupId: string, before: ShareGroup, after: 
   return changes
 }
 
-/** The records that delete a group without members. */
+/** The tombstones that delete an empty group. */
 export function shareDeletionOf(groupId: string): Change[] {
   return [
     encodeStored(shareGroupTargetEpochKey, 12, { groupId }),

@@ -26,7 +26,7 @@ export interface ShareStateHost {
   readonly metadata: MetadataCache
   readonly metrics: BrokerMetrics
   readonly settings: BrokerSettings
-  /** Tells whether the metadata names all topics. */
+  /** Tells whether the topic metadata is complete. */
   readonly earlyRequests: { readonly isClusterKnown: boolean }
   readonly clock: Clock
   readonly log: Log
@@ -37,8 +37,8 @@ type Place = Coordinated<ProgressOfPartition>
 const tidyMs = 5 * 60_000
 
 /**
- * Keeps the progress of share groups in the partitions of `__share_group_state` that this broker leads. Every answer waits until all
- * in-sync replicas have what it says.
+ * The share coordinator: keeps the progress of share groups in the partitions of `__share_group_state` that this broker leads.
+ * Every response waits until the state that it reports has reached all in-sync replicas.
  */
 export class ShareStateCoordinator {
   readonly #broker: ShareStateHost
@@ -77,14 +77,14 @@ export class ShareStateCoordinator {
     this.#runtime.stop()
   }
 
-  /** The partition of `__share_group_state` for the name of a share partition. */
+  /** The partition of `__share_group_state` for a share-partition key. */
   partitionFor(key: string): number {
     return this.#runtime.partitionFor(key)
   }
 
   /**
-   * Creates the state of a partition, or moves its start offset. A start offset of −1 leaves existing progress alone, because the group's
-   * coordinator may repeat the request.
+   * Initializes a share partition, or resets its start offset. A start offset of −1 leaves existing progress alone, because the
+   * group coordinator may retry the request.
    */
   async initialize(
     id: SharePartitionId,
@@ -105,7 +105,7 @@ export class ShareStateCoordinator {
     })
   }
 
-  /** Returns the progress for the partition's leader of this epoch, or an error. Earlier leaders can write nothing from then on. */
+  /** Returns the progress for the partition's leader in this epoch, or an error. Earlier leaders are fenced from then on. */
   async read(id: SharePartitionId, leaderEpoch: number): Promise<ShareProgress | number> {
     const found = this.#find(id, { leaderEpoch, stateEpoch: -1 })
     if (typeof found === 'number') return found
@@ -148,7 +148,7 @@ export class ShareStateCoordinator {
 
   // ---- records ----------------------------------------------------------------------------------------------------------------
 
-  /** Writes the change, or everything if there have been many changes since the last snapshot. */
+  /** Writes an update, or a snapshot if there have been many updates since the last one. */
   #update({ place, known }: { place: Place; known: KnownProgress }, change: ProgressChange): Promise<number> {
     const { id, progress, updateCount } = known
     if (updateCount >= this.#broker.settings.values['share.coordinator.snapshot.update.records.per.snapshot'])
@@ -166,7 +166,7 @@ export class ShareStateCoordinator {
     return this.#append(place, record, offset => place.state.replace(id, progress, offset))
   }
 
-  /** Writes the state once more. When that is safe, all earlier changes are, too. */
+  /** Writes a snapshot. Once it is replicated, so are all earlier changes. */
   #snapshot(place: Place, id: SharePartitionId): Promise<number> {
     const { progress } = place.state.get(id)!
     return this.#replace(place, id, { ...progress, snapshotEpoch: progress.snapshotEpoch + 1 })
@@ -182,11 +182,11 @@ export class ShareStateCoordinator {
     return coordinatorErrors.get(code) ?? code
   }
 
-  // ---- old records --------------------------------------------------------------------------------------------------------------
+  // ---- pruning --- --------------------------------------------------------------------------------------------------------------
 
   /**
-   * Deletes the records before the oldest snapshot that is still needed, and writes new snapshots of states that nobody changes, so that
-   * the next time can delete more. Forgets deleted topics.
+   * Prunes the records before the oldest snapshot that is still needed, and writes fresh snapshots of idle share partitions so that
+   * the next pass can prune more. Drops the state of deleted topics.
    */
   async #tidy(place: Place): Promise<void> {
     const { replicas, metadata, earlyRequests } = this.#broker
@@ -202,7 +202,7 @@ export class ShareStateCoordinator {
     if (earlyRequests.isClusterKnown)
       for (const { id } of known)
         if (metadata.topicName(id.topicId) === null) await this.#replace(place, id, null)
-    // New snapshots pay only if they make more records unnecessary than they add.
+    // New snapshots pay off only if they make more records obsolete than they add.
     if (log.logEndOffset - log.logStartOffset <= 2 * known.length) return
     for (const { id } of known) if (place.state.get(id) !== null) await this.#snapshot(place, id)
   }

@@ -18,7 +18,7 @@ export type Asked<A extends Api> =
 export type Answered<A extends Api> =
   Infer<A['response']> extends { results: { partitions: (infer P)[] }[] } ? P : never
 
-/** A request of brokers to the coordinator of share states. All of them name a group, topics and partitions in the same way. */
+/** An inter-broker request to the share coordinator. All such requests identify group, topics and partitions in the same way. */
 export interface StateOperation<A extends Api> {
   readonly api: A
   perform(

@@ -17,7 +17,7 @@ export interface KnownProgress {
   readonly updateCount: number
 }
 
-/** The name by which the coordinator of a share partition is found, as in Apache's brokers. */
+/** The key that determines a share partition's coordinator, as in Apache Kafka. */
 export function shareKey({ groupId, topicId, partition }: SharePartitionId): string {
   return `${groupId}:${topicId}:${partition}`
 }
@@ -34,7 +34,7 @@ export class ProgressOfPartition implements CoordinatorState {
     return this.#known.values()
   }
 
-  /** Puts a whole state in the place of the old one, or deletes that. */
+  /** Replaces or deletes the whole state of a share partition. */
   replace(id: SharePartitionId, progress: ShareProgress | null, offset: number): void {
     const key = shareKey(id)
     if (progress === null) this.#known.delete(key)
@@ -64,6 +64,6 @@ export class ProgressOfPartition implements CoordinatorState {
 
   endTransaction(): void {}
 
-  /** Nobody waits for this state: each request gets its answer from its own write. */
+  /** Nothing to do: each pending request completes with its own write. */
   resign(): void {}
 }

@@ -7,7 +7,7 @@ import {
   shareUpdateValue,
 } from '@vivarium/kafka-protocol'
 
-/** One partition as one share group reads it. */
+/** Identifies a share partition: one partition as consumed by one share group. */
 export interface SharePartitionId {
   readonly groupId: string
   readonly topicId: string
@@ -15,12 +15,12 @@ export interface SharePartitionId {
 }
 
 /**
- * The states of a record, with their numbers in `__share_group_state`. Acquired records are not stored. Archiving ones are on their way to
- * the group's dead-letter topic.
+ * The states of a record, with their codes in `__share_group_state`. Acquired records are not stored. Archiving ones are on their
+ * way to the group's dead-letter topic.
  */
 export const recordState = { available: 0, acquired: 1, accepted: 2, archiving: 3, archived: 4 } as const
 
-/** Records with the same state, which have been delivered equally often. */
+/** Consecutive records with the same state and delivery count. */
 export interface StateBatch {
   readonly firstOffset: number
   readonly lastOffset: number
@@ -28,23 +28,23 @@ export interface StateBatch {
   readonly deliveryCount: number
 }
 
-/** How far a share group has got in a partition. */
+/** A share group's progress in a partition. */
 export interface ShareProgress {
-  /** Rises with each snapshot. */
+  /** Incremented with each snapshot. */
   readonly snapshotEpoch: number
-  /** Rises when an administrator moves the start offset. Writes of earlier epochs are refused. */
+  /** Bumped when an administrator resets the start offset. Writes from earlier epochs are fenced. */
   readonly stateEpoch: number
-  /** Epoch of the partition's leader. Writes of earlier leaders are refused. */
+  /** Epoch of the partition's leader. Writes from earlier leaders are fenced. */
   readonly leaderEpoch: number
-  /** All records before it are done; −1 while the group has not read anything. */
+  /** All records before it are accepted or archived; −1 while the group has not read anything. */
   readonly startOffset: number
-  /** Number of records from the start offset on that are done; −1 if unknown. */
+  /** Number of records from the start offset on that are accepted or archived; −1 if unknown. */
   readonly deliveryCompleteCount: number
   /** In the order of their offsets, without overlaps. Records between them have not been delivered, as far as is known. */
   readonly stateBatches: readonly StateBatch[]
 }
 
-/** A change of the progress. Its start offset is −1 if that stays as it is. */
+/** An update to the progress. Its start offset is −1 if unchanged. */
 export type ProgressChange = Pick<
   ShareProgress,
   'leaderEpoch' | 'startOffset' | 'deliveryCompleteCount' | 'stateBatches'
@@ -62,8 +62,8 @@ export function progressAfter(before: ShareProgress, change: ProgressChange): Sh
 }
 
 /**
- * Combines two lists of batches. Where both know a record, the later state wins: the one after more deliveries, or the final one. So
- * a write that arrives late, or twice, does no harm.
+ * Combines two lists of batches. Where both cover a record, the later state wins: the one with the higher delivery count, or the
+ * terminal one. So a write that arrives late, or twice, does no harm.
  *
  *     0–9 available, 1 delivery    +    5–6 accepted, 1 delivery    =    0–4 available, 5–6 accepted, 7–9 available
  */
@@ -137,7 +137,7 @@ export function deletionOf(id: SharePartitionId): StoredChange {
   return { key: encodeStored(shareSnapshotKey, 0, id), value: null }
 }
 
-/** A record of `__share_group_state`; null if its kind is unknown. A snapshot without progress deletes the state. */
+/** A record of `__share_group_state`; null if its type is unknown. A snapshot without progress deletes the state. */
 export function readChange(
   key: Buffer,
   value: Buffer | null,

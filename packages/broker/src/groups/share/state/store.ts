@@ -19,7 +19,7 @@ interface Question {
   readonly settle: (answer: { errorCode: number }) => void
 }
 
-/** Errors that pass when the coordinator's partition has a leader again that has read its records. */
+/** Retriable errors: they clear once the coordinator's partition has a leader that has loaded it. */
 const passing: ReadonlySet<number> = new Set([
   errorCode.NOT_COORDINATOR,
   errorCode.COORDINATOR_NOT_AVAILABLE,
@@ -30,14 +30,14 @@ const retryBackoff = { initialMs: 20, maxMs: 500 }
 const retryTimeoutMs = 15_000
 
 /**
- * Reaches the states of share groups, wherever they are coordinated. Repeats what fails while coordinators move. All questions of one
- * group that come up while an earlier one is underway share the next request.
+ * The client of the share coordinators. Retries while coordinators move. A group's operations that arrive while a request is in
+ * flight are batched into the next one.
  */
 export class ShareStateStore {
   readonly #broker: ShareStoreHost
   readonly #log: Log
   readonly #coordinator: ShareStateCoordinator
-  /** By coordinator, kind and group: questions that wait for the answer to the last request. */
+  /** By coordinator, operation and group: operations queued behind the request in flight. */
   readonly #waiting = new Map<string, Question[]>()
   #isStopped = false
 
@@ -51,7 +51,7 @@ export class ShareStateStore {
     this.#isStopped = true
   }
 
-  /** Resolves to the answer, whose error code says whether it worked. */
+  /** Resolves to the partition's response, which carries the error code. */
   async ask<A extends Api>(
     operation: StateOperation<A>,
     id: SharePartitionId,
@@ -99,9 +99,11 @@ export class ShareStateStore {
     if (waiting !== undefined) return void waiting.push(question)
     const next = [question]
     this.#waiting.set(key, next)
-    // One request for everything that is asked in this turn.
+    // Batch everything that is queued in this tick into one request.
     queueMicrotask(() =>
-      background(this.#drain(key, broker, api), error => this.#log.error('Could not ask for states', error)),
+      background(this.#drain(key, broker, api), error =>
+        this.#log.error('Could not send a request to the share coordinator', error),
+      ),
     )
   }
 
@@ -121,7 +123,7 @@ export class ShareStateStore {
       ([topicId, list]) => ({ topicId, partitions: list.map(({ asked }) => asked) }),
     )
     const { groupId } = questions[0]!.id
-    // The coordinator gives up a write before that.
+    // The coordinator times out a write before that.
     const timeoutMs = 2 * this.#broker.settings.values['share.coordinator.write.timeout.ms']
     try {
       const { results } = (await this.#broker.channels.request(
@@ -139,7 +141,7 @@ export class ShareStateStore {
       const none = { errorCode: errorCode.UNKNOWN_SERVER_ERROR }
       for (const { id, settle } of questions) settle(answers.get(shareKey(id)) ?? none)
     } catch (error) {
-      this.#log.info(`Could not reach the share states at broker ${broker}: ${(error as Error).message}`)
+      this.#log.info(`Could not reach the share coordinator on broker ${broker}: ${(error as Error).message}`)
       for (const { settle } of questions) settle({ errorCode: errorCode.NETWORK_EXCEPTION })
     }
   }
