@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { background, sleep, type Timer } from '@vivarium/platform'
 import { Alerter, type AlerterState } from './alerts/alerter.ts'
 import { nodeTransport } from './alerts/node-transport.ts'
-import { Collector } from './collect/collector.ts'
+import { Collector, withoutTraffic } from './collect/collector.ts'
 import type { Position } from './collect/log-follower.ts'
 import type { MonitorConfig } from './config.ts'
 import { Publisher } from './publish/publisher.ts'
@@ -137,8 +137,9 @@ export class Monitor {
       saved?.unpublished ?? [],
     )
     const sample = (found: Sample, { startedMs, isNew }: { startedMs: number; isNew: boolean }) => {
-      if (!alerter.observe(found, startedMs) || found.kind === 'log') return
-      this.#board.add(found)
+      const state = found.kind === 'brokers' ? { ...found, record: withoutTraffic(found.record) } : found
+      if (!alerter.observe(state, startedMs) || found.kind === 'log') return
+      this.#board.add(state)
       if (isNew) publisher.add(found)
     }
     const earlier = { ...alerter.view, positions: new Map(saved?.positions) }

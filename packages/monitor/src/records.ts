@@ -86,6 +86,8 @@ export interface BrokerStatus {
   holds: number
   /** The log directory with the least space left; null if the broker does not report it. */
   disk: { totalBytes: number; freeBytes: number } | null
+  /** Size of its replicas, when `traffic` was last sampled. Missing if it does not tell, and in records of earlier releases. */
+  sizeBytes?: number
   /** Time that 99 % of the recent produce requests took at most; null if the broker's metrics cannot be read. */
   produceMs: number | null
   /** Time in which the broker worked on each of 99 % of the recent reads of consumers, at most. Earlier releases left it out. */
@@ -146,6 +148,10 @@ export interface BrokerCounters {
   failedWrites?: number
   reads?: number
   failedReads?: number
+  /** Records and bytes from producers, and bytes to consumers, since the broker's start. */
+  recordsIn?: number
+  bytesIn?: number
+  bytesOut?: number
 }
 
 /** One sample of the brokers. Topic `kafka-metrics`, key: the cluster's name. */
@@ -185,7 +191,34 @@ export interface BrokersRecord {
    * out.
    */
   silentTopics?: Trouble
+  /** Only in the topic, and there in every second record at most: the more topics have traffic, the rarer. */
+  traffic?: TrafficSample
   scrapeMs: number
+}
+
+/** The topics that have changed or were read in the last 70 minutes. */
+export interface TrafficSample {
+  /** When the monitor started. Counters of samples with different values cannot be compared. */
+  sinceMs: number
+  /** Whether the metrics of brokers could be read. Without them, only `records` and `sizeBytes` change. */
+  hasBytes: boolean
+  /** The 2,000 with the most records, and the number of the others. */
+  topics: TopicCounters[]
+  omitted: number
+}
+
+/** Counters of one topic over all brokers. They start from zero when the topic enters the samples. */
+export interface TopicCounters {
+  topic: string
+  /** Growth of the end offsets. */
+  records: number
+  bytesIn: number
+  bytesOut: number
+  /** Acknowledged batches, and the sum of their latencies. Apache's brokers count neither. */
+  batches: number
+  acknowledgeSeconds: number
+  /** Size of one replica of each partition; null if a broker does not tell. */
+  sizeBytes: number | null
 }
 
 export interface Trouble {

@@ -1,7 +1,7 @@
 import type { BrokerCounters } from '../records.ts'
 
 /**
- * The metrics of a broker that rules need, under the names that Apache's brokers have behind the JMX exporter. Labels choose one of
+ * The metrics of a broker that rules and charts need, under the names that Apache's brokers have behind the JMX exporter. Labels choose one of
  * several series.
  */
 const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
@@ -21,6 +21,9 @@ const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   failedWrites: 'kafka_server_brokertopicmetrics_failedproducerequests_total',
   reads: 'kafka_server_brokertopicmetrics_totalfetchrequests_total',
   failedReads: 'kafka_server_brokertopicmetrics_failedfetchrequests_total',
+  recordsIn: 'kafka_server_brokertopicmetrics_messagesin_total',
+  bytesIn: 'kafka_server_brokertopicmetrics_bytesin_total',
+  bytesOut: 'kafka_server_brokertopicmetrics_bytesout_total',
 }
 
 /** Names to ask for, so that the page has only these. */

@@ -1,5 +1,6 @@
 import type { BrokerStatus } from '../records.ts'
 import { counterMetrics, readCounters } from './broker-counters.ts'
+import { trafficMetrics } from './topic-traffic.ts'
 
 export type Measured = Pick<
   BrokerStatus,
@@ -35,7 +36,7 @@ const failingForMs = 5 * 60_000
 const maxFailingTopics = 5
 
 /** Limits a metrics page to the metrics that are read here. */
-export const metricsQuery = [...Object.values(names), ...counterMetrics]
+export const metricsQuery = [...new Set([...Object.values(names), ...counterMetrics, ...trafficMetrics])]
   .map(name => `name[]=${name}`)
   .join('&')
 

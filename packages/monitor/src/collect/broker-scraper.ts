@@ -10,6 +10,7 @@ import { MinIsr } from './min-isr.ts'
 import { healthOf, type Partition, StalledPartitions, trouble } from './partition-health.ts'
 import { type PageTls, type ReadPage, readPage } from './read-page.ts'
 import { SilentTopics } from './silent-topics.ts'
+import { TopicTraffic } from './topic-traffic.ts'
 import { WrittenRecords } from './written-records.ts'
 
 const pageTimeoutMs = 2_000
@@ -18,7 +19,14 @@ const optionalMs = 500
 /** With this replica id, ListOffsets returns the log end offset instead of the high watermark. */
 const debuggingReplicaId = -2
 
-type Details = Measured & Pick<BrokerStatus, 'disk' | 'offlineLogDirs' | 'certificateEndsMs'>
+type Disks = Pick<BrokerStatus, 'disk' | 'offlineLogDirs' | 'sizeBytes'>
+type Details = Measured & Disks & Pick<BrokerStatus, 'certificateEndsMs'>
+
+/** Collects the brokers' answers for a sample of the topics' traffic. */
+interface TrafficAnswers {
+  sizes: Map<string, number>
+  pages: Map<number, string>
+}
 
 export interface BrokerScraperOptions {
   cluster: string
@@ -43,6 +51,7 @@ export class BrokerScraper implements AsyncDisposable {
   readonly #certificates: CertificateDates
   readonly #silentTopics: SilentTopics
   readonly #written = new WrittenRecords()
+  readonly #traffic: TopicTraffic
   readonly #stalled: StalledPartitions
   readonly #metrics = new Map<number, BrokerMetrics>()
   readonly #details = new Map<number, Details>()
@@ -58,6 +67,7 @@ export class BrokerScraper implements AsyncDisposable {
     this.#options = options
     this.#clock = client.clock
     this.#last = known
+    this.#traffic = new TopicTraffic(client.clock.wallMs())
     this.#stalled = new StalledPartitions(known?.stalled?.names)
     this.#cluster = new Cluster({
       ...client,
@@ -87,9 +97,10 @@ export class BrokerScraper implements AsyncDisposable {
     this.#lastProbe = summary
     const error = probe.error ?? (await this.#readMetadata(probe))
     const partitions = this.#partitions ?? []
+    const answers: TrafficAnswers | null = error === null && this.#traffic.isDue(startMs) ? { sizes: new Map(), pages: new Map() } : null
     const [ends] = await Promise.all([
       this.#readOffsets(partitions, probe),
-      ...[...probe.up].map(([id, address]) => this.#readDetails(id, address)),
+      ...[...probe.up].map(([id, address]) => this.#readDetails(id, address, answers)),
     ])
     const brokers = this.#brokersIn(partitions, probe)
     if (error === null) await this.#readOptional(partitions, ends, brokers)
@@ -116,7 +127,8 @@ export class BrokerScraper implements AsyncDisposable {
       ...(error !== null && { error }),
       scrapeMs: Math.round(nowMs - startMs),
     }
-    return this.#last
+    if (answers === null) return this.#last
+    return { ...this.#last, traffic: this.#traffic.sample({ partitions, ends, ...answers }, startMs) }
   }
 
   /** Prefers the controller, whose metadata is the newest. Returns why that failed, or null. */
@@ -173,35 +185,44 @@ export class BrokerScraper implements AsyncDisposable {
   }
 
   /** A detail that cannot be read keeps its earlier value, so that a timeout resolves no alert. */
-  async #readDetails(id: number, address: string): Promise<void> {
+  async #readDetails(id: number, address: string, answers: TrafficAnswers | null): Promise<void> {
     const at = address.lastIndexOf(':')
     const [disks, measured, certificateEndsMs] = await Promise.all([
-      orNull(this.#readDisks(address)),
-      this.#readMetrics(id),
+      orNull(this.#readDisks(address, answers?.sizes)),
+      this.#readMetrics(id, answers?.pages),
       this.#certificates.endOf({
         host: address.slice(0, at).replace(/^\[|\]$/g, ''),
         port: Number(address.slice(at + 1)),
       }),
     ])
-    const { disk = null, offlineLogDirs = 0, certificateEndsMs: _, ...before } = this.#details.get(id) ?? {}
+    const { disk = null, offlineLogDirs = 0, sizeBytes, certificateEndsMs: _, ...before } = this.#details.get(id) ?? {}
     this.#details.set(id, {
+      ...(sizeBytes !== undefined && { sizeBytes }),
       ...(disks ?? { disk, offlineLogDirs }),
       ...(measured ?? { ...unmeasured, ...before }),
       ...(certificateEndsMs !== null && { certificateEndsMs }),
     })
   }
 
-  async #readDisks(address: string): Promise<Pick<BrokerStatus, 'disk' | 'offlineLogDirs'>> {
-    const { results } = await this.#clients.at(address).any(describeLogDirs, { topics: [] })
+  /** With `sizes`, also asks for all replicas, and keeps the size of the largest of each partition there. */
+  async #readDisks(address: string, sizes?: Map<string, number>): Promise<Disks> {
+    const { results } = await this.#clients.at(address).any(describeLogDirs, { topics: sizes ? null : [] })
+    let sizeBytes = 0
+    for (const { name, partitions } of results.flatMap(({ topics }) => topics))
+      for (const { partitionIndex, partitionSize } of partitions) {
+        const key = `${name}-${partitionIndex}`
+        sizes?.set(key, Math.max(sizes.get(key) ?? 0, partitionSize))
+        sizeBytes += partitionSize
+      }
     const [disk = null] = results
       .filter(({ totalBytes, usableBytes }) => totalBytes > 0 && usableBytes >= 0)
       .map(({ totalBytes, usableBytes }) => ({ totalBytes, freeBytes: usableBytes }))
       .sort((a, b) => a.freeBytes / a.totalBytes - b.freeBytes / b.totalBytes)
     const offline = results.filter(result => result.errorCode === errorCode.KAFKA_STORAGE_ERROR)
-    return { disk, offlineLogDirs: offline.length }
+    return { disk, offlineLogDirs: offline.length, ...(sizes && results.length > 0 && { sizeBytes }) }
   }
 
-  async #readMetrics(id: number): Promise<Measured | null> {
+  async #readMetrics(id: number, pages?: Map<number, string>): Promise<Measured | null> {
     const { metrics, client, readPage: read = readPage } = this.#options
     const name = `broker-${id}`
     const url = metrics?.get(name)
@@ -211,6 +232,7 @@ export class BrokerScraper implements AsyncDisposable {
     try {
       const page = await read(`${url}?${metricsQuery}`, client.tls ?? {}, pageTimeoutMs)
       this.problems.delete(name)
+      pages?.set(id, page)
       return reader.read(page, this.#clock.monotonicMs())
     } catch (error) {
       this.problems.set(name, `The metrics of ${name} cannot be read: ${(error as Error).message}`)

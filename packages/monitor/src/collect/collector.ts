@@ -159,7 +159,7 @@ export class Collector {
       const scraped = await this.#brokers.scrape(startedMs >= dueMs)
       if (scraped !== null) {
         await this.#addDisks(scraped)
-        this.#lastBrokers = scraped
+        this.#lastBrokers = withoutTraffic(scraped)
         dueMs = startedMs + Math.max(brokerScrapeMs, scraped.partitions * msPerPartition) - brokerProbeMs / 2
       }
       const record = scraped ?? { ...this.#lastBrokers!, ts: this.#world.clock.wallMs() }
@@ -194,4 +194,9 @@ export class Collector {
     })
     background(scraping, this.#events.fail)
   }
+}
+
+/** The traffic of topics can be large, and only its topic needs it. */
+export function withoutTraffic({ traffic: _, ...record }: BrokersRecord): BrokersRecord {
+  return record
 }

@@ -1,0 +1,117 @@
+import type { TopicCounters, TrafficSample } from '../records.ts'
+import type { Partition } from './partition-health.ts'
+
+/** The counters that brokers have for each topic. Apache's, behind the JMX exporter, have the first two. */
+const metricNames = {
+  bytesIn: 'kafka_server_brokertopicmetrics_bytesin_total',
+  bytesOut: 'kafka_server_brokertopicmetrics_bytesout_total',
+  batches: 'vivarium_topic_acknowledged_batches_total',
+  acknowledgeSeconds: 'vivarium_topic_acknowledge_seconds_total',
+} as const
+type Field = keyof typeof metricNames | 'records'
+
+export const trafficMetrics: readonly string[] = Object.values(metricNames)
+const fieldOf = new Map<string, Field>(Object.entries(metricNames).map(([field, name]) => [name, field as Field]))
+
+/** A chart of a week has a point every 63 minutes, one of which must see the last change of a topic. */
+const listedForMs = 70 * 60_000
+/** Keeps a sample below the default `max.message.bytes`, even with the longest names. */
+const maxTopics = 2_000
+const minIntervalMs = 10_000
+/** The interval grows with the samples, so that a week of them takes about 200 MB, and with the work for the brokers. */
+const msPerTopic = 100
+const msPerPartition = 3
+
+/** One scrape of the cluster. Brokers that have not answered are missing from the maps. */
+export interface Scraped {
+  partitions: readonly Pick<Partition, 'topic' | 'name'>[]
+  /** High watermarks, and sizes of the largest replicas, by `topic-partition`. */
+  ends: ReadonlyMap<string, number>
+  sizes: ReadonlyMap<string, number>
+  /** Prometheus metrics, by broker id. */
+  pages: ReadonlyMap<number, string>
+}
+
+interface Listed {
+  counters: TopicCounters
+  changedMs: number
+}
+
+/** Adds up the traffic of each topic over all brokers, across their restarts. Idle topics are left out, so they cost no storage. */
+export class TopicTraffic {
+  readonly #sinceMs: number
+  readonly #listed = new Map<string, Listed>()
+  /** The last values of each broker, by metric and topic. */
+  readonly #values = new Map<number, Map<string, number>>()
+  /** null: the partition exists, but its leader has not answered yet. */
+  #ends: Map<string, number | null> | null = null
+  #dueMs = 0
+
+  constructor(wallMs: number) {
+    this.#sinceMs = wallMs
+  }
+
+  isDue(nowMs: number): boolean {
+    return nowMs >= this.#dueMs
+  }
+
+  sample({ partitions, ends, sizes, pages }: Scraped, nowMs: number): TrafficSample {
+    this.#addRecords(partitions, ends, nowMs)
+    for (const [id, page] of pages) this.#addPage(id, page, nowMs)
+    // NaN if the size of a partition is unknown.
+    const sizeOf = new Map<string, number>()
+    for (const { topic, name } of partitions)
+      if (this.#listed.has(topic)) sizeOf.set(topic, (sizeOf.get(topic) ?? 0) + (sizes.get(name) ?? Number.NaN))
+    const topics: TopicCounters[] = []
+    for (const [topic, listed] of this.#listed) {
+      const size = sizeOf.get(topic)
+      const sizeBytes = size === undefined || Number.isNaN(size) ? null : size
+      if (sizeBytes !== null && sizeBytes !== listed.counters.sizeBytes) listed.changedMs = nowMs
+      listed.counters.sizeBytes = sizeBytes
+      if (size === undefined || nowMs - listed.changedMs > listedForMs) this.#listed.delete(topic)
+      else topics.push({ ...listed.counters, acknowledgeSeconds: Number(listed.counters.acknowledgeSeconds.toFixed(6)) })
+    }
+    const omitted = Math.max(0, topics.length - maxTopics)
+    if (omitted > 0) topics.sort((a, b) => b.records - a.records).length = maxTopics
+    this.#dueMs = nowMs + Math.max(minIntervalMs, topics.length * msPerTopic, partitions.length * msPerPartition)
+    return { sinceMs: this.#sinceMs, hasBytes: pages.size > 0, topics, omitted }
+  }
+
+  #addRecords(partitions: Scraped['partitions'], ends: Scraped['ends'], nowMs: number): void {
+    const known = new Map<string, number | null>()
+    for (const { topic, name } of partitions) {
+      // A partition that is new since the last sample began at offset 0.
+      const before = this.#ends === null ? null : this.#ends.has(name) ? this.#ends.get(name)! : 0
+      const end = ends.get(name) ?? before
+      known.set(name, end)
+      if (end !== null && before !== null) this.#add(topic, 'records', end - before, nowMs)
+    }
+    this.#ends = known
+  }
+
+  #addPage(id: number, page: string, nowMs: number): void {
+    const earlier = this.#values.get(id)
+    const values = new Map<string, number>()
+    for (const [, name, topic, text] of page.matchAll(/^(\w+)\{topic="([^"]+)",?\} (\S+)$/gm)) {
+      const field = fieldOf.get(name!)
+      if (field === undefined) continue
+      // Copies, because slices would keep the whole page in memory.
+      const key = Buffer.from(`${field} ${topic}`).toString()
+      const value = Number(text)
+      const before = earlier?.get(key) ?? 0
+      values.set(key, value)
+      // A broker counts from zero after a restart.
+      if (earlier !== undefined) this.#add(key.slice(field.length + 1), field, value < before ? value : value - before, nowMs)
+    }
+    this.#values.set(id, values)
+  }
+
+  #add(topic: string, field: Field, rise: number, nowMs: number): void {
+    if (!(rise > 0)) return
+    const counters = this.#listed.get(topic)?.counters ?? {
+      ...{ topic, records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSeconds: 0, sizeBytes: null },
+    }
+    counters[field] += rise
+    this.#listed.set(topic, { counters, changedMs: nowMs })
+  }
+}
