@@ -185,7 +185,7 @@ test('a topic is created, written to and deleted from the page, each after a con
   await confirm(page, 'Write message')
   await openMessage(page, '{"hello": "world"}')
   await shows(page.locator('pre.content'), '"hello": "world"')
-  await page.getByRole('link', { name: 'Settings' }).click()
+  await page.getByRole('link', { name: 'Configs' }).click()
   await page.getByRole('button', { name: 'Delete topic …' }).click()
   assert.ok(await dialog.getByRole('button', { name: 'Delete topic' }).isDisabled())
   await dialog.getByLabel('To confirm, type from-the-page').fill('from-the-page')

@@ -18,6 +18,8 @@ import type { StreamsDetails } from '../src/api/streams.ts'
 import { Access } from '../src/server/access.ts'
 import { createApi } from '../src/server/api.ts'
 import { Brokers } from '../src/server/brokers.ts'
+import { Flow } from '../src/server/flow/flow.ts'
+import { readAllOffsets } from '../src/server/group-offsets.ts'
 import { Groups } from '../src/server/groups.ts'
 import { LiveState } from '../src/server/live-state.ts'
 import { LogKinds } from '../src/server/log-kinds.ts'
@@ -25,6 +27,7 @@ import { Messages } from '../src/server/messages.ts'
 import { Moves } from '../src/server/moves/moves.ts'
 import { Past } from '../src/server/past.ts'
 import { openToAll } from '../src/server/people/rights.ts'
+import { TopicRemarks } from '../src/server/remarks.ts'
 import { Schemas } from '../src/server/schemas/schemas.ts'
 import { Subjects } from '../src/server/schemas/subjects.ts'
 import { Silences } from '../src/server/silences.ts'
@@ -56,10 +59,15 @@ before(async () => {
     () => cluster.close(),
   )
   const logs = new LogKinds()
+  const topics = new Topics(cluster)
+  const live = new LiveState('vivarium', [])
+  const offsets = { get: () => readAllOffsets(cluster) }
   const services = {
-    topics: new Topics(cluster),
+    topics,
+    flow: new Flow(cluster, { topics, offsets, live }),
+    remarks: new TopicRemarks(cluster, topics, offsets),
     messages,
-    live: new LiveState('vivarium', []),
+    live,
     groups: new Groups(cluster),
     streams: new Streams(cluster),
     subjects: new Subjects(null, cluster),

@@ -20,7 +20,10 @@ function scraped(ends: Record<string, number | null>, bytesIn: Record<number, nu
 test('only topics with traffic are listed, with what was written since the monitor started', () => {
   const traffic = new TopicTraffic(0)
   assert.deepEqual(traffic.sample(scraped({ 'orders-0': 50, 'orders-1': 5, 'idle-0': 9 }), 0).topics, [])
-  const { topics, hasBytes } = traffic.sample(scraped({ 'orders-0': 53, 'orders-1': 6, 'idle-0': 9, 'new-0': 2 }), 10_000)
+  const { topics, hasBytes } = traffic.sample(
+    scraped({ 'orders-0': 53, 'orders-1': 6, 'idle-0': 9, 'new-0': 2 }),
+    10_000,
+  )
   assert.deepEqual(
     topics.map(({ topic, records, sizeBytes }) => [topic, records, sizeBytes]),
     [
@@ -62,7 +65,8 @@ test('a topic leaves the samples 70 minutes after its last change, or when it is
 
 test('with thousands of busy topics, samples list the busiest, count the others, and become rarer', () => {
   const traffic = new TopicTraffic(0)
-  const ends = (factor: number) => Object.fromEntries(Array.from({ length: 2_500 }, (_, n) => [`t${n}-0`, (n + 1) * factor]))
+  const ends = (factor: number) =>
+    Object.fromEntries(Array.from({ length: 2_500 }, (_, n) => [`t${n}-0`, (n + 1) * factor]))
   traffic.sample(scraped(ends(0)), 0)
   const { topics, omitted } = traffic.sample(scraped(ends(1)), 10_000)
   assert.deepEqual([topics.length, omitted, topics.at(-1)!.topic], [2_000, 500, 't500'])

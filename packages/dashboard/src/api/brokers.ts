@@ -1,3 +1,4 @@
+import { z } from 'zod'
 import type { TopicSetting } from './topics.ts'
 
 /** A log directory of a broker. */
@@ -27,5 +28,24 @@ export interface BrokerDetails {
   /** Number of partitions with a replica here, and the largest 200 of them. */
   held: number
   partitions: HeldPartition[]
-  settings: TopicSetting[]
+  settings: BrokerConfig[]
 }
+
+/** `isOwn`: the value was set for this broker while it ran. */
+export interface BrokerConfig extends TopicSetting {
+  /** Where the value comes from: set at run time for this broker or for all, from its file, or Kafka's default. */
+  source: 'broker' | 'cluster' | 'file' | 'default'
+  /** Changing it needs a restart. */
+  isReadOnly: boolean
+  /** Brokers do not reveal its value. */
+  isSecret: boolean
+}
+
+export const brokerConfigChange = z.strictObject({
+  name: z.string().min(1).max(500),
+  /** null removes the value that was set at run time. */
+  value: z.string().max(100_000).nullable(),
+  /** Changes the default of all brokers instead. */
+  isClusterWide: z.boolean().default(false),
+})
+export type BrokerConfigChange = z.output<typeof brokerConfigChange>

@@ -49,14 +49,23 @@ export interface RunningMoves {
 
 export const planQuery = z
   .object({
-    /** `size` and `traffic` even out the brokers; `empty` moves everything away from one. */
-    goal: z.enum(['size', 'traffic', 'empty']),
+    /** `size` and `traffic` balance the brokers; `empty` drains a `broker`; `replication` gives a `topic` this many `replicas`. */
+    goal: z.enum(['size', 'traffic', 'empty', 'replication']),
+    topic: z.string().min(1).optional(),
+    replicas: z.coerce.number<string>().int().min(1).max(100).optional(),
     broker: z.coerce.number<string>().int().min(0).optional(),
   })
   .refine(({ goal, broker }) => goal !== 'empty' || broker !== undefined, {
     path: ['broker'],
-    error: 'is missing: it says which broker to empty',
+    error: 'is missing: it says which broker to drain',
   })
+  .refine(
+    ({ goal, topic, replicas }) => goal !== 'replication' || (topic !== undefined && replicas !== undefined),
+    {
+      path: ['topic'],
+      error: 'and `replicas` are needed to change a replication factor',
+    },
+  )
 export type PlanQuery = z.output<typeof planQuery>
 
 const brokers = z.array(z.number().int().min(0)).min(1).max(100)

@@ -1,6 +1,7 @@
 import { Hono } from 'hono'
 import type { Access } from './access.ts'
 import type { Brokers } from './brokers.ts'
+import type { Flow } from './flow/flow.ts'
 import type { Groups } from './groups.ts'
 import { answerError } from './http.ts'
 import type { LiveState } from './live-state.ts'
@@ -10,10 +11,13 @@ import type { Moves } from './moves/moves.ts'
 import type { Past } from './past.ts'
 import type { Audit } from './people/audit.ts'
 import { demandDeclarations } from './people/rights.ts'
+import type { TopicRemarks } from './remarks.ts'
 import { accessRoutes } from './routes/access.ts'
 import { silenceRoutes } from './routes/alerts.ts'
 import { auditRoutes } from './routes/audit.ts'
 import { brokerRoutes } from './routes/brokers.ts'
+import { electionRoutes } from './routes/elections.ts'
+import { flowRoutes } from './routes/flow.ts'
 import { groupRoutes, lagRoutes, readerRoutes } from './routes/groups.ts'
 import { historyRoutes } from './routes/history.ts'
 import { logRoutes } from './routes/logs.ts'
@@ -22,6 +26,7 @@ import { moveRoutes } from './routes/moves.ts'
 import { schemaRoutes } from './routes/schemas.ts'
 import { streamsRoutes } from './routes/streams.ts'
 import { topicRoutes } from './routes/topics.ts'
+import { usageRoutes } from './routes/usage.ts'
 import { znodeRoutes } from './routes/znodes.ts'
 import type { Subjects } from './schemas/subjects.ts'
 import type { Silences } from './silences.ts'
@@ -42,6 +47,8 @@ export interface Services {
   past: Past
   moves: Moves
   brokers: Brokers
+  flow: Flow
+  remarks: TopicRemarks
   access: Access
   silences: Silences
   /** null if the page asks for no names. */
@@ -64,6 +71,9 @@ export function createApi(services: Services) {
     .route('/access', accessRoutes(services.access))
     .route('/brokers', brokerRoutes(services.brokers))
     .route('/moves', moveRoutes(services.moves))
+    .route('/elections', electionRoutes(services.topics))
+    .route('/', flowRoutes(services.flow))
+    .route('/', usageRoutes(services.remarks, services.topics))
     .route('/history', historyRoutes(services.past, services.live))
     .route('/audit', auditRoutes(services.audit))
     .route('/silences', silenceRoutes(services.silences))

@@ -4,6 +4,7 @@ import type { Snapshot, Update } from '../api/live.ts'
 import { briefly } from './brief.ts'
 import { mayUse } from './people/person.ts'
 import { visitOf } from './people/rights.ts'
+import { withVisibleNames } from './visible-brokers.ts'
 
 /** Most pages that listen at a time; each holds a connection. */
 const maxListeners = 200
@@ -39,7 +40,11 @@ export class Broadcast {
         ? update
         : { ...update, groups: update.groups.filter(({ group }) => mayUse(person, 'group', group)) }
     const isBrief = c.req.query('brief') === 'true'
-    const shown = (update: Update) => (isBrief ? briefly(open(update)) : open(update))
+    const named = (update: Update): Update =>
+      update.brokers == null || person.topics === undefined
+        ? update
+        : { ...update, brokers: withVisibleNames(update.brokers, name => mayUse(person, 'topic', name)) }
+    const shown = (update: Update) => (isBrief ? briefly(open(named(update))) : open(named(update)))
     const first = () => {
       const snapshot = this.#snapshot()
       return { ...shown(isBrief ? { ...snapshot, samples: [], throughput: [] } : snapshot), me }

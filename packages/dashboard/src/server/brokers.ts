@@ -1,12 +1,17 @@
-import { Admin, type Cluster, KafkaError, type LogDirectory } from '@vivarium/kafka-client'
-import type { BrokerDetails } from '../api/brokers.ts'
+import { Admin, type Cluster, type ConfigSource, KafkaError, type LogDirectory } from '@vivarium/kafka-client'
+import type { BrokerConfig, BrokerConfigChange, BrokerDetails } from '../api/brokers.ts'
 import { pingBrokers } from './broker-pings.ts'
 import { RequestError } from './http.ts'
 import type { Topics } from './topics.ts'
 
-const mostPartitions = 200
+const maxPartitions = 200
+const sources: Partial<Record<ConfigSource, BrokerConfig['source']>> = {
+  DYNAMIC_BROKER_CONFIG: 'broker',
+  DYNAMIC_DEFAULT_BROKER_CONFIG: 'cluster',
+  STATIC_BROKER_CONFIG: 'file',
+}
 
-/** Describes single brokers: their disks, partitions and settings. */
+/** Describes single brokers, and changes their configuration. */
 export class Brokers {
   readonly #cluster: Cluster
   readonly #admin: Admin
@@ -18,8 +23,25 @@ export class Brokers {
     this.#topics = topics
   }
 
-  async describe(id: number): Promise<BrokerDetails> {
-    const topics = await this.#topics.all()
+  /** Returns whether the brokers reveal the new value, which they do not with passwords and keys. */
+  async configure(
+    id: number,
+    { name, value, isClusterWide }: BrokerConfigChange,
+  ): Promise<{ isPublic: boolean }> {
+    await this.#cluster.refresh([])
+    if (!this.#cluster.brokers.has(id)) throw new RequestError(404, `there is no broker ${id}, or it is down`)
+    const broker = { type: 'broker', name: String(id) } as const
+    const [known] = await this.#admin.describeConfigs(broker, [name])
+    // Brokers store any name, because plug-ins have their own. A listener's may be new.
+    if (known === undefined && value !== null && !name.startsWith('listener.name.'))
+      throw new RequestError(400, `broker ${id} has no configuration ${name}`)
+    await this.#admin.alterConfigs(isClusterWide ? { ...broker, name: '' } : broker, { [name]: value })
+    return { isPublic: known?.isSecret === false }
+  }
+
+  /** Lists only the partitions of topics for which `isOpen` is true. */
+  async describe(id: number, isOpen: (topic: string) => boolean = () => true): Promise<BrokerDetails> {
+    const topics = (await this.#topics.all()).filter(({ name }) => isOpen(name))
     const known = this.#cluster.brokers.get(id)
     const held = topics.flatMap(({ name: topic, partitions }) =>
       partitions.flatMap(({ leader, replicas, isr }, partition) =>
@@ -45,7 +67,9 @@ export class Brokers {
       .map(one => ({ ...one, bytes: sizes.get(`${one.topic} ${one.partition}`) ?? null }))
       .sort(
         (a, b) =>
-          (b.bytes ?? 0) - (a.bytes ?? 0) || a.topic.localeCompare(b.topic) || a.partition - b.partition,
+          (b.bytes ?? 0) - (a.bytes ?? 0) ||
+          Number(a.topic > b.topic) - Number(a.topic < b.topic) ||
+          a.partition - b.partition,
       )
     return {
       id,
@@ -58,12 +82,15 @@ export class Brokers {
         bytes: replicas.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0),
       })),
       held: held.length,
-      partitions: partitions.slice(0, mostPartitions),
-      settings: settings.map(({ name, value, isOwn, about }) => ({ name, value, isOwn, about })),
+      partitions: partitions.slice(0, maxPartitions),
+      settings: settings.map(({ synonyms: _, source, ...config }) => ({
+        ...config,
+        source: sources[source] ?? 'default',
+      })),
     }
   }
 
-  /** A user may lack the right to see them. */
+  /** The dashboard may lack the permission to see them. */
   async #directories(id: number): Promise<LogDirectory[]> {
     try {
       return await this.#admin.describeLogDirs(id)

@@ -19,8 +19,11 @@ import { createApp } from './app.ts'
 import { Broadcast } from './broadcast.ts'
 import { BrokerWatch } from './broker-watch.ts'
 import { Brokers } from './brokers.ts'
+import { Cached } from './cached.ts'
 import type { DashboardConfig } from './config.ts'
 import { Exporter } from './exporter.ts'
+import { Flow } from './flow/flow.ts'
+import { readAllOffsets } from './group-offsets.ts'
 import { Groups } from './groups.ts'
 import { isLoopback } from './guard.ts'
 import { addressOf } from './http.ts'
@@ -36,6 +39,7 @@ import { Audit } from './people/audit.ts'
 import { PeopleFile } from './people/people-file.ts'
 import { peopleLogin } from './people/people-login.ts'
 import { openToAll } from './people/rights.ts'
+import { TopicRemarks } from './remarks.ts'
 import { Schemas } from './schemas/schemas.ts'
 import { Subjects } from './schemas/subjects.ts'
 import { Silences } from './silences.ts'
@@ -159,6 +163,7 @@ export class Dashboard {
       schemaRegistry === undefined ? null : new RegistryClient(schemaRegistry, { ca: client?.tls?.ca })
     const schemas = registry === null ? null : new Schemas(registry)
     const topics = new Topics(this.#cluster)
+    const offsets = new Cached(() => readAllOffsets(this.#cluster))
     const services = {
       live: this.#state,
       topics,
@@ -174,6 +179,8 @@ export class Dashboard {
       logs: this.#logs,
       past: new Past(this.#cluster),
       brokers: new Brokers(this.#cluster, topics),
+      flow: new Flow(this.#cluster, { topics, offsets, live: this.#state }),
+      remarks: new TopicRemarks(this.#cluster, topics, offsets),
       access: new Access(this.#cluster, superUsers),
       moves: new Moves(this.#cluster, clock),
       audit,

@@ -1,28 +1,90 @@
-import { Admin, type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
+import { type Cluster, KafkaError, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
 import { groupProgress } from '@vivarium/kafka-client/internal'
+import { errorCode, listGroups, offsetFetch } from '@vivarium/kafka-protocol'
 
-/** Groups that are asked about at a time. */
-const parallel = 16
+/** Groups that are requested one by one at a time. */
+const concurrency = 16
+const groupsPerRequest = 500
+/** The versions of OffsetFetch that take several groups, and name topics. */
+const batchVersions = [8, 9] as const
 
 export interface GroupOffsets {
   id: string
   committed: readonly PartitionOffset[]
 }
 
-/** The committed offsets of every group. */
+export interface AllOffsets {
+  groups: GroupOffsets[]
+  /** Errors of coordinators, some of whose groups are missing. */
+  problems: string[]
+}
+
+/** The committed offsets of every group whose coordinator answers. */
 export async function offsetsOfGroups(cluster: Cluster): Promise<GroupOffsets[]> {
-  const waiting = (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
-  const groups: GroupOffsets[] = []
-  const work = async () => {
-    for (let id = waiting.pop(); id !== undefined; id = waiting.pop()) {
+  return (await readAllOffsets(cluster)).groups
+}
+
+export async function readAllOffsets(cluster: Cluster): Promise<AllOffsets> {
+  await cluster.refresh([])
+  const all: AllOffsets = { groups: [], problems: [] }
+  await Promise.all(
+    [...cluster.brokers.keys()].map(async broker => {
       try {
-        groups.push({ id, committed: await groupProgress(cluster, id) })
+        await readCoordinator(cluster, broker, all.groups)
       } catch (error) {
-        // The group has just been deleted, or its coordinator changes: the next answer has it.
         if (!(error instanceof KafkaError)) throw error
+        all.problems.push(`Groups of broker-${broker} may be missing: ${error.message}`)
       }
+    }),
+  )
+  // While a coordinator changes, two brokers can list a group.
+  return { ...all, groups: [...new Map(all.groups.map(group => [group.id, group])).values()] }
+}
+
+async function readCoordinator(cluster: Cluster, broker: number, found: GroupOffsets[]): Promise<void> {
+  const { errorCode: code, groups } = await cluster.broker(broker, listGroups, {})
+  if (code !== errorCode.NONE) throw new ServerError(code, 'listing groups')
+  const [, newest = 0] = (await cluster.connection(broker)).versions.get(offsetFetch.key) ?? []
+  const batched = groups.filter(
+    ({ groupType }) => newest >= batchVersions[0] && groupType.toLowerCase() !== 'share',
+  )
+  const left = new Set(groups.map(({ groupId }) => groupId))
+  for (let at = 0; at < batched.length; at += groupsPerRequest) {
+    const ids = batched.slice(at, at + groupsPerRequest).map(({ groupId }) => groupId)
+    for (const group of await fetchBatch(cluster, broker, ids)) {
+      found.push(group)
+      left.delete(group.id)
     }
   }
-  await Promise.all(Array.from({ length: parallel }, work))
+  const waiting = left.values()
+  const work = async () => {
+    for (const id of waiting)
+      found.push({ id, committed: await groupProgress(cluster, id).catch(unlessDeleted) })
+  }
+  await Promise.all(Array.from({ length: concurrency }, work))
+}
+
+/** Leaves out groups with an error. */
+async function fetchBatch(cluster: Cluster, broker: number, ids: readonly string[]): Promise<GroupOffsets[]> {
+  const request = { groups: ids.map(groupId => ({ groupId, topics: null })) }
+  const { groups } = await cluster.broker(broker, offsetFetch, request, { versions: batchVersions })
   return groups
+    .filter(group => group.errorCode === errorCode.NONE)
+    .map(({ groupId, topics }) => ({
+      id: groupId,
+      committed: topics.flatMap(({ name: topic, partitions }) =>
+        partitions
+          .filter(({ committedOffset }) => committedOffset >= 0)
+          .map(({ partitionIndex, committedOffset }) => ({
+            topic,
+            partition: partitionIndex,
+            offset: committedOffset,
+          })),
+      ),
+    }))
+}
+
+function unlessDeleted(error: unknown): PartitionOffset[] {
+  if (error instanceof ServerError && error.code === errorCode.GROUP_ID_NOT_FOUND) return []
+  throw error
 }

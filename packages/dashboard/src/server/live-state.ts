@@ -24,6 +24,9 @@ const maxHistory = 300
 /** Half an hour of samples of three servers, one per second. */
 const maxSamples = 5_400
 const maxThroughput = 900
+/** Samples of the brokers are kept for this long, for the charts of brokers and topics. */
+const recentMs = 16 * 60_000
+const maxRecent = 1_000
 /** Time between two points of the charts. */
 const chartStepMs = 5_000
 
@@ -42,6 +45,7 @@ export class LiveState {
   readonly #alerts = new Map<string, AlertRecord>()
   readonly #silences = new Map<string, SilenceView>()
   #brokers: BrokersRecord | null = null
+  #recentBrokers: BrokersRecord[] = []
   #answers: ReadonlyMap<number, Answer> = new Map()
   #history: AlertRecord[] = []
   #samples: Sample[] = []
@@ -112,7 +116,11 @@ export class LiveState {
     this.#changed.add('brokers').add('alerts')
   }
 
-  setBrokers(record: BrokersRecord): void {
+  setBrokers(sampled: BrokersRecord): void {
+    const kept = this.#recentBrokers.filter(({ ts }) => ts < sampled.ts && sampled.ts - ts < recentMs)
+    this.#recentBrokers = [...kept.slice(1 - maxRecent), sampled]
+    // The traffic of topics is large, and names topics that some users may not see.
+    const { traffic: _, ...record } = sampled
     const before = this.#brokers
     this.#brokers = record
     this.#changed.add('brokers')
@@ -120,6 +128,11 @@ export class LiveState {
     const sample = throughputOf(record, before)
     this.#throughput = [...this.#throughput.slice(1 - maxThroughput), sample]
     this.#newThroughput.push(sample)
+  }
+
+  /** The samples of the last quarter of an hour, oldest first. */
+  get recentBrokers(): readonly BrokersRecord[] {
+    return this.#recentBrokers
   }
 
   get brokerIds(): number[] {

@@ -11,6 +11,8 @@ import { readStretches } from './stretches.ts'
 const steps = 160
 /** The monitor publishes a sample of each source at least this often. */
 const minStepMs = 6_000
+/** The monitor samples the traffic of topics at least this often, up to 60,000 partitions. */
+const maxTrafficIntervalMs = 210_000
 /** Samples that are read at a time. */
 const parallel = 8
 /** Enough for a look at each server. */
@@ -62,7 +64,13 @@ export class Past {
     const { stepMs, times } = pointsOf(range)
     const points: PastGroup['points'] = []
     let before: GroupRecord | null = null
-    for (const look of await this.#looksAtGroup(id, times, stepMs)) {
+    for (const look of await this.#firstSamples<GroupRecord>(
+      'consumer-lag',
+      times,
+      stepMs,
+      Buffer.from(id),
+      ([first]) => first,
+    )) {
       const seconds = before === null ? 0 : (look.ts - before.ts) / 1000
       const rise = (now: number | undefined, then: number | undefined) =>
         now === undefined || then === undefined || seconds === 0 ? null : Math.max(0, now - then) / seconds
@@ -77,23 +85,51 @@ export class Past {
     return { stepMs, points: points.filter(({ ts }) => ts >= range.from && ts <= range.to) }
   }
 
-  /** Other groups may stand between two looks at this one, so that each point may need several reads. */
-  async #looksAtGroup(id: string, times: readonly number[], stepMs: number): Promise<GroupRecord[]> {
-    const key = Buffer.from(id)
-    const looks: GroupRecord[] = []
-    for (const place of await this.#partitions('consumer-lag')) {
-      await eachOf(await this.#measuredAt(place, times), async ({ time, offset }) => {
+  /** One sample of the brokers for each point of a chart, and one before the first. Prefers those with the traffic of topics. */
+  async brokers(
+    range: TimeRange,
+    { needsTraffic }: { needsTraffic: boolean },
+  ): Promise<{ stepMs: number; samples: BrokersRecord[] }> {
+    const { stepMs, times } = pointsOf(range)
+    const pick = (found: Iterable<BrokersRecord>) => {
+      let first: BrokersRecord | undefined
+      for (const sample of found) {
+        if (sample.traffic !== undefined) return sample
+        first ??= sample
+        // Earlier releases sampled no traffic.
+        if (!needsTraffic && sample.ts - first.ts > maxTrafficIntervalMs) break
+      }
+      return needsTraffic ? undefined : first
+    }
+    const samples = await this.#firstSamples('kafka-metrics', times, stepMs, null, pick)
+    return { stepMs, samples: samples.filter(({ ts }) => ts <= range.to) }
+  }
+
+  /**
+   * For each time, the sample that `pick` chooses among those of the following step. Other records can lie in between, so a point may
+   * need several reads.
+   */
+  async #firstSamples<T extends { ts: number }>(
+    topic: string,
+    times: readonly number[],
+    stepMs: number,
+    key: Buffer | null,
+    pick: (samples: Iterable<T>) => T | undefined,
+  ): Promise<T[]> {
+    const samples: T[] = []
+    for (const partition of await this.#partitions(topic)) {
+      await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
         let next = offset
         for (let read = 0; read < mostReads; read++) {
-          const records = await readAt(this.#cluster, { ...place, offset: next }, lookBytes)
-          const [look] = valuesIn<GroupRecord>(records, time, time + stepMs, key)
-          if (look !== undefined) return void looks.push(look)
+          const records = await readAt(this.#cluster, { ...partition, offset: next }, lookBytes)
+          const sample = pick(valuesIn<T>(records, time, time + stepMs, key))
+          if (sample !== undefined) return void samples.push(sample)
           if (records.nextOffset === next || records.timestampMs >= time + stepMs) return
           next = records.nextOffset
         }
       })
     }
-    return looks.sort((a, b) => a.ts - b.ts)
+    return samples.sort((a, b) => a.ts - b.ts)
   }
 
   /** Alerts that began to fire or ended in that time, newest first. */

@@ -1,9 +1,14 @@
 import { Admin, type Cluster, ServerError, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf, remoteOffsets } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
+import type { Election, ElectionResult } from '../api/elections.ts'
 import type { NewTopic, TopicChange, TopicDetails, TopicPage, TopicQuery, TopicRow } from '../api/topics.ts'
+import type { HotKeys } from '../api/usage.ts'
 import { readable } from './broker-pings.ts'
+import { electLeaders } from './elections.ts'
+import { findHotKeys } from './hot-keys.ts'
 import { serviceTopics } from './monitor-topics.ts'
+import { offsetsByKey, partitionsOf } from './partition-offsets.ts'
 
 /** After a measurement, the next one waits ten times as long as this one took. */
 const restPerMeasurement = 10
@@ -93,8 +98,8 @@ export class Topics {
     if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
     const led = await readable(this.#cluster, partitionsOf([topic]))
     const [starts, ends, sizes, settings] = await Promise.all([
-      this.#offsets(led, 'earliest'),
-      this.#offsets(led, 'latest'),
+      offsetsByKey(this.#cluster, led, 'earliest'),
+      offsetsByKey(this.#cluster, led, 'latest'),
       this.#sizes(partitionsOf([topic])),
       this.#settings(name),
     ])
@@ -146,6 +151,16 @@ export class Topics {
     this.#changed()
   }
 
+  async electLeaders(election: Election): Promise<ElectionResult> {
+    const result = await electLeaders(this.#cluster, election)
+    this.#changed()
+    return result
+  }
+
+  hotKeys(name: string, options: { isMasked: boolean }): Promise<HotKeys> {
+    return findHotKeys(this.#cluster, name, options)
+  }
+
   async #refreshList(): Promise<void> {
     while (this.#now() >= this.#listStaleAtMs) {
       this.#listing ??= this.#list()
@@ -194,8 +209,8 @@ export class Topics {
     try {
       const led = await readable(this.#cluster, partitionsOf(this.#topics))
       const [starts, ends, sizes] = await Promise.all([
-        this.#offsets(led, 'earliest'),
-        this.#offsets(led, 'latest'),
+        offsetsByKey(this.#cluster, led, 'earliest'),
+        offsetsByKey(this.#cluster, led, 'latest'),
         this.#sizes(null),
       ])
       const ms = this.#now()
@@ -213,14 +228,6 @@ export class Topics {
   #staleAfter(startMs: number): number {
     const nowMs = this.#now()
     return nowMs + Math.max(freshForMs, (nowMs - startMs) * restPerMeasurement)
-  }
-
-  async #offsets(
-    partitions: readonly { topic: string; partition: number }[],
-    at: 'earliest' | 'latest',
-  ): Promise<Map<string, number>> {
-    const places = partitions.length === 0 ? [] : await offsetsOf(this.#cluster, partitions, at)
-    return new Map(places.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
   }
 
   /** Bytes of the largest replica of each partition. */
@@ -242,12 +249,6 @@ export class Topics {
     const configs = await this.#admin.describeConfigs({ type: 'topic', name })
     return configs.map(({ name: key, value, isOwn, about }) => ({ name: key, value, isOwn, about }))
   }
-}
-
-function partitionsOf(topics: readonly TopicInfo[]): TopicPartition[] {
-  return topics.flatMap(({ name, partitions }) =>
-    partitions.map((_, partition) => ({ topic: name, partition })),
-  )
 }
 
 function rowOf({ name, partitions }: TopicInfo, now: Measured, before: Measured | null): TopicRow {

@@ -11,6 +11,7 @@ import { Access } from './pages/access.tsx'
 import { Alerts } from './pages/alerts.tsx'
 import { Broker } from './pages/broker.tsx'
 import { Brokers } from './pages/brokers.tsx'
+import { Flow } from './pages/flow.tsx'
 import { Group } from './pages/group.tsx'
 import { Groups } from './pages/groups.tsx'
 import { Logs } from './pages/logs.tsx'
@@ -28,6 +29,7 @@ const pages = [
   ['brokers', 'Brokers'],
   ['topics', 'Topics'],
   ['groups', 'Groups'],
+  ['flow', 'Flow'],
   ['schemas', 'Schemas'],
   ['streams', 'Streams'],
   ['access', 'Access'],
@@ -107,6 +109,8 @@ function Page() {
       return name === undefined ? <Topics /> : <Topic key={name} name={name} view={view} />
     case 'groups':
       return name === undefined ? <Groups /> : <Group key={name} id={name} />
+    case 'flow':
+      return <Flow />
     case 'schemas':
       return name === undefined ? <Schemas /> : <Subject key={name} name={name} />
     case 'access':

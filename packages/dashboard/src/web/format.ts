@@ -31,13 +31,26 @@ export function bytes(value: number | null | undefined): string {
 export function rate(value: number | null | undefined): string {
   if (value == null) return '–'
   if (value === 0) return '0'
+  if (value < 0.095) return `${Number(value.toPrecision(1))}/s`
   return `${value < 10 ? value.toFixed(1) : short.format(Math.round(value))}/s`
+}
+
+/** `1.2 MB/s`; `0` for zero. */
+export function byteRate(value: number | null | undefined): string {
+  if (value == null) return '–'
+  return value === 0 ? '0' : `${bytes(value)}/s`
+}
+
+/** `92%` for 0.92 */
+export function percent(share: number): string {
+  return share > 0 && share < 0.005 ? '<1%' : `${Math.round(share * 100)}%`
 }
 
 /** `3.2 ms` */
 export function ms(value: number | null | undefined): string {
   if (value == null) return '–'
   if (value === 0) return '0'
+  if (value < 0.95) return `${Number(value.toFixed(2))} ms`
   return `${value < 10 ? value.toFixed(1) : Math.round(value)} ms`
 }
 

@@ -7,6 +7,7 @@ const pages: Record<string, { href: string; name: string }> = {
   b: { href: '/brokers', name: 'Brokers' },
   t: { href: '/topics', name: 'Topics' },
   g: { href: '/groups', name: 'Consumer groups' },
+  f: { href: '/flow', name: 'Flow' },
   c: { href: '/schemas', name: 'Schemas' },
   s: { href: '/streams', name: 'Stream applications' },
   u: { href: '/access', name: 'Users and their access' },

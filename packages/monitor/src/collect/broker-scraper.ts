@@ -97,7 +97,8 @@ export class BrokerScraper implements AsyncDisposable {
     this.#lastProbe = summary
     const error = probe.error ?? (await this.#readMetadata(probe))
     const partitions = this.#partitions ?? []
-    const answers: TrafficAnswers | null = error === null && this.#traffic.isDue(startMs) ? { sizes: new Map(), pages: new Map() } : null
+    const answers: TrafficAnswers | null =
+      error === null && this.#traffic.isDue(startMs) ? { sizes: new Map(), pages: new Map() } : null
     const [ends] = await Promise.all([
       this.#readOffsets(partitions, probe),
       ...[...probe.up].map(([id, address]) => this.#readDetails(id, address, answers)),
@@ -195,7 +196,13 @@ export class BrokerScraper implements AsyncDisposable {
         port: Number(address.slice(at + 1)),
       }),
     ])
-    const { disk = null, offlineLogDirs = 0, sizeBytes, certificateEndsMs: _, ...before } = this.#details.get(id) ?? {}
+    const {
+      disk = null,
+      offlineLogDirs = 0,
+      sizeBytes,
+      certificateEndsMs: _,
+      ...before
+    } = this.#details.get(id) ?? {}
     this.#details.set(id, {
       ...(sizeBytes !== undefined && { sizeBytes }),
       ...(disks ?? { disk, offlineLogDirs }),

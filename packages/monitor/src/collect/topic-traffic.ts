@@ -11,7 +11,9 @@ const metricNames = {
 type Field = keyof typeof metricNames | 'records'
 
 export const trafficMetrics: readonly string[] = Object.values(metricNames)
-const fieldOf = new Map<string, Field>(Object.entries(metricNames).map(([field, name]) => [name, field as Field]))
+const fieldOf = new Map<string, Field>(
+  Object.entries(metricNames).map(([field, name]) => [name, field as Field]),
+)
 
 /** A chart of a week has a point every 63 minutes, one of which must see the last change of a topic. */
 const listedForMs = 70 * 60_000
@@ -61,7 +63,8 @@ export class TopicTraffic {
     // NaN if the size of a partition is unknown.
     const sizeOf = new Map<string, number>()
     for (const { topic, name } of partitions)
-      if (this.#listed.has(topic)) sizeOf.set(topic, (sizeOf.get(topic) ?? 0) + (sizes.get(name) ?? Number.NaN))
+      if (this.#listed.has(topic))
+        sizeOf.set(topic, (sizeOf.get(topic) ?? 0) + (sizes.get(name) ?? Number.NaN))
     const topics: TopicCounters[] = []
     for (const [topic, listed] of this.#listed) {
       const size = sizeOf.get(topic)
@@ -69,11 +72,16 @@ export class TopicTraffic {
       if (sizeBytes !== null && sizeBytes !== listed.counters.sizeBytes) listed.changedMs = nowMs
       listed.counters.sizeBytes = sizeBytes
       if (size === undefined || nowMs - listed.changedMs > listedForMs) this.#listed.delete(topic)
-      else topics.push({ ...listed.counters, acknowledgeSeconds: Number(listed.counters.acknowledgeSeconds.toFixed(6)) })
+      else
+        topics.push({
+          ...listed.counters,
+          acknowledgeSeconds: Number(listed.counters.acknowledgeSeconds.toFixed(6)),
+        })
     }
     const omitted = Math.max(0, topics.length - maxTopics)
     if (omitted > 0) topics.sort((a, b) => b.records - a.records).length = maxTopics
-    this.#dueMs = nowMs + Math.max(minIntervalMs, topics.length * msPerTopic, partitions.length * msPerPartition)
+    this.#dueMs =
+      nowMs + Math.max(minIntervalMs, topics.length * msPerTopic, partitions.length * msPerPartition)
     return { sinceMs: this.#sinceMs, hasBytes: pages.size > 0, topics, omitted }
   }
 
@@ -101,7 +109,8 @@ export class TopicTraffic {
       const before = earlier?.get(key) ?? 0
       values.set(key, value)
       // A broker counts from zero after a restart.
-      if (earlier !== undefined) this.#add(key.slice(field.length + 1), field, value < before ? value : value - before, nowMs)
+      if (earlier !== undefined)
+        this.#add(key.slice(field.length + 1), field, value < before ? value : value - before, nowMs)
     }
     this.#values.set(id, values)
   }

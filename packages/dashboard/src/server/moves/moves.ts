@@ -1,11 +1,18 @@
-import { Admin, type Cluster, type OngoingReassignment, type TopicInfo } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type OngoingReassignment,
+  type TopicInfo,
+  type TopicPartition,
+} from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { background, type Clock, sleep } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../broker-pings.ts'
 import { RequestError } from '../http.ts'
+import { partitionsOf } from '../partition-offsets.ts'
 import { manyTopics } from '../topics.ts'
-import { type PlacedReplicas, planBalance, planEmptying, type Target } from './plan.ts'
+import { type PlacedReplicas, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
 import { clearLimit, currentLimit, limitCopies } from './throttle.ts'
 
 /** Traffic is the mean of this time. */
@@ -28,9 +35,10 @@ export class Moves {
     this.#manyTopics = options.manyTopics ?? manyTopics
   }
 
-  async plan({ goal, broker }: PlanQuery): Promise<MovePlan> {
+  async plan({ goal, broker, topic, replicas }: PlanQuery): Promise<MovePlan> {
+    if (goal === 'replication') return this.#planReplication(topic!, replicas!)
     const topics = await this.#cluster.refresh(null)
-    const targets = await this.#targets()
+    const targets = this.#targets()
     const hasTraffic = goal === 'traffic' || topics.length <= this.#manyTopics
     const partitions = await this.#measure(topics, hasTraffic)
     if (goal !== 'empty') return planBalance(partitions, targets, goal)
@@ -38,6 +46,28 @@ export class Moves {
     if (!isKnown && !targets.some(({ id }) => id === broker))
       throw new RequestError(404, `there is no broker ${broker}`)
     return planEmptying(partitions, targets, broker!)
+  }
+
+  async #planReplication(name: string, factor: number): Promise<MovePlan> {
+    const [[topic], running] = await Promise.all([
+      this.#cluster.refresh([name]),
+      this.#admin.listPartitionReassignments(),
+    ])
+    if (topic === undefined) throw new RequestError(404, `there is no topic ${name}`)
+    if (running.some(move => move.topic === name))
+      throw new RequestError(409, `partitions of ${name} are being reassigned; wait until that has ended`)
+    const targets = this.#targets()
+    if (factor > targets.length)
+      throw new RequestError(
+        400,
+        `a replication factor of ${factor} needs ${factor} brokers, but ${targets.length} ${targets.length === 1 ? 'is' : 'are'} up`,
+      )
+    const sizes = await this.#sizesOf(this.#cluster.brokers.keys(), partitionsOf([topic]))
+    const partitions = topic.partitions.map((info, partition) => {
+      const bytes = Math.max(0, ...info.replicas.map(id => sizes.get(`${id} ${name} ${partition}`) ?? 0))
+      return { ...info, topic: name, partition, bytes, bytesPerSecond: null }
+    })
+    return planReplication(partitions, targets, factor)
   }
 
   /** Refuses moves of partitions that have changed since they were planned. */
@@ -124,8 +154,8 @@ export class Moves {
     background(watch(), () => {})
   }
 
-  async #targets(): Promise<Target[]> {
-    await this.#cluster.refresh([])
+  /** The brokers of the last metadata. */
+  #targets(): Target[] {
     // Without racks, replicas at least stay on different machines.
     return [...this.#cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
   }
@@ -168,7 +198,7 @@ export class Moves {
   /** Bytes of replicas by `broker topic partition`. Brokers that are down are left out. */
   async #sizesOf(
     brokers: Iterable<number>,
-    partitions: readonly OngoingReassignment[] | null,
+    partitions: readonly TopicPartition[] | null,
   ): Promise<Map<string, number>> {
     const sizes = new Map<string, number>()
     await Promise.allSettled(

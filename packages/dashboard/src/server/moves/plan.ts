@@ -5,6 +5,9 @@ export interface PlacedReplicas {
   topic: string
   partition: number
   replicas: readonly number[]
+  /** Needed only to remove replicas. */
+  leader?: number
+  isr?: readonly number[]
   bytes: number
   /** null if it was not measured. */
   bytesPerSecond: number | null
@@ -22,7 +25,7 @@ const emptyReplica = { bytes: 1_000_000, bytesPerSecond: 100 }
 /** Brokers count as even if they differ by this share of the mean. */
 const tolerance = 0.1
 
-/** Plans moves of replicas between brokers. No partition loses a replica, or gets two in one rack that had one each. Pure. */
+/** Plans reassignments. Replicas stay in as many racks as possible. Pure. */
 class Planner {
   readonly #partitions: readonly PlacedReplicas[]
   readonly #racks: ReadonlyMap<number, string | null>
@@ -84,6 +87,44 @@ class Planner {
     return true
   }
 
+  /** Adds and removes replicas until each partition has `factor`. Returns whether more partitions are left. */
+  replicate(factor: number): boolean {
+    const uneven = this.#partitions.filter(({ replicas }) => replicas.length !== factor)
+    for (const partition of uneven.slice(0, mostMoves)) {
+      const replicas = this.#replicas.get(partition)!
+      while (replicas.length < factor) {
+        const free = this.#byLoad().filter(id => !replicas.includes(id))
+        const added =
+          free.find(id => this.#rackCount([...replicas, id]) > this.#rackCount(replicas)) ?? free[0]!
+        replicas.push(added)
+        this.#add(added, this.#costOf(partition))
+      }
+      while (replicas.length > factor) {
+        const removed = this.#leastNeeded(partition, replicas)
+        replicas.splice(replicas.indexOf(removed), 1)
+        this.#add(removed, -this.#costOf(partition))
+      }
+    }
+    return uneven.length > mostMoves
+  }
+
+  /** Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the busiest broker. */
+  #leastNeeded({ leader, isr = [] }: PlacedReplicas, replicas: readonly number[]): number {
+    const isOnlyInRack = (id: number) =>
+      this.#rackCount(replicas.filter(other => other !== id)) < this.#rackCount(replicas)
+    const worth = (id: number) =>
+      8 * Number(isr.includes(id)) +
+      4 * Number(id === leader) +
+      2 * Number(isOnlyInRack(id)) +
+      Number(id === replicas[0])
+    const load = (id: number) => this.#load.get(id) ?? Number.MAX_VALUE
+    return replicas.toSorted((a, b) => worth(a) - worth(b) || load(b) - load(a))[0]!
+  }
+
+  #rackCount(brokers: readonly number[]): number {
+    return new Set(brokers.map(id => this.#racks.get(id) ?? `broker ${id}`)).size
+  }
+
   #bestMove(
     from: number,
     brokers: readonly number[],
@@ -111,10 +152,8 @@ class Planner {
   #mayMove(partition: PlacedReplicas, from: number, to: number): boolean {
     const now = this.#replicas.get(partition)!
     if (now.includes(to)) return false
-    const racksOf = (ids: readonly number[]) =>
-      new Set(ids.map(id => this.#racks.get(id) ?? `broker ${id}`)).size
     const next = now.map(id => (id === from ? to : id))
-    return racksOf(next) >= racksOf(now)
+    return this.#rackCount(next) >= this.#rackCount(now)
   }
 
   #move(partition: PlacedReplicas, from: number, to: number): void {
@@ -146,7 +185,7 @@ class Planner {
       const to = this.#replicas.get(partition)!
       const from = [...partition.replicas]
       const added = to.filter(id => !from.includes(id)).length
-      return added === 0
+      return added === 0 && to.length === from.length
         ? []
         : [
             {
@@ -184,6 +223,16 @@ export function planEmptying(
 ): MovePlan {
   const planner = new Planner(partitions, brokers, 'bytes')
   return planner.result(planner.empty(broker))
+}
+
+/** Gives each partition `factor` replicas, which must not exceed the number of brokers. */
+export function planReplication(
+  partitions: readonly PlacedReplicas[],
+  brokers: readonly Target[],
+  factor: number,
+): MovePlan {
+  const planner = new Planner(partitions, brokers, 'bytes')
+  return planner.result(planner.replicate(factor))
 }
 
 function loadOf(broker: number, partitions: readonly PlacedReplicas[]): BrokerLoad {

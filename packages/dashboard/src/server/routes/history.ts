@@ -1,13 +1,32 @@
 import { Hono } from 'hono'
-import { recentOrRange, timeRange } from '../../api/history.ts'
+import { recentOrRange, type TimeRange, timeRange } from '../../api/history.ts'
 import { query } from '../http.ts'
 import type { LiveState } from '../live-state.ts'
+import { serviceTopics } from '../monitor-topics.ts'
 import type { Past } from '../past.ts'
-import { may } from '../people/rights.ts'
+import { isOpenTo, may } from '../people/rights.ts'
+import { clusterSeries, topicSeries } from '../series.ts'
 
 /** `live` remembers the last minutes; earlier times are in the monitor's topics. */
 export function historyRoutes(past: Past, live: LiveState) {
+  const brokersIn = async (range: TimeRange, needsTraffic: boolean) =>
+    range.to === 0 ? { stepMs: 0, samples: live.recentBrokers } : past.brokers(range, { needsTraffic })
   return new Hono()
+    .get('/brokers', may('read', 'see the past'), query(recentOrRange), async c => {
+      const { samples, stepMs } = await brokersIn(c.req.valid('query'), false)
+      const isOpen = isOpenTo(c, 'topic')
+      return c.json(
+        clusterSeries(
+          samples,
+          stepMs,
+          name => isOpen(name) && !serviceTopics.has(name) && !name.startsWith('__'),
+        ),
+      )
+    })
+    .get('/topics/:name', may('read', 'see topic {topic:name}'), query(recentOrRange), async c => {
+      const { samples } = await brokersIn(c.req.valid('query'), true)
+      return c.json(topicSeries(samples, c.req.param('name')))
+    })
     .get('/charts', may('read', 'see the past'), query(recentOrRange), async c => {
       const range = c.req.valid('query')
       return c.json(range.to === 0 ? live.charts() : await past.charts(range))

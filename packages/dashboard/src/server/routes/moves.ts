@@ -1,26 +1,40 @@
 import { Hono } from 'hono'
 import { moveLimit, newMoves, planQuery } from '../../api/moves.ts'
-import { body, query } from '../http.ts'
+import { body, query, RequestError } from '../http.ts'
 import type { Moves } from '../moves/moves.ts'
-import { may } from '../people/rights.ts'
+import { isOpenTo, may } from '../people/rights.ts'
+import { requireAllTopics } from './whole-cluster.ts'
 
 const done = { done: true } as const
 
 export function moveRoutes(moves: Moves) {
   return new Hono()
-    .get('/', may('read', 'see moves'), async c => c.json(await moves.progress()))
-    .get('/plan', may('read', 'plan moves'), query(planQuery), async c =>
-      c.json(await moves.plan(c.req.valid('query'))),
-    )
-    .post('/', may('administer', 'move partitions {limit=}: {moves}'), body(newMoves), async c => {
-      await moves.start(c.req.valid('json'))
+    .get('/', may('read', 'see reassignments'), async c => {
+      const isOpen = isOpenTo(c, 'topic')
+      const running = await moves.progress()
+      return c.json({ ...running, moves: running.moves.filter(({ topic }) => isOpen(topic)) })
+    })
+    .get('/plan', may('read', 'plan reassignments {topic:topic}'), query(planQuery), async c => {
+      const plan = c.req.valid('query')
+      if (plan.goal !== 'replication') requireAllTopics(c, 'plan reassignments for the cluster')
+      return c.json(await moves.plan(plan))
+    })
+    .post('/', may('administer', 'reassign partitions {limit=}: {moves}'), body(newMoves), async c => {
+      const wanted = c.req.valid('json')
+      const isOpen = isOpenTo(c, 'topic')
+      const hidden = wanted.moves.find(({ topic }) => !isOpen(topic))
+      if (hidden !== undefined) throw new RequestError(403, `the topic ${hidden.topic} is not open to you`)
+      if (wanted.limit !== null) requireAllTopics(c, 'throttle replication')
+      await moves.start(wanted)
       return c.json(done, 201)
     })
-    .put('/limit', may('administer', 'limit moves {limit=}'), body(moveLimit), async c => {
+    .put('/limit', may('administer', 'throttle reassignments {limit=}'), body(moveLimit), async c => {
+      requireAllTopics(c, 'throttle replication')
       await moves.limit(c.req.valid('json').limit)
       return c.json(done)
     })
-    .delete('/', may('administer', 'cancel moves'), async c => {
+    .delete('/', may('administer', 'cancel reassignments'), async c => {
+      requireAllTopics(c, 'cancel all reassignments')
       await moves.cancel()
       return c.json(done)
     })

@@ -1,11 +1,14 @@
-import { useEffect, useRef } from 'preact/hooks'
+import { useEffect, useRef, useState } from 'preact/hooks'
 import uPlot from 'uplot'
 import 'uplot/dist/uPlot.min.css'
-import { time, weekday } from '../format.ts'
+import { dateTime, time, weekday } from '../format.ts'
 import { showBetween } from '../range.ts'
 import { colours } from '../theme.ts'
 
 const height = 150
+/** Half the width of the longest label of the time axis, which is centred on its tick. */
+const rightPadding = 30
+const lineColours = 5
 const shortestSeconds = 120
 /** Pixels; a shorter movement is a click. */
 const shortestDrag = 8
@@ -27,10 +30,12 @@ export default function Chart({ title, names, data, format, bounds }: ChartProps
   shown.current = bounds
   const holder = useRef<HTMLDivElement>(null)
   const plot = useRef<uPlot | null>(null)
+  /** Index of the point under the crosshair. */
+  const [pointed, setPointed] = useState<number | null>(null)
   const shape = `${names.join()} ${colours.value}`
   useEffect(() => {
     const element = holder.current!
-    plot.current = new uPlot(optionsFor(names, format, element, shown), data, element)
+    plot.current = new uPlot(optionsFor(names, format, element, shown, setPointed), data, element)
     const resize = new ResizeObserver(() => plot.current?.setSize({ width: element.clientWidth, height }))
     resize.observe(element)
     return () => {
@@ -39,18 +44,34 @@ export default function Chart({ title, names, data, format, bounds }: ChartProps
     }
   }, [shape])
   useEffect(() => plot.current?.setData(data), [data])
-  const now = names.map((name, index) => {
-    const value = data[index + 1]?.at(-1)
-    return `${name} ${value == null ? 'unknown' : format(value)}`
-  })
+  const textAt = (line: number, at: number) => {
+    const value = data[line + 1]?.at(at)
+    return value == null ? null : format(value)
+  }
+  const now = names.map((name, line) => `${name} ${textAt(line, -1) ?? 'unknown'}`)
+  const pointedSecond = pointed === null ? undefined : data[0][pointed]
   return (
     <figure>
-      <figcaption>{title}</figcaption>
+      <figcaption>
+        {title}
+        {pointedSecond === undefined ? null : <time>{dateTime(pointedSecond * 1000, Date.now())}</time>}
+      </figcaption>
       <div
         ref={holder}
         role="img"
         aria-label={`${title}, ${bounds === null ? 'now' : 'last'}: ${now.join(', ')}`}
       />
+      <ul class="legend" aria-hidden="true">
+        {names.map((name, line) => (
+          <li key={name}>
+            <i
+              class={line < lineColours ? '' : 'dashed'}
+              style={{ borderColor: `var(--line-${(line % lineColours) + 1})` }}
+            />
+            {name} <b>{textAt(line, pointed ?? -1) ?? '–'}</b>
+          </li>
+        ))}
+      </ul>
     </figure>
   )
 }
@@ -60,6 +81,7 @@ function optionsFor(
   format: (value: number) => string,
   element: HTMLElement,
   bounds: { current: ChartProps['bounds'] },
+  onPoint: (index: number | null) => void,
 ): uPlot.Options {
   const style = getComputedStyle(element)
   const colour = (name: string) => {
@@ -80,15 +102,15 @@ function optionsFor(
   return {
     width: element.clientWidth,
     height,
-    padding: [8, 8, 0, 0],
+    padding: [8, rightPadding, 0, 0],
     cursor: {
       sync: { key: sync.key },
       y: false,
       points: { size: 5 },
       drag: { x: true, y: false, setScale: false },
     },
-    hooks: { setSelect: [showSelected] },
-    legend: { show: names.length > 1, live: false, markers: { width: 2 } },
+    hooks: { setSelect: [showSelected], setCursor: [({ cursor }) => onPoint(cursor.idx ?? null)] },
+    legend: { show: false },
     scales: {
       x: { range: ({ data: [seconds] }) => (bounds.current ? [...bounds.current] : rangeOf(seconds)) },
       y: { range: (_self, _min, max) => [0, max > 0 ? max * 1.1 : 1] },
@@ -99,7 +121,10 @@ function optionsFor(
         size: 24,
         space: 70,
         // The labels show minutes, so closer ones would be equal.
-        incrs: [60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 21_600, 43_200, 86_400],
+        incrs: [
+          60, 120, 300, 600, 900, 1800, 3600, 7200, 14_400, 21_600, 43_200, 86_400, 172_800, 345_600,
+          1_209_600,
+        ],
         values: (_self, seconds, _axis, _space, step) =>
           seconds.map(second => (step < 43_200 ? time(second * 1000).slice(0, 5) : weekday(second * 1000))),
       },
@@ -115,7 +140,8 @@ function optionsFor(
       { label: 'time' },
       ...names.map((label, index) => ({
         label,
-        stroke: colour(`--line-${(index % 5) + 1}`),
+        stroke: colour(`--line-${(index % lineColours) + 1}`),
+        dash: index < lineColours ? [] : [6, 4],
         width: 1.5,
         spanGaps: false,
         // A value between two gaps would be invisible as a line.

@@ -1,63 +1,65 @@
-import { ms, rate, shortCount } from '../format.ts'
-import { live, nowMs } from '../live.ts'
-import { useCharts } from '../past-charts.ts'
+import type { ComponentChildren } from 'preact'
+import { type Asked, useAnswer } from '../client.ts'
 import { range } from '../range.ts'
-import { seriesOf } from '../series.ts'
 import { Lines } from './lines.tsx'
-import { Empty, Problem } from './page.tsx'
+import { Problem } from './page.tsx'
 
-const liveStepSeconds = 5
-const shownMs = 15 * 60_000
+const liveEveryMs = 3_000
+const recent = { from: '0', to: '0' }
 
-/** Charts of the work of ensemble and brokers in the chosen time, or in the last quarter of an hour. */
-export function Charts() {
-  const names = live.value?.servers.map(server => server.name) ?? []
-  const { value: charts, error } = useCharts()
-  if (error !== null) return <Problem text={error} />
-  const since = range.value === null ? nowMs.value - shownMs : 0
-  const all = charts?.samples.filter(({ ts }) => ts >= since) ?? []
-  const flow = charts?.throughput.filter(({ ts }) => ts >= since) ?? []
-  if (charts !== null && range.value !== null && all.length === 0 && flow.length === 0)
-    return (
-      <Empty>
-        <p>Nothing was measured in that time.</p>
-      </Empty>
-    )
-  if (charts === null || all.length === 0) return <div class="charts waiting" />
-  const chosen = range.value?.bounds()
-  const bounds =
-    chosen === undefined ? null : ([Number(chosen.from) / 1000, Number(chosen.to) / 1000] as const)
-  const stepSeconds = Math.max(liveStepSeconds, charts.stepMs / 1000)
+export const needsMetrics = 'No data. This chart needs the brokers’ metrics URLs in monitor.json.'
+
+/** Loads the series of the chosen time range, or else of the last 15 minutes, and keeps them up to date. */
+export function useSeries<T>(
+  key: string,
+  load: (query: { from: string; to: string }) => Promise<T>,
+): Asked<T> {
+  const chosen = range.value
+  return useAnswer(
+    `${key} ${chosen?.key}`,
+    () => load(chosen?.bounds() ?? recent),
+    chosen?.everyMs ?? liveEveryMs,
+  )
+}
+
+export function ChartsHeading() {
+  return <h2>{range.value?.text ?? 'Last 15 minutes'}</h2>
+}
+
+/** A grid of charts. After an error, it keeps those that it has, and does not pretend to load. */
+export function Charts({ value, error, children }: Asked<unknown> & { children: ComponentChildren }) {
   return (
-    <div class="charts">
-      <Lines
-        title="Records written to topics"
-        names={['all topics']}
-        data={[flow.map(({ ts }) => ts / 1000), flow.map(sample => sample.recordsPerSecond)]}
-        format={rate}
-        bounds={bounds}
-      />
-      <Lines
-        title="ZooKeeper requests"
-        names={names}
-        data={seriesOf(all, names, sample => sample.requestsPerSecond, stepSeconds)}
-        format={rate}
-        bounds={bounds}
-      />
-      <Lines
-        title="ZooKeeper latency"
-        names={names}
-        data={seriesOf(all, names, sample => sample.latencyMs, stepSeconds)}
-        format={ms}
-        bounds={bounds}
-      />
-      <Lines
-        title="ZooKeeper connections"
-        names={names}
-        data={seriesOf(all, names, sample => sample.connections, stepSeconds)}
-        format={shortCount}
-        bounds={bounds}
-      />
-    </div>
+    <>
+      <Problem text={error} />
+      {value === null && error !== null ? null : <div class="charts">{children}</div>}
+    </>
+  )
+}
+
+/** One chart of the chosen time range. `times` are milliseconds, and missing while the data loads. */
+export function SeriesChart(props: {
+  title: string
+  times: readonly number[] | undefined
+  lines: readonly (readonly [name: string, values: readonly (number | null)[] | undefined])[]
+  format: (value: number) => string
+  /** The reason why samples can lack these values. */
+  whenMissing?: string
+}) {
+  const { title, times, lines, format, whenMissing } = props
+  const chosen = range.value?.bounds()
+  const withoutSamples = chosen === undefined ? 'Waiting for the monitor’s samples …' : undefined
+  return (
+    <Lines
+      title={title}
+      names={lines.map(([name]) => name)}
+      data={
+        times === undefined
+          ? null
+          : [times.map(ms => ms / 1000), ...lines.map(([, values = []]) => [...values])]
+      }
+      format={format}
+      bounds={chosen === undefined ? null : [Number(chosen.from) / 1000, Number(chosen.to) / 1000]}
+      whenEmpty={times?.length ? whenMissing : withoutSamples}
+    />
   )
 }

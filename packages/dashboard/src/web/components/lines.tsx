@@ -4,14 +4,33 @@ import type { ChartProps } from './chart.tsx'
 
 /** Charts are loaded after the first paint, because the text matters more. */
 const Chart = signal<((props: ChartProps) => preact.JSX.Element) | null>(null)
+const hasFailed = signal(false)
 
-/** Lines over time. */
-export function Lines(props: ChartProps) {
+/** Lines over time. `data` is null while it loads; `whenEmpty` says why there may be no values. */
+export function Lines(
+  props: Omit<ChartProps, 'data'> & { data: ChartProps['data'] | null; whenEmpty?: string | undefined },
+) {
+  const { data, whenEmpty = 'No data in this time range', ...rest } = props
   useEffect(() => {
-    void import('./chart.tsx').then(loaded => {
-      Chart.value = loaded.default
-    })
+    import('./chart.tsx').then(
+      loaded => {
+        Chart.value = loaded.default
+      },
+      () => {
+        hasFailed.value = true
+      },
+    )
   }, [])
   const Loaded = Chart.value
-  return Loaded === null ? <figure class="waiting" /> : <Loaded {...props} />
+  const isEmpty = data?.slice(1).every(line => Array.from(line).every(value => value == null)) === true
+  if (data !== null && !isEmpty && Loaded !== null) return <Loaded {...rest} data={data} />
+  const isLoading = !isEmpty && !hasFailed.value
+  return (
+    <figure aria-busy={isLoading}>
+      <figcaption>{rest.title}</figcaption>
+      <p class="no-chart">
+        {isLoading ? 'Loading …' : isEmpty ? whenEmpty : 'The chart cannot be loaded. Reload the page.'}
+      </p>
+    </figure>
+  )
 }

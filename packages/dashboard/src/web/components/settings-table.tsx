@@ -2,11 +2,11 @@ import type { ComponentChildren } from 'preact'
 import type { TopicSetting } from '../../api/topics.ts'
 import { settingInWords } from '../format.ts'
 
-/** Settings of a topic or broker. `action` shows what can be done with each. */
-export function SettingsTable(props: {
+/** Configuration entries of a topic or broker. `action` shows what can be done with each. */
+export function SettingsTable<Setting extends TopicSetting>(props: {
   title: string
-  settings: readonly TopicSetting[]
-  action?: (setting: TopicSetting) => ComponentChildren
+  settings: readonly Setting[]
+  action?: ((setting: Setting) => ComponentChildren) | undefined
 }) {
   const { title, settings, action } = props
   if (settings.length === 0) return null

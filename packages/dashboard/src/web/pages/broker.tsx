@@ -2,13 +2,14 @@ import type { BrokerDetails, BrokerDirectory } from '../../api/brokers.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { Marked } from '../components/mark.tsx'
 import { PageHead, Problem, Scroll, Tabs } from '../components/page.tsx'
-import { SettingsTable } from '../components/settings-table.tsx'
 import { bytes, count, counted } from '../format.ts'
 import { answerOf } from '../health.ts'
 import { live } from '../live.ts'
 import { href } from '../location.ts'
+import { BrokerConfigs } from './broker-configs.tsx'
+import { BrokerCharts } from './cluster-charts.tsx'
 
-/** One broker: its disks, partitions and settings. `name` is `broker-<id>`. */
+/** One broker: its disks and partitions, metrics or configuration. `name` is `broker-<id>`. */
 export function Broker({ name, view }: { name: string; view: string }) {
   const id = name.replace(/^broker-/, '')
   const { value: broker, error } = useAnswer(
@@ -30,37 +31,27 @@ export function Broker({ name, view }: { name: string; view: string }) {
         about={
           broker === null ? undefined : (
             <Marked state={answer?.state ?? 'unknown'}>
-              {[answer?.text ?? 'not looked at yet', ...facts].join(', ')}
+              {[answer?.text ?? 'not sampled yet', ...facts].join(', ')}
             </Marked>
           )
         }
       >
         <a class="button" href={href(['brokers', 'moves'], { goal: name })}>
-          Empty it …
+          Drain …
         </a>
       </PageHead>
       <Tabs
         tabs={[
           { text: 'Data', href: href(['brokers', name]), isOpen: view === '' },
-          { text: 'Settings', href: href(['brokers', name, 'settings']), isOpen: view === 'settings' },
+          { text: 'Metrics', href: href(['brokers', name, 'metrics']), isOpen: view === 'metrics' },
+          { text: 'Configs', href: href(['brokers', name, 'settings']), isOpen: view === 'settings' },
           { text: 'Log', href: href(['logs'], { server: name }), isOpen: false },
         ]}
       />
       <Problem text={error} />
-      {broker === null ? null : view === 'settings' ? <Settings broker={broker} /> : <Data broker={broker} />}
-    </>
-  )
-}
-
-function Settings({ broker: { settings, isUp } }: { broker: BrokerDetails }) {
-  if (!isUp) return <p class="soft">Only the broker knows its settings, and it does not answer.</p>
-  return (
-    <>
-      <SettingsTable title="Set while it runs" settings={settings.filter(({ isOwn }) => isOwn)} />
-      <SettingsTable
-        title="From its file, or Kafka’s own"
-        settings={settings.filter(({ isOwn }) => !isOwn)}
-      />
+      {view === 'metrics' ? <BrokerCharts id={Number(id)} /> : null}
+      {view === 'settings' && broker !== null ? <BrokerConfigs broker={broker} /> : null}
+      {view === '' && broker !== null ? <Data broker={broker} /> : null}
     </>
   )
 }
@@ -116,9 +107,9 @@ function Data({ broker }: { broker: BrokerDetails }) {
                 </th>
                 <td>
                   {isInSync ? (
-                    <span class="soft">{isLeader ? 'leads' : 'follows'}</span>
+                    <span class="soft">{isLeader ? 'leader' : 'follower'}</span>
                   ) : (
-                    <Marked state="warn">behind</Marked>
+                    <Marked state="warn">out of sync</Marked>
                   )}
                 </td>
                 <td class="number">{bytes(size)}</td>

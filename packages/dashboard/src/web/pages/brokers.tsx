@@ -1,13 +1,15 @@
 import type { BrokerView } from '../../api/live.ts'
+import { openDialog } from '../components/dialog.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Scroll, Tabs } from '../components/page.tsx'
 import { bytes, count, counted, ms } from '../format.ts'
 import { answerOf } from '../health.ts'
-import { live } from '../live.ts'
+import { live, may } from '../live.ts'
 import { href } from '../location.ts'
+import { ElectPreferred } from './election-dialogs.tsx'
 import { Moves } from './moves.tsx'
 
-/** The brokers, or the moves of partitions between them. */
+/** The brokers, or the reassignment of partitions between them. */
 export function Brokers({ view }: { view: string }) {
   const record = live.value?.brokers
   const isMoving = view === 'moves'
@@ -24,11 +26,25 @@ export function Brokers({ view }: { view: string }) {
       <Tabs
         tabs={[
           { text: 'Brokers', href: '/brokers', isOpen: !isMoving },
-          { text: 'Move partitions', href: '/brokers/moves', isOpen: isMoving },
+          { text: 'Reassign partitions', href: '/brokers/moves', isOpen: isMoving },
         ]}
       />
       {isMoving ? <Moves /> : <BrokerTable />}
+      {isMoving || !record?.notPreferred ? null : <NotPreferred partitions={record.notPreferred} />}
     </>
+  )
+}
+
+function NotPreferred({ partitions }: { partitions: number }) {
+  return (
+    <div class="below">
+      <p>The preferred replica is not the leader of {counted(partitions, 'partition')}.</p>
+      {!may('administer') ? null : (
+        <button type="button" onClick={() => openDialog(<ElectPreferred partitions={partitions} />)}>
+          Elect preferred leaders …
+        </button>
+      )}
+    </div>
   )
 }
 
@@ -37,7 +53,7 @@ function BrokerTable() {
   if (record == null)
     return (
       <Empty>
-        <p>The monitor has not looked at the brokers yet.</p>
+        <p>The monitor has not sampled the brokers yet.</p>
       </Empty>
     )
   return (
@@ -48,11 +64,10 @@ function BrokerTable() {
             <th>Broker</th>
             <th>State</th>
             <th class="wide">Address</th>
-            <th class="number">Leads</th>
+            <th class="number">Leaders</th>
             <th class="number wide">Replicas</th>
-            <th class="number wide" title="99 of 100 writes were done within this time">
-              Slow writes
-            </th>
+            <th class="number wide">Produce p99</th>
+            <th class="number wide">Size</th>
             <th class="number">Disk free</th>
           </tr>
         </thead>
@@ -67,7 +82,7 @@ function BrokerTable() {
 }
 
 function Row({ broker }: { broker: BrokerView }) {
-  const { id, address, leads, holds, produceMs, disk } = broker
+  const { id, address, leads, holds, produceMs, sizeBytes, disk } = broker
   const { state, text } = answerOf(broker)
   return (
     <tr>
@@ -83,6 +98,7 @@ function Row({ broker }: { broker: BrokerView }) {
       <td class="number">{count(leads)}</td>
       <td class="number wide">{count(holds)}</td>
       <td class="number wide">{ms(produceMs)}</td>
+      <td class="number wide">{bytes(sizeBytes)}</td>
       <td class="number">
         {disk === null ? '–' : bytes(disk.freeBytes)}
         {disk === null ? null : <span class="soft wide"> of {bytes(disk.totalBytes)}</span>}

@@ -3,14 +3,14 @@ import type { MovePlan, MoveProgress, PlannedMove, RunningMoves } from '../../ap
 import { api, ask, useAnswer } from '../client.ts'
 import { Dialog, Field, openDialog } from '../components/dialog.tsx'
 import { Empty, Problem, Scroll } from '../components/page.tsx'
-import { bytes, count, counted, span } from '../format.ts'
+import { byteRate, bytes, count, counted, span } from '../format.ts'
 import { live, may } from '../live.ts'
 import { param, setParams } from '../location.ts'
 
 const shownMoves = 200
 const planEveryMs = 10_000
 
-/** Partitions that move to other brokers, and a plan for more of them. */
+/** Reassignments in progress, or a plan for new ones. */
 export function Moves() {
   const { value: running, error } = useAnswer('moves', () => ask(api.moves.$get()), 2_000)
   return (
@@ -33,22 +33,22 @@ function Progress({ running: { moves, limit } }: { running: RunningMoves }) {
   const time = limit === null ? '' : `, at least ${span((left / limit) * 1000)}`
   return (
     <>
-      <h2>{counted(moves.length, 'partition')} on the way</h2>
+      <h2>Reassigning {counted(moves.length, 'partition')}</h2>
       <p class="soft">
         {bytes(left)} left to copy{time}.{' '}
-        {limit === null ? 'Copies are not limited.' : `Copies are limited to ${bytes(limit)} a second.`}
+        {limit === null ? 'Replication is not throttled.' : `Replication is throttled to ${byteRate(limit)}.`}
       </p>
       {!may('administer') ? null : (
         <div class="below">
           <button type="button" onClick={() => openDialog(<ChangeLimit limit={limit} />)}>
-            Change limit …
+            Change throttle …
           </button>
           <button type="button" class="danger" onClick={() => openDialog(<CancelMoves />)}>
             Cancel …
           </button>
         </div>
       )}
-      <Scroll label="Partitions on the way">
+      <Scroll label="Reassignments in progress">
         <table>
           <thead>
             <tr>
@@ -88,14 +88,14 @@ function Moving({ topic, partition, adding, copiedBytes, totalBytes }: MoveProgr
   )
 }
 
-/** A limit would also slow down replicas that catch up after a restart. */
+/** A throttle would also slow down replicas that catch up after a restart. */
 function LeftLimit({ limit }: { limit: number }) {
   return (
     <p>
-      Copies between brokers are still limited to {bytes(limit)} a second.{' '}
+      Replication is still throttled to {byteRate(limit)}.{' '}
       {!may('administer') ? null : (
         <button type="button" onClick={() => openDialog(<ChangeLimit limit={limit} />)}>
-          Change limit …
+          Change throttle …
         </button>
       )}
     </p>
@@ -118,15 +118,15 @@ function Planning() {
     <>
       <div class="tools">
         <select
-          aria-label="What to do"
+          aria-label="Goal"
           value={goal}
           onChange={event => setParams({ goal: event.currentTarget.value })}
         >
-          <option value="size">Even out the brokers by size</option>
-          <option value="traffic">Even out the brokers by traffic</option>
+          <option value="size">Balance the brokers by size</option>
+          <option value="traffic">Balance the brokers by traffic</option>
           {brokers.map(id => (
             <option key={id} value={`broker-${id}`}>
-              Empty broker-{id} before it leaves
+              Drain broker-{id}
             </option>
           ))}
         </select>
@@ -151,16 +151,17 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
     <>
       {moves.length > 0 ? (
         <p>
-          {counted(moves.length, 'partition')} would move, and {bytes(sizeOf(moves))} would be copied.
-          {hasMore ? ' More are worth moving afterwards.' : ''} Nothing has been changed yet.
+          {counted(moves.length, 'partition')} would be reassigned, and {bytes(sizeOf(moves))} would be
+          copied.
+          {hasMore ? ' More are worth reassigning afterwards.' : ''} Nothing has been changed yet.
         </p>
       ) : (
         <Empty>
           <p>
             {emptied === null
-              ? 'The brokers are even: no move is worth its copies.'
+              ? 'The brokers are balanced: no reassignment is worth its traffic.'
               : stay === 0
-                ? `${emptied} has no replicas. It can leave.`
+                ? `${emptied} has no replicas. It can be removed.`
                 : `${counted(stay, 'replica')} cannot leave ${emptied}: every other broker has one of the same partition. Add a broker first.`}
           </p>
         </Empty>
@@ -173,7 +174,7 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
       {!may('administer') || moves.length === 0 ? null : (
         <div class="below">
           <button type="button" class="primary" onClick={() => openDialog(<StartMoves moves={moves} />)}>
-            Move {counted(moves.length, 'partition')} …
+            Reassign {counted(moves.length, 'partition')} …
           </button>
         </div>
       )}
@@ -184,9 +185,9 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
             <tr>
               <th>Broker</th>
               <th class="number">Replicas</th>
-              <th class="number wide">Leads</th>
+              <th class="number wide">Leaders</th>
               <th class="number">Size</th>
-              {hasTraffic ? <th class="number wide">Written a second</th> : null}
+              {hasTraffic ? <th class="number wide">Bytes in</th> : null}
             </tr>
           </thead>
           <tbody>
@@ -197,7 +198,7 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
                 <td class="number wide">{change(before.leads, after.leads, count)}</td>
                 <td class="number">{change(before.bytes, after.bytes, bytes)}</td>
                 {hasTraffic ? (
-                  <td class="number wide">{change(before.bytesPerSecond, after.bytesPerSecond, bytes)}</td>
+                  <td class="number wide">{change(before.bytesPerSecond, after.bytesPerSecond, byteRate)}</td>
                 ) : null}
               </tr>
             ))}
@@ -217,14 +218,14 @@ function change<T extends number | null>(before: T, after: T, format: (value: T)
 function MoveList({ moves }: { moves: readonly PlannedMove[] }) {
   return (
     <>
-      <h2>Moves</h2>
-      <Scroll label="Moves">
+      <h2>Reassignments</h2>
+      <Scroll label="Reassignments">
         <table>
           <thead>
             <tr>
               <th>Partition</th>
-              <th>Brokers now</th>
-              <th>Then</th>
+              <th>Current replicas</th>
+              <th>New replicas</th>
               <th class="number">To copy</th>
             </tr>
           </thead>
@@ -253,18 +254,18 @@ function StartMoves({ moves }: { moves: readonly PlannedMove[] }) {
   const size = sizeOf(moves)
   return (
     <Dialog
-      title={`Move ${counted(moves.length, 'partition')}`}
-      action="Move"
+      title={`Reassign ${counted(moves.length, 'partition')}`}
+      action="Reassign"
       isReady={limit !== undefined}
       run={async () => {
         const places = moves.map(({ topic, partition, from, to }) => ({ topic, partition, from, to }))
         await ask(api.moves.$post({ json: { moves: places, limit: limit ?? null } }))
-        return 'The partitions are on their way'
+        return 'The reassignment has started'
       }}
     >
       <p>
-        The brokers copy {bytes(size)}. Programs go on reading and writing meanwhile; the old replicas are
-        deleted once the new ones have everything.
+        The brokers copy {bytes(size)}. Clients keep reading and writing meanwhile. The old replicas are
+        deleted once the new ones are in sync.
       </p>
       <LimitField typed={typed} onInput={setTyped} />
       {limit == null ? null : <p class="soft">This takes at least {span((size / limit) * 1000)}.</p>}
@@ -277,12 +278,12 @@ function ChangeLimit({ limit }: { limit: number | null }) {
   const next = limitIn(typed)
   return (
     <Dialog
-      title="Limit of copies"
+      title="Replication throttle"
       action="Change"
       isReady={next !== undefined}
       run={async () => {
         await ask(api.moves.limit.$put({ json: { limit: next ?? null } }))
-        return next === null ? 'Copies are not limited' : 'The limit is changed'
+        return next === null ? 'Replication is not throttled' : 'The throttle is changed'
       }}
     >
       <LimitField typed={typed} onInput={setTyped} />
@@ -290,11 +291,11 @@ function ChangeLimit({ limit }: { limit: number | null }) {
   )
 }
 
-function LimitField({ typed, onInput }: { typed: string; onInput(text: string): void }) {
+export function LimitField({ typed, onInput }: { typed: string; onInput(text: string): void }) {
   return (
     <Field
-      label="Most megabytes a second"
-      hint="For each broker. Leave it empty for no limit. It ends with the moves."
+      label="Throttle in MB/s"
+      hint="Per broker; leave empty for none. It is removed when the reassignment ends."
     >
       <input inputMode="decimal" value={typed} onInput={event => onInput(event.currentTarget.value)} />
     </Field>
@@ -302,7 +303,7 @@ function LimitField({ typed, onInput }: { typed: string; onInput(text: string): 
 }
 
 /** Bytes a second; null without a limit, undefined while the input is not a positive number. */
-function limitIn(typed: string): number | null | undefined {
+export function limitIn(typed: string): number | null | undefined {
   if (typed.trim() === '') return null
   const value = Math.round(Number(typed) * 1e6)
   return value >= 1_000 ? value : undefined
@@ -311,8 +312,8 @@ function limitIn(typed: string): number | null | undefined {
 function CancelMoves() {
   return (
     <Dialog
-      title="Cancel the moves"
-      action="Cancel the moves"
+      title="Cancel reassignments"
+      action="Cancel reassignments"
       isDangerous
       run={async () => {
         await ask(api.moves.$delete())
@@ -324,6 +325,6 @@ function CancelMoves() {
   )
 }
 
-function sizeOf(moves: readonly PlannedMove[]): number {
+export function sizeOf(moves: readonly PlannedMove[]): number {
   return moves.reduce((sum, { bytes: size }) => sum + size, 0)
 }

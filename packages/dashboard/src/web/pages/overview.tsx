@@ -1,11 +1,12 @@
 import { AlertHistory } from '../components/alert-history.tsx'
-import { Charts } from '../components/charts.tsx'
 import { Mark } from '../components/mark.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
 import { span } from '../format.ts'
 import { healthOf, type Statement } from '../health.ts'
 import { cluster, freshness, live, nowMs } from '../live.ts'
 import { range } from '../range.ts'
+import { ClusterCharts } from './cluster-charts.tsx'
+import { RemarkCounts } from './remarks.tsx'
 
 /** Health in words, worst first, then charts of the recent past. */
 export function Overview() {
@@ -17,7 +18,7 @@ export function Overview() {
       <PageHead title={verdictOf(statements)} about={`Cluster ${cluster.value}`} />
       {kind === 'old' && ageMs !== null ? (
         <Problem
-          text={`This was ${span(ageMs)} ago: no new data arrives. ${reason ?? 'Look at the log of the monitor.'}`}
+          text={`This was ${span(ageMs)} ago: no new data arrives. ${reason ?? 'Check the monitor’s log.'}`}
         />
       ) : null}
       <ul class="health">
@@ -31,8 +32,8 @@ export function Overview() {
           </li>
         ))}
       </ul>
-      <h2>{range.value?.text ?? 'The last quarter of an hour'}</h2>
-      <Charts />
+      <RemarkCounts />
+      <ClusterCharts />
       {range.value === null ? null : (
         <>
           <h2>Alerts in that time</h2>

@@ -56,7 +56,7 @@ export function CreateTopic() {
             onInput={event => setPartitions(event.currentTarget.valueAsNumber)}
           />
         </Field>
-        <Field label="Replicas" hint="Empty: as the brokers are set">
+        <Field label="Replication factor" hint="Leave empty for the broker default">
           <input
             type="number"
             min="1"
@@ -65,7 +65,7 @@ export function CreateTopic() {
           />
         </Field>
       </div>
-      <Field label="Settings" hint="One a line, such as retention.ms=86400000">
+      <Field label="Configuration" hint="One per line, such as retention.ms=86400000">
         <textarea rows={3} value={settings} onInput={event => setSettings(event.currentTarget.value)} />
       </Field>
     </Dialog>
@@ -107,8 +107,8 @@ export function EmptyTopic({ topic }: { topic: TopicDetails }) {
       }}
     >
       <p>
-        {counted(recordsIn(topic), 'record')} will be deleted. The topic and its settings stay, and offsets go
-        on from where they are. This cannot be undone.
+        {counted(recordsIn(topic), 'record')} will be deleted. The topic and its configuration stay, and
+        offsets continue from where they are. This cannot be undone.
       </p>
     </Dialog>
   )
@@ -142,7 +142,7 @@ export function AddPartitions({ topic }: { topic: TopicDetails }) {
       </Field>
       <p>
         It has {count(now)} now. Records with a key may go to another partition than before, so their order is
-        no longer kept across the change. Partitions cannot be taken away again.
+        no longer kept across the change. Partitions cannot be removed.
       </p>
     </Dialog>
   )
@@ -159,14 +159,16 @@ export function ChangeSetting({ topic, setting }: { topic: string; setting: Topi
       action="Save"
       run={async () => {
         await change(value === '' ? null : value)
-        return value === '' ? `${name} is as the brokers are set` : `${name} is ${value}`
+        return value === '' ? `${name} is back to the broker default` : `${name} is ${value}`
       }}
     >
       {about === '' ? null : <p class="soft">{about}</p>}
       <Field
         label="Value"
         hint={
-          isOwn ? 'Empty: as the brokers are set' : 'Set by the brokers; a value here is for this topic alone'
+          isOwn
+            ? 'Leave empty for the broker default'
+            : 'This is the broker default; a value here overrides it for this topic'
         }
       >
         <input value={value} onInput={event => setValue(event.currentTarget.value)} autocomplete="off" />

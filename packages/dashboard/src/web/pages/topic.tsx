@@ -1,18 +1,21 @@
-import type { PartitionView, TopicDetails, TopicSetting } from '../../api/topics.ts'
+import type { TopicDetails, TopicSetting } from '../../api/topics.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { openDialog } from '../components/dialog.tsx'
-import { Marked } from '../components/mark.tsx'
-import { PageHead, Problem, Scroll, Tabs } from '../components/page.tsx'
+import { PageHead, Problem, Tabs } from '../components/page.tsx'
 import { SettingsTable } from '../components/settings-table.tsx'
-import { bytes, count, counted } from '../format.ts'
+import { bytes, counted } from '../format.ts'
 import { may } from '../live.ts'
 import { href } from '../location.ts'
 import { Messages } from './messages.tsx'
+import { Producers } from './producers.tsx'
 import { Readers } from './readers.tsx'
-import { AddPartitions, ChangeSetting, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
+import { TopicRemarks } from './remarks.tsx'
+import { TopicCharts } from './topic-charts.tsx'
+import { ChangeSetting, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
+import { Partitions } from './topic-partitions.tsx'
 import { WriteMessage } from './write-message.tsx'
 
-/** One topic: its messages, partitions, settings, or the groups that read it. */
+/** One topic: its records, metrics, partitions, producers, groups or configuration. */
 export function Topic({ name, view }: { name: string; view: string }) {
   const { value: topic, error } = useAnswer(
     name,
@@ -35,22 +38,30 @@ export function Topic({ name, view }: { name: string; view: string }) {
   return (
     <>
       <PageHead title={name} crumbs={crumbs} about={topic === null ? undefined : summaryOf(topic)}>
+        <a class="button" href={href(['flow'], { topic: name })}>
+          Show flow
+        </a>
         {!may('write') ? null : (
           <button type="button" class="primary" onClick={() => openDialog(<WriteMessage topic={name} />)}>
             Write message
           </button>
         )}
       </PageHead>
+      <TopicRemarks topic={name} />
       <Tabs
         tabs={[
           tab('Messages', ''),
+          tab('Metrics', 'metrics'),
           tab('Partitions', 'partitions'),
+          tab('Producers', 'producers'),
           tab('Groups', 'groups'),
-          tab('Settings', 'settings'),
+          tab('Configs', 'settings'),
         ]}
       />
       <Problem text={error} />
       {view === 'partitions' && topic !== null ? <Partitions topic={topic} /> : null}
+      {view === 'metrics' ? <TopicCharts topic={name} /> : null}
+      {view === 'producers' ? <Producers topic={name} /> : null}
       {view === 'groups' ? <Readers topic={name} /> : null}
       {view === 'settings' && topic !== null ? <Settings topic={topic} /> : null}
       {view === '' ? <Messages topic={name} partitions={topic?.partitions.length ?? 0} /> : null}
@@ -65,68 +76,6 @@ function summaryOf({ partitions }: TopicDetails): string {
     ? `, ${bytes(partitions.reduce((sum, { sizeBytes }) => sum + (sizeBytes ?? 0), 0))}`
     : ''
   return `${counted(records, 'record')} in ${counted(partitions.length, 'partition')} × ${counted(replicas, 'replica')}${size}`
-}
-
-function Partitions({ topic }: { topic: TopicDetails }) {
-  const hasRemote = topic.partitions.some(({ remote }) => remote !== null)
-  return (
-    <>
-      <Scroll label="Partitions">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th>State</th>
-              <th>Leader</th>
-              <th class="wide">Replicas</th>
-              <th class="number wide">First offset</th>
-              {hasRemote ? <th class="number">On disk from</th> : null}
-              {hasRemote ? <th class="number wide">In remote storage up to</th> : null}
-              <th class="number">Next offset</th>
-              <th class="number">Size</th>
-            </tr>
-          </thead>
-          <tbody>
-            {topic.partitions.map(partition => (
-              <Partition key={partition.partition} hasRemote={hasRemote} {...partition} />
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
-      {!may('administer') ? null : (
-        <div class="below">
-          <button type="button" onClick={() => openDialog(<AddPartitions topic={topic} />)}>
-            Add partitions …
-          </button>
-        </div>
-      )}
-    </>
-  )
-}
-
-function Partition(row: PartitionView & { hasRemote: boolean }) {
-  const { partition, leader, replicas, isr, start, end, sizeBytes, remote, hasRemote } = row
-  const missing = replicas.filter(id => !isr.includes(id))
-  const state = leader < 0 ? 'bad' : missing.length > 0 ? 'warn' : 'good'
-  const words = leader < 0 ? 'offline' : missing.length > 0 ? `without ${missing.join(', ')}` : 'in sync'
-  return (
-    <tr>
-      <th scope="row">{partition}</th>
-      <td>{state === 'good' ? <span class="soft">{words}</span> : <Marked state={state}>{words}</Marked>}</td>
-      <td>{leader < 0 ? 'none' : `broker-${leader}`}</td>
-      <td class="wide">{replicas.join(', ')}</td>
-      <td class="number wide">{count(start)}</td>
-      {hasRemote ? <td class="number">{count(remote?.localStart)}</td> : null}
-      {hasRemote ? <td class="number wide">{lastOffset(remote)}</td> : null}
-      <td class="number">{count(end)}</td>
-      <td class="number">{bytes(sizeBytes)}</td>
-    </tr>
-  )
-}
-
-function lastOffset(remote: PartitionView['remote']): string {
-  if (remote === null) return count(null)
-  return remote.end === null ? 'nothing yet' : count(remote.end - 1)
 }
 
 function Settings({ topic }: { topic: TopicDetails }) {
@@ -146,7 +95,7 @@ function Settings({ topic }: { topic: TopicDetails }) {
   return (
     <>
       <SettingsTable title="Set for this topic" settings={own} action={change} />
-      <SettingsTable title="As the brokers are set" settings={others} action={change} />
+      <SettingsTable title="Broker defaults" settings={others} action={change} />
       {!may('administer') ? null : (
         <div class="below">
           <button type="button" class="danger" onClick={() => openDialog(<EmptyTopic topic={topic} />)}>

@@ -9,6 +9,7 @@ import { VirtualRows } from '../components/virtual-rows.tsx'
 import { bytes, count, counted, rate } from '../format.ts'
 import { may } from '../live.ts'
 import { href, param, setParams } from '../location.ts'
+import { AllRemarks, RemarkCounts } from './remarks.tsx'
 import { CreateTopic } from './topic-dialogs.tsx'
 
 const columns = [
@@ -17,11 +18,15 @@ const columns = [
   { sort: 'partitions', text: 'Partitions', isNumber: true },
   { sort: 'records', text: 'Records', isNumber: true },
   { sort: 'size', text: 'Size', isNumber: true },
-  { sort: 'rate', text: 'Written', isNumber: true },
+  { sort: 'rate', text: 'Records in', isNumber: true },
 ] as const
 type Sort = (typeof columns)[number]['sort']
 
 export function Topics() {
+  return param('view') === 'remarks' ? <AllRemarks /> : <TopicList />
+}
+
+function TopicList() {
   const [page, setPage] = useState<{ found: number; total: number } | null>(null)
   const [problem, setProblem] = useState<string | null>(null)
   const search = param('search')
@@ -70,6 +75,7 @@ export function Topics() {
           />
           Show internal topics
         </label>
+        <RemarkCounts />
       </div>
       <Problem text={problem} />
       <table class="virtual topics">
@@ -135,7 +141,7 @@ function Heading(props: {
 function Row({ row }: { row: TopicRow }) {
   const { name, partitions, replicas, records, sizeBytes, recordsPerSecond, offline, behind } = row
   const state = offline > 0 ? 'bad' : behind > 0 ? 'warn' : 'good'
-  const words = offline > 0 ? `${offline} offline` : behind > 0 ? `${behind} behind` : 'in sync'
+  const words = offline > 0 ? `${offline} offline` : behind > 0 ? `${behind} under-replicated` : 'in sync'
   return (
     <tr>
       <th scope="row" class="column-name">

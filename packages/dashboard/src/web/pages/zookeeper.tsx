@@ -1,6 +1,7 @@
 import type { ServerView } from '../../api/live.ts'
 import { includesRole } from '../../api/people.ts'
 import { useAlertChanges } from '../components/alert-history.tsx'
+import { ChartsHeading } from '../components/charts.tsx'
 import { Elections } from '../components/elections.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Scroll, Tabs } from '../components/page.tsx'
@@ -10,6 +11,7 @@ import { live, me, nowMs, samples } from '../live.ts'
 import { href } from '../location.ts'
 import { useCharts } from '../past-charts.ts'
 import { range } from '../range.ts'
+import { EnsembleCharts } from './ensemble-charts.tsx'
 import { Znodes } from './znodes.tsx'
 
 /** The ensemble and its tree. */
@@ -48,7 +50,7 @@ function quorumInWords(servers: readonly ServerView[]): string {
 }
 
 function Ensemble() {
-  const { value: charts } = useCharts()
+  const { value: charts, error } = useCharts()
   const servers = live.value?.servers ?? []
   const changes = useAlertChanges().filter(
     ({ rule, state }) => rule === 'LeaderChanged' && state === 'firing',
@@ -78,6 +80,8 @@ function Ensemble() {
           </tbody>
         </table>
       </Scroll>
+      <ChartsHeading />
+      <EnsembleCharts charts={charts} error={error} />
       <h2>{range.value === null ? 'Elections' : `Elections, ${range.value.text.toLowerCase()}`}</h2>
       <Elections
         samples={charts?.samples ?? []}

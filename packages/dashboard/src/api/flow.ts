@@ -1,0 +1,91 @@
+import type { GroupVerdict } from '@vivarium/monitor'
+import { z } from 'zod'
+
+/** A client that has written to a topic, as Vivarium's brokers know it. */
+export interface ClientProducer {
+  topic: string
+  clientId: string
+  principal: string
+  host: string
+  /** Since the brokers started. */
+  records: number
+  bytes: number
+  /** Means of the last 15 to 30 seconds. */
+  recordsPerSecond: number
+  bytesPerSecond: number
+  /** Time since its last write. */
+  idleMs: number
+}
+
+/** An idempotent or transactional producer. That is all that Apache's brokers know. */
+export interface IdempotentProducer {
+  topic: string
+  producerId: number
+  transactionalId: string | null
+  /** Timestamp of its last record. */
+  lastTimestampMs: number
+  hasOpenTransaction: boolean
+}
+
+export interface TopicProducers {
+  /** The 500 busiest, and the number of all. */
+  clients: ClientProducer[]
+  clientCount: number
+  /** `clients` has every client that has written within this time; null if no broker counts clients. */
+  completeForMs: number | null
+  /** The 500 most recent producers of partitions whose leaders do not count clients; null if all leaders do. */
+  idempotent: IdempotentProducer[] | null
+  /** Reasons why producers may be missing. */
+  problems: string[]
+}
+
+export interface FlowNode {
+  /** Unique in one answer. */
+  id: string
+  /** An `application` is a group that also writes. */
+  kind: 'producer' | 'topic' | 'group' | 'application'
+  name: string
+  /** Topics: records written; null if unknown. */
+  recordsPerSecond?: number | null | undefined
+  /** Topics: the number of their producers and groups that are left out. */
+  omitted?: number | undefined
+  /** Producers: the number of hosts; missing if unknown. */
+  hosts?: number | undefined
+  /** Groups and applications: the monitor's verdict; null if it has none yet. */
+  verdict?: GroupVerdict | null | undefined
+  /** Applications: whether it is one of `@vivarium/streams` that is running. */
+  hasTopology?: boolean | undefined
+}
+
+/** Writes lead to a topic, reads away from it. */
+export interface FlowEdge {
+  from: string
+  to: string
+  /** null if unknown. Reads need two requests, some seconds apart. */
+  recordsPerSecond: number | null
+  /** Writes: time since the last one. */
+  idleMs?: number | undefined
+  /** Reads: null while a leader does not answer. */
+  lag?: number | null | undefined
+}
+
+export interface FlowMap {
+  nodes: FlowNode[]
+  edges: FlowEdge[]
+  /** Number of topics that match. The nodes have the 20 busiest. */
+  found: number
+  /** False if some brokers know only idempotent producers. */
+  knowsClients: boolean
+  /** Reasons why producers or groups may be missing. */
+  problems: string[]
+}
+
+export const flowQuery = z.object({
+  /** A part of the name of a topic, a client id or a group. */
+  search: z.string().max(300).default(''),
+  /** Shows this topic, and those that applications connect with it. */
+  topic: z.string().max(249).default(''),
+  /** `true` includes the topics of Kafka, monitor and schema registry, and those inside stream applications. */
+  internal: z.enum(['true', 'false']).default('false'),
+})
+export type FlowQuery = z.output<typeof flowQuery>

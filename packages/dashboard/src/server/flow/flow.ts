@@ -1,0 +1,126 @@
+import { type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
+import { describeApplication } from '@vivarium/streams'
+import type { FlowMap, FlowNode, FlowQuery, TopicProducers } from '../../api/flow.ts'
+import { readable } from '../broker-pings.ts'
+import type { Cached } from '../cached.ts'
+import type { AllOffsets } from '../group-offsets.ts'
+import type { LiveState } from '../live-state.ts'
+import { serviceTopics } from '../monitor-topics.ts'
+import { keyOf, offsetsByKey, partitionsOf } from '../partition-offsets.ts'
+import { recentRates } from '../series.ts'
+import type { Topics } from '../topics.ts'
+import { chooseTopics, graphOf, groupOf, isInsideApplication, type Read, type Write } from './graph.ts'
+import { producersOf, readClients, readIdempotent } from './producers.ts'
+import { ReadRates } from './read-rates.ts'
+
+/** Tells which topics and groups a user may see. */
+export interface Visible {
+  topic(name: string): boolean
+  group(id: string): boolean
+}
+
+interface Sources {
+  topics: Pick<Topics, 'all'>
+  offsets: Pick<Cached<AllOffsets>, 'get'>
+  live: Pick<LiveState, 'group' | 'recentBrokers'>
+}
+
+/** The flow of records: from producers to topics, and on to groups and stream applications. */
+export class Flow {
+  readonly #cluster: Cluster
+  readonly #sources: Sources
+  readonly #readRates = new ReadRates()
+
+  constructor(cluster: Cluster, sources: Sources) {
+    this.#cluster = cluster
+    this.#sources = sources
+  }
+
+  producers(topic: string): Promise<TopicProducers> {
+    return producersOf(this.#cluster, topic)
+  }
+
+  async map(query: FlowQuery, visible: Visible): Promise<FlowMap> {
+    const cluster = this.#cluster
+    const [all, offsets] = await Promise.all([this.#sources.topics.all(), this.#sources.offsets.get()])
+    const { clients, unable, problems } = await readClients(cluster, null)
+    const rateOf = this.#readRates.add(offsets, cluster.clock.monotonicMs())
+    const groups = new Set(offsets.groups.map(({ id }) => id).filter(visible.group))
+    const isHidden = (name: string) => serviceTopics.has(name) || isInsideApplication(name, groups)
+    const topics = all.filter(
+      ({ name, isInternal }) =>
+        visible.topic(name) &&
+        (query.internal === 'true' || name === query.topic || !(isInternal || isHidden(name))),
+    )
+    // Brokers that count clients know the present rate. The monitor's is some seconds older.
+    const measured = unable.size === 0 ? null : recentRates(this.#sources.live.recentBrokers)
+    const rates = new Map(topics.map(({ name }) => [name, measured === null ? 0 : measured(name)]))
+    const writes: Write[] = clients
+      .filter(({ topic }) => rates.has(topic))
+      .map(({ clientId: name, ...client }) => ({ ...client, name, group: groupOf(name, groups) }))
+    if (measured === null)
+      for (const { topic, recordsPerSecond } of writes)
+        rates.set(topic, rates.get(topic)! + recordsPerSecond!)
+    const reads = offsets.groups
+      .filter(({ id }) => groups.has(id))
+      .flatMap(({ id: group, committed }) =>
+        [...Map.groupBy(committed, ({ topic }) => topic)]
+          .filter(([topic]) => rates.has(topic))
+          .map(([topic, positions]) => ({
+            topic,
+            group,
+            positions,
+            recordsPerSecond: rateOf(group, positions),
+          })),
+      )
+    const { topics: chosen, found } = chooseTopics(rates, writes, reads, query)
+    const shown = topics.filter(({ name }) => chosen.includes(name))
+    const [idempotent, ends] = await Promise.all([
+      readIdempotent(cluster, shown, unable, problems),
+      readable(cluster, partitionsOf(shown)).then(led => offsetsByKey(cluster, led, 'latest')),
+    ])
+    for (const { topic, producerId, transactionalId, lastTimestampMs } of idempotent ?? []) {
+      const name = transactionalId ?? `producer id ${producerId}`
+      const idleMs = Math.max(0, cluster.clock.wallMs() - lastTimestampMs)
+      writes.push({ topic, name, group: groupOf(name, groups), host: null, recordsPerSecond: null, idleMs })
+    }
+    const { nodes, edges } = graphOf(
+      new Map(chosen.map(name => [name, rates.get(name)!])),
+      writes,
+      reads.filter(({ topic }) => chosen.includes(topic)).map(read => withLag(read, ends)),
+    )
+    return {
+      nodes: await Promise.all(nodes.map(node => this.#withState(node))),
+      edges,
+      found,
+      knowsClients: unable.size === 0,
+      problems: [...problems, ...offsets.problems],
+    }
+  }
+
+  async #withState(node: FlowNode): Promise<FlowNode> {
+    if (node.kind === 'topic' || node.kind === 'producer') return node
+    const record = this.#sources.live.group(node.name)
+    const verdict = record?.verdict ?? null
+    if (node.kind === 'group' && !(record?.members ?? 1)) return { ...node, verdict }
+    try {
+      const hasTopology = (await describeApplication(this.#cluster, node.name)) !== null
+      return hasTopology ? { ...node, kind: 'application', verdict, hasTopology } : { ...node, verdict }
+    } catch (error) {
+      // While its coordinator changes, an application is drawn as a plain group.
+      if (!(error instanceof KafkaError)) throw error
+      return { ...node, verdict }
+    }
+  }
+}
+
+function withLag(
+  { positions, ...read }: Read & { positions: readonly PartitionOffset[] },
+  ends: ReadonlyMap<string, number>,
+) {
+  const lag = positions.reduce(
+    (sum, one) => sum + Math.max(0, (ends.get(keyOf(one)) ?? Number.NaN) - one.offset),
+    0,
+  )
+  return { ...read, lag: Number.isNaN(lag) ? null : lag }
+}

@@ -1,0 +1,22 @@
+import type { Cluster, TopicInfo, TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
+
+export function partitionsOf(topics: readonly TopicInfo[]): TopicPartition[] {
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map((_, partition) => ({ topic: name, partition })),
+  )
+}
+
+export function keyOf({ topic, partition }: TopicPartition): string {
+  return `${topic} ${partition}`
+}
+
+/** The first or last offsets of partitions, or those at a time, by `keyOf`. */
+export async function offsetsByKey(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest' | number,
+): Promise<Map<string, number>> {
+  const found = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
+  return new Map(found.map(one => [keyOf(one), one.offset]))
+}

@@ -1,0 +1,85 @@
+import type { Cluster, TopicInfo } from '@vivarium/kafka-client'
+import type { Remark, Remarks } from '../api/usage.ts'
+import { readable } from './broker-pings.ts'
+import { Cached } from './cached.ts'
+import type { AllOffsets } from './group-offsets.ts'
+import { serviceTopics } from './monitor-topics.ts'
+import { keyOf, offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import type { Topics } from './topics.ts'
+
+/** As long as brokers keep the offsets of an empty group by default. */
+const unusedAfterMs = 7 * 24 * 3_600_000
+/** Fewer records are uneven by chance. */
+const minSkewedRecords = 200
+const skewFactor = 3
+const maxListed = 200
+
+/** Finds skewed and unused topics. */
+export class TopicRemarks {
+  readonly #cluster: Cluster
+  readonly #offsets: Pick<Cached<AllOffsets>, 'get'>
+  readonly #all: Cached<Remark[]>
+
+  constructor(cluster: Cluster, topics: Pick<Topics, 'all'>, offsets: Pick<Cached<AllOffsets>, 'get'>) {
+    this.#cluster = cluster
+    this.#offsets = offsets
+    this.#all = new Cached(async () => this.#examine(await topics.all()))
+  }
+
+  async list(isOpen: (topic: string) => boolean): Promise<Remarks> {
+    const all = (await this.#all.get()).filter(({ topic }) => isOpen(topic))
+    const skewed = all.filter(remark => remark.kind === 'skewed').sort((a, b) => b.share - a.share)
+    const unused = all
+      .filter(remark => remark.kind === 'unused')
+      .sort((a, b) => b.records - a.records || (a.topic < b.topic ? -1 : 1))
+    return {
+      counts: { skewed: skewed.length, unused: unused.length },
+      remarks: [...skewed.slice(0, maxListed), ...unused.slice(0, maxListed)],
+    }
+  }
+
+  async of(topic: string): Promise<Remark[]> {
+    return this.#examine([await this.#cluster.topic(topic)])
+  }
+
+  /** Says nothing about a topic of which a leader does not answer, and calls none unused while groups may be missing. */
+  async #examine(all: readonly TopicInfo[]): Promise<Remark[]> {
+    const cluster = this.#cluster
+    const topics = all.filter(({ name, isInternal }) => !isInternal && !serviceTopics.has(name))
+    const led = await readable(cluster, partitionsOf(topics))
+    const [ends, { groups, problems }] = await Promise.all([
+      offsetsByKey(cluster, led, 'latest'),
+      this.#offsets.get(),
+    ])
+    const consumed = new Set(groups.flatMap(({ committed }) => committed.map(({ topic }) => topic)))
+    const written = led.filter(one => ends.get(keyOf(one))! > 0)
+    const unconsumed = written.filter(({ topic }) => !consumed.has(topic))
+    const [starts, firstRecent] = await Promise.all([
+      offsetsByKey(cluster, written, 'earliest'),
+      offsetsByKey(cluster, unconsumed, cluster.clock.wallMs() - unusedAfterMs),
+    ])
+    return topics.flatMap(({ name: topic, partitions }): Remark[] => {
+      const keys = partitions.map((_, partition) => keyOf({ topic, partition }))
+      if (!keys.every(key => ends.has(key))) return []
+      const counts = keys.map(key => Math.max(0, ends.get(key)! - (starts.get(key) ?? 0)))
+      const isIdle = keys.every(key => (firstRecent.get(key) ?? 0) >= ends.get(key)!)
+      if (isIdle && !consumed.has(topic) && problems.length === 0)
+        return [{ topic, kind: 'unused', records: sum(counts) }]
+      const skew = skewOf(counts)
+      return skew === null ? [] : [{ topic, kind: 'skewed', partitions: counts.length, ...skew }]
+    })
+  }
+}
+
+/** The partition that has far more records than the others, if there is one. */
+export function skewOf(counts: readonly number[]): { partition: number; share: number } | null {
+  const total = sum(counts)
+  const largest = counts.reduce((max, count) => Math.max(max, count), 0)
+  if (counts.length < 2 || largest < minSkewedRecords) return null
+  const others = (total - largest) / (counts.length - 1)
+  return largest < skewFactor * others ? null : { partition: counts.indexOf(largest), share: largest / total }
+}
+
+function sum(values: readonly number[]): number {
+  return values.reduce((total, value) => total + value, 0)
+}

@@ -1,0 +1,19 @@
+import { Hono } from 'hono'
+import { election } from '../../api/elections.ts'
+import { body } from '../http.ts'
+import { may } from '../people/rights.ts'
+import type { Topics } from '../topics.ts'
+import { requireAllTopics } from './whole-cluster.ts'
+
+export function electionRoutes(topics: Topics) {
+  return new Hono().post(
+    '/',
+    may('administer', 'elect {type} leaders {topic:topic} {partition=}'),
+    body(election),
+    async c => {
+      const wanted = c.req.valid('json')
+      if (wanted.topic === undefined) requireAllTopics(c, 'elect all leaders')
+      return c.json(await topics.electLeaders(wanted))
+    },
+  )
+}

@@ -1,0 +1,18 @@
+import { Hono } from 'hono'
+import { isOpenTo, may, visitOf } from '../people/rights.ts'
+import type { TopicRemarks } from '../remarks.ts'
+import type { Topics } from '../topics.ts'
+
+export function usageRoutes(remarks: TopicRemarks, topics: Topics) {
+  return new Hono()
+    .get('/remarks', may('read', 'see the topics'), async c =>
+      c.json(await remarks.list(isOpenTo(c, 'topic'))),
+    )
+    .get('/topics/:name/remarks', may('read', 'see topic {topic:name}'), async c =>
+      c.json(await remarks.of(c.req.param('name'))),
+    )
+    .get('/topics/:name/keys', may('read', 'count the keys of {topic:name}', { isNoted: true }), async c => {
+      const name = c.req.param('name')
+      return c.json(await topics.hotKeys(name, { isMasked: visitOf(c).maskOf(name) !== null }))
+    })
+}

@@ -1,0 +1,177 @@
+import type { BrokerStatus, BrokersRecord } from '@vivarium/monitor'
+import type { BrokerSeries, BusyTopic, ClusterSeries, TopicSeries } from '../api/metrics.ts'
+
+// Turns the monitor's samples of the brokers, oldest first, into the lines of charts. Pure.
+
+type Sampled = BrokersRecord & Required<Pick<BrokersRecord, 'traffic'>>
+type TopicCounters = Sampled['traffic']['topics'][number]
+
+const shownBusiest = 5
+/** Samples are this far apart only if the monitor was down, or if they were picked from a long time. */
+const minGapMs = 120_000
+
+/** `stepMs`: the usual time between the samples. */
+export function clusterSeries(
+  samples: readonly BrokersRecord[],
+  stepMs: number,
+  isOpen: (topic: string) => boolean,
+): ClusterSeries {
+  const steps = stepsOf(samples, stepMs)
+  const ids = new Set(samples.flatMap(({ brokers = [] }) => brokers.map(({ id }) => id)))
+  return {
+    times: steps.map(({ ts }) => ts),
+    values: {
+      recordsIn: steps.map(({ now, before, seconds }) => rate(now?.written, before?.written, seconds)),
+    },
+    brokers: [...ids].sort((a, b) => a - b).map(id => ({ id, values: brokerValues(steps, id) })),
+    busiest: busiestIn(samples)
+      .filter(({ topic }) => isOpen(topic))
+      .slice(0, shownBusiest),
+  }
+}
+
+interface Step {
+  ts: number
+  /** Both are missing in a gap. */
+  now?: BrokersRecord
+  before?: BrokersRecord
+  seconds: number
+}
+
+function stepsOf(samples: readonly BrokersRecord[], stepMs: number): Step[] {
+  const steps: Step[] = []
+  let before: BrokersRecord | undefined
+  for (const now of samples) {
+    const spanMs = now.ts - (before?.ts ?? now.ts)
+    // The monitor also publishes at once when something changes, and its clock can be set back.
+    if (before !== undefined && spanMs < 1_000) continue
+    if (spanMs > Math.max(minGapMs, 3 * stepMs)) steps.push({ ts: now.ts - 1, seconds: 0 })
+    else if (before !== undefined) steps.push({ ts: now.ts, now, before, seconds: spanMs / 1000 })
+    before = now
+  }
+  return steps
+}
+
+function brokerValues(steps: readonly Step[], id: number): BrokerSeries['values'] {
+  const statusIn = (record?: BrokersRecord) =>
+    record?.brokers?.find(broker => broker.id === id && broker.isUp)
+  const gauge = (read: (status: BrokerStatus) => number | null | undefined) =>
+    steps.map(({ now }) => {
+      const status = statusIn(now)
+      return status === undefined ? null : (read(status) ?? null)
+    })
+  const counter = (name: 'recordsIn' | 'bytesIn' | 'bytesOut') =>
+    steps.map(({ now, before, seconds }) =>
+      rate(statusIn(now)?.counters?.[name], statusIn(before)?.counters?.[name], seconds),
+    )
+  return {
+    recordsIn: counter('recordsIn'),
+    bytesIn: counter('bytesIn'),
+    bytesOut: counter('bytesOut'),
+    sizeBytes: gauge(({ sizeBytes }) => sizeBytes),
+    produceMs: gauge(({ produceMs }) => produceMs),
+    fetchMs: gauge(({ fetchMs }) => fetchMs),
+  }
+}
+
+/** A counter falls when its process restarts, and the rate of that step is unknown. */
+function rate(now: number | undefined, before: number | undefined, seconds: number): number | null {
+  return now === undefined || before === undefined || now < before ? null : (now - before) / seconds
+}
+
+export function topicSeries(samples: readonly BrokersRecord[], topic: string): TopicSeries {
+  const values: TopicSeries['values'] = {
+    recordsIn: [],
+    bytesIn: [],
+    bytesOut: [],
+    sizeBytes: [],
+    produceMs: [],
+  }
+  const times: number[] = []
+  const find = ({ traffic }: Sampled) => traffic.topics.find(one => one.topic === topic)
+  let sizeBytes: number | null = null
+  let hasTraffic = false
+  for (const [before, now] of pairsOf(samples)) {
+    const [earlier, counters] = [find(before), find(now)]
+    // A topic that a full sample lacks may have had traffic.
+    const isKnown =
+      isSameRun(before, now) &&
+      (earlier !== undefined || before.traffic.omitted === 0) &&
+      (counters !== undefined || now.traffic.omitted === 0)
+    const rise = riseOf(earlier, counters)
+    const perSecond = (value: number, isMeasured = true) =>
+      isKnown && isMeasured ? (value * 1000) / (now.ts - before.ts) : null
+    const hasBytes = before.traffic.hasBytes && now.traffic.hasBytes
+    sizeBytes =
+      counters === undefined ? (isKnown ? (earlier?.sizeBytes ?? sizeBytes) : null) : counters.sizeBytes
+    hasTraffic ||= counters !== undefined || now.traffic.omitted > 0
+    times.push(now.ts)
+    values.recordsIn.push(perSecond(rise.records))
+    values.bytesIn.push(perSecond(rise.bytesIn, hasBytes))
+    values.bytesOut.push(perSecond(rise.bytesOut, hasBytes))
+    values.sizeBytes.push(sizeBytes)
+    values.produceMs.push(
+      isKnown && rise.batches > 0 ? (rise.acknowledgeSeconds * 1000) / rise.batches : null,
+    )
+  }
+  return { times, values, hasTraffic }
+}
+
+/** Records per second of each topic between the last two samples; null if there are none. */
+export function recentRates(samples: readonly BrokersRecord[]): (topic: string) => number | null {
+  const last = pairsOf(samples).at(-1)
+  if (last === undefined || !isSameRun(...last)) return () => null
+  const rates = new Map(busiestIn(last).map(({ topic, recordsPerSecond }) => [topic, recordsPerSecond]))
+  return topic => rates.get(topic) ?? (last[1].traffic.omitted === 0 ? 0 : null)
+}
+
+/** The mean rates of all topics that got records, the highest first. */
+function busiestIn(samples: readonly BrokersRecord[]): BusyTopic[] {
+  const sums = new Map<string, { records: number; bytes: number }>()
+  const pairs = pairsOf(samples).filter(pair => isSameRun(...pair))
+  const seconds = pairs.reduce((sum, [before, now]) => sum + now.ts - before.ts, 0) / 1000
+  const hasBytes = pairs.some(([, now]) => now.traffic.hasBytes)
+  for (const [before, now] of pairs) {
+    const earlier = new Map(before.traffic.topics.map(counters => [counters.topic, counters]))
+    for (const counters of now.traffic.topics) {
+      if (!earlier.has(counters.topic) && before.traffic.omitted > 0) continue
+      const { records, bytesIn } = riseOf(earlier.get(counters.topic), counters)
+      const sum = sums.get(counters.topic) ?? { records: 0, bytes: 0 }
+      if (records > 0)
+        sums.set(counters.topic, { records: sum.records + records, bytes: sum.bytes + bytesIn })
+    }
+  }
+  return Array.from(sums, ([topic, { records, bytes }]) => ({
+    topic,
+    recordsPerSecond: records / seconds,
+    bytesPerSecond: hasBytes ? bytes / seconds : null,
+  })).sort((a, b) => b.recordsPerSecond - a.recordsPerSecond)
+}
+
+/** Each sample with traffic, beside the one before. */
+function pairsOf(samples: readonly BrokersRecord[]): [Sampled, Sampled][] {
+  const pairs: [Sampled, Sampled][] = []
+  let before: Sampled | undefined
+  for (const now of samples.filter((record): record is Sampled => record.traffic !== undefined)) {
+    if (before !== undefined && now.ts <= before.ts) continue
+    if (before !== undefined) pairs.push([before, now])
+    before = now
+  }
+  return pairs
+}
+
+function isSameRun(before: Sampled, now: Sampled): boolean {
+  return before.traffic.sinceMs === now.traffic.sinceMs
+}
+
+const idle = { records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSeconds: 0 }
+const counterNames = Object.keys(idle) as (keyof typeof idle)[]
+
+/** Counters start from zero when a topic enters the samples, which it can leave and enter again between two of them. */
+function riseOf(before: TopicCounters | undefined, now: TopicCounters | undefined): typeof idle {
+  if (now === undefined) return idle
+  if (before === undefined || counterNames.some(name => now[name] < before[name])) return now
+  const rise = { ...idle }
+  for (const name of counterNames) rise[name] = now[name] - before[name]
+  return rise
+}

@@ -1,0 +1,54 @@
+import type { FlowEdge, FlowNode } from '../../api/flow.ts'
+import { counted, rate, shortCount, span } from '../format.ts'
+import { href } from '../location.ts'
+import { Mark } from './mark.tsx'
+
+/** A producer that has not written for this long is drawn as idle. */
+const idleAfterMs = 30_000
+const troubles = { stuck: 'bad', 'falling-behind': 'warn' } as const
+
+/** The name of a node, as a link if it has a page, and marked if it is in trouble. */
+export function NodeName({ node: { kind, name, verdict, hasTopology } }: { node: FlowNode }) {
+  if (kind === 'producer') return <span title={name}>{name || 'no client id'}</span>
+  const page = kind === 'topic' ? ['topics', name, 'metrics'] : [hasTopology ? 'streams' : 'groups', name]
+  return (
+    <span title={name}>
+      {verdict === 'stuck' || verdict === 'falling-behind' ? (
+        <>
+          <Mark state={troubles[verdict]} />{' '}
+        </>
+      ) : null}
+      <a href={href(page)}>{name}</a>
+    </span>
+  )
+}
+
+/** Such as `producer, 3 hosts` or `group, stuck`. */
+export function nodeDetail({ kind, hosts = 1, recordsPerSecond, verdict }: FlowNode): string {
+  if (kind === 'topic')
+    return recordsPerSecond == null
+      ? 'topic'
+      : `topic, ${recordsPerSecond === 0 ? 'idle' : rate(recordsPerSecond)}`
+  if (kind === 'producer') return hosts > 1 ? `producer, ${counted(hosts, 'host')}` : 'producer'
+  const state = {
+    stuck: ', stuck',
+    'falling-behind': ', behind',
+    empty: ', empty',
+    new: '',
+    'keeping-up': '',
+  }
+  return `${kind}${state[verdict ?? 'new']}`
+}
+
+export function isIdle({ idleMs = 0, recordsPerSecond }: FlowEdge): boolean {
+  return idleMs > idleAfterMs || recordsPerSecond === 0
+}
+
+/** The rate of an edge and its lag, as far as they are known. */
+export function edgeFacts({ recordsPerSecond, idleMs = 0, lag }: FlowEdge): string[] {
+  if (idleMs > idleAfterMs) return [`${span(idleMs)} ago`]
+  return [
+    ...(recordsPerSecond === null ? [] : [recordsPerSecond === 0 ? '0/s' : rate(recordsPerSecond)]),
+    ...(lag === undefined ? [] : [`lag ${shortCount(lag)}`]),
+  ]
+}

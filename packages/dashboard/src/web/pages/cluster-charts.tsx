@@ -1,0 +1,133 @@
+import type { BrokerSeries, BusyTopic } from '../../api/metrics.ts'
+import { api, ask } from '../client.ts'
+import { Charts, ChartsHeading, needsMetrics, SeriesChart, useSeries } from '../components/charts.tsx'
+import { byteRate, bytes, ms, rate } from '../format.ts'
+import { href } from '../location.ts'
+
+type Metric = keyof BrokerSeries['values']
+
+function useBrokers() {
+  return useSeries('brokers', query => ask(api.history.brokers.$get({ query })))
+}
+
+/** Traffic, latency and size of the whole cluster, and its busiest topics. */
+export function ClusterCharts() {
+  const asked = useBrokers()
+  const { times, values, brokers = [], busiest = [] } = asked.value ?? {}
+  const each = (metric: Metric) =>
+    brokers.map(broker => [`broker-${broker.id}`, broker.values[metric]] as const)
+  const total = (metric: Metric) =>
+    times?.map((_, at) => {
+      const known = brokers.flatMap(broker => broker.values[metric][at] ?? [])
+      return known.length === 0 ? null : known.reduce((a, b) => a + b)
+    })
+  return (
+    <>
+      <ChartsHeading />
+      <Charts {...asked}>
+        <SeriesChart
+          title="Records in"
+          times={times}
+          lines={[['all topics', values?.recordsIn]]}
+          format={rate}
+        />
+        <SeriesChart
+          title="Bytes in and out"
+          times={times}
+          lines={[
+            ['in', total('bytesIn')],
+            ['out', total('bytesOut')],
+          ]}
+          format={byteRate}
+          whenMissing={needsMetrics}
+        />
+        <SeriesChart
+          title="Produce latency, p99"
+          times={times}
+          lines={each('produceMs')}
+          format={ms}
+          whenMissing={needsMetrics}
+        />
+        <SeriesChart title="Size on disk" times={times} lines={each('sizeBytes')} format={bytes} />
+      </Charts>
+      {busiest.length === 0 ? null : <Busiest topics={busiest} />}
+    </>
+  )
+}
+
+function Busiest({ topics }: { topics: readonly BusyTopic[] }) {
+  return (
+    <section>
+      <h2>Busiest topics in that time</h2>
+      <table class="wrapping">
+        <thead>
+          <tr>
+            <th>Topic</th>
+            <th class="number">Records in</th>
+            <th class="number">Bytes in</th>
+          </tr>
+        </thead>
+        <tbody>
+          {topics.map(({ topic, recordsPerSecond, bytesPerSecond }) => (
+            <tr key={topic}>
+              <th scope="row">
+                <a href={href(['topics', topic, 'metrics'])} data-row>
+                  {topic}
+                </a>
+              </th>
+              <td class="number">{rate(recordsPerSecond)}</td>
+              <td class="number">{byteRate(bytesPerSecond)}</td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  )
+}
+
+export function BrokerCharts({ id }: { id: number }) {
+  const asked = useBrokers()
+  const times = asked.value?.times
+  const values = asked.value?.brokers.find(broker => broker.id === id)?.values
+  const whenMissing = 'No data. The broker was down, or monitor.json lacks its metrics URL.'
+  return (
+    <>
+      <ChartsHeading />
+      <Charts {...asked}>
+        <SeriesChart
+          title="Records in"
+          times={times}
+          lines={[['in', values?.recordsIn]]}
+          format={rate}
+          whenMissing={whenMissing}
+        />
+        <SeriesChart
+          title="Bytes in and out"
+          times={times}
+          lines={[
+            ['in', values?.bytesIn],
+            ['out', values?.bytesOut],
+          ]}
+          format={byteRate}
+          whenMissing={whenMissing}
+        />
+        <SeriesChart
+          title="Latency, p99"
+          times={times}
+          lines={[
+            ['produce', values?.produceMs],
+            ['fetch, without waiting', values?.fetchMs],
+          ]}
+          format={ms}
+          whenMissing={whenMissing}
+        />
+        <SeriesChart
+          title="Size on disk"
+          times={times}
+          lines={[['all replicas', values?.sizeBytes]]}
+          format={bytes}
+        />
+      </Charts>
+    </>
+  )
+}
