@@ -38,7 +38,7 @@ after(async () => {
 })
 
 const pages = {
-  overview: { path: '/', shows: 'All 3 ZooKeeper servers serve' },
+  overview: { path: '/', shows: 'All 3 ZooKeeper servers are up' },
   brokers: { path: '/brokers', shows: 'up, controller' },
   broker: { path: '/brokers/broker-1', shows: 'Disks' },
   moves: { path: '/brokers/moves', shows: 'Brokers before and after' },

@@ -42,7 +42,12 @@ before(async () => {
   parts.use(await pricing.start({ bootstrapServers, state: 'memory' }))
   const producer = new Producer(kafka)
   // Nine of ten orders are those of one customer.
-  const orders = (length: number) => Array.from({ length }, (_, n) => ({ topic: 'orders', key: n % 10 === 0 ? `customer-${n}` : 'acme', value: 'order' }))
+  const orders = (length: number) =>
+    Array.from({ length }, (_, n) => ({
+      topic: 'orders',
+      key: n % 10 === 0 ? `customer-${n}` : 'acme',
+      value: 'order',
+    }))
   await producer.send(orders(1_000))
   let isSelling = true
   const selling = (async () => {
@@ -84,7 +89,10 @@ async function inspect(page: Page, name: string): Promise<void> {
 
 /** Waits until each chart's first line has a value above zero. */
 async function charts(page: Page, ...titles: string[]): Promise<void> {
-  for (const title of titles) await page.getByRole('img', { name: new RegExp(`^${title}, (now|last): [a-z ]+(-\\d)? [0.]*[1-9]`) }).waitFor()
+  for (const title of titles)
+    await page
+      .getByRole('img', { name: new RegExp(`^${title}, (now|last): [a-z ]+(-\\d)? [0.]*[1-9]`) })
+      .waitFor()
 }
 
 job('a chart says that it is loading, and then draws every label whole', '/brokers', async page => {
@@ -107,26 +115,38 @@ job('a chart says that it is loading, and then draws every label whole', '/broke
   const endMs = new Date().setHours(24, 0, 0, 0)
   for (const days of [2, 7]) {
     const range = `since=${new Date(endMs - days * 86_400_000).toISOString()}&until=${new Date(endMs).toISOString()}`
-    await page.route('**/api/history/brokers*', route => route.fulfill({ json: { times: [endMs - 1, endMs], values: { recordsIn: [days, days] }, brokers: [], busiest: [] } }))
-    await page.evaluate(`history.pushState(null, '', '/?${range}'); dispatchEvent(new PopStateEvent('popstate'))`)
+    await page.route('**/api/history/brokers*', route =>
+      route.fulfill({
+        json: { times: [endMs - 1, endMs], values: { recordsIn: [days, days] }, brokers: [], busiest: [] },
+      }),
+    )
+    await page.evaluate(
+      `history.pushState(null, '', '/?${range}'); dispatchEvent(new PopStateEvent('popstate'))`,
+    )
     await page.getByRole('img', { name: `Records in, last: all topics ${days}.0/s` }).waitFor()
   }
   const labels = (await page.evaluate('labels')) as { label: string; isWhole: boolean }[]
   assert.ok(labels.some(({ label }) => label.endsWith(' 00:00')))
-  assert.deepEqual(labels.filter(({ isWhole }) => !isWhole), [])
+  assert.deepEqual(
+    labels.filter(({ isWhole }) => !isWhole),
+    [],
+  )
 })
 
 job('the overview leads from the cluster’s traffic to the charts of its busiest topic', '/', async page => {
   await charts(page, 'Records in', 'Bytes in and out', 'Produce latency, p99', 'Size on disk')
   const busiest = page.getByRole('row', { name: /^orders / }).getByRole('link')
   await busiest.waitFor()
-  assert.equal(await page.evaluate(`getComputedStyle(document.querySelector('tbody a')).textDecorationLine`), 'underline')
+  assert.equal(
+    await page.evaluate(`getComputedStyle(document.querySelector('tbody a')).textDecorationLine`),
+    'underline',
+  )
   await inspect(page, 'overview')
   await busiest.click()
   await page.getByRole('heading', { name: 'orders' }).waitFor()
   await charts(page, 'Records in', 'Bytes in and out', 'Produce latency, mean', 'Size')
   await inspect(page, 'topic-metrics')
-  await page.getByLabel('Time that charts').selectOption('1h')
+  await page.getByLabel('Time range').selectOption('1h')
   await page.getByRole('img', { name: /^Size, last: / }).waitFor()
 })
 
@@ -149,60 +169,74 @@ job('unused and skewed topics are pointed out, and the hot key is found', '/topi
   await inspect(page, 'hot-keys')
 })
 
-job('a topic names its producers, and leads to the flow through it', '/topics/orders/producers', async (page, width) => {
-  await shows(page.getByRole('row', { name: /^checkout User:ANONYMOUS 127.0.0.1/ }), /\d\/s/)
-  await inspect(page, 'producers')
-  await link(page, 'Show flow').click()
-  const rows = page.getByRole('table', { name: 'Flow' }).getByRole('row')
-  await rows.filter({ hasText: /^checkout.*\d\/s.*orders.*pricing.*application.*lag \d/ }).waitFor()
-  await rows.filter({ hasText: /^pricing.*\d\/s.*invoices.*accounting.*lag [1-9]/ }).waitFor()
-  if (width > 400) await page.getByRole('region', { name: 'Diagram' }).getByRole('link', { name: 'accounting' }).waitFor()
-  await inspect(page, 'flow')
-  await link(page, 'pricing').click()
-  await page.waitForURL('**/streams/pricing')
-})
+job(
+  'a topic names its producers, and leads to the flow through it',
+  '/topics/orders/producers',
+  async (page, width) => {
+    await shows(page.getByRole('row', { name: /^checkout User:ANONYMOUS 127.0.0.1/ }), /\d\/s/)
+    await inspect(page, 'producers')
+    await link(page, 'Show flow').click()
+    const rows = page.getByRole('table', { name: 'Flow' }).getByRole('row')
+    await rows.filter({ hasText: /^checkout.*\d\/s.*orders.*pricing.*application.*lag \d/ }).waitFor()
+    await rows.filter({ hasText: /^pricing.*\d\/s.*invoices.*accounting.*lag [1-9]/ }).waitFor()
+    if (width > 400)
+      await page.getByRole('region', { name: 'Diagram' }).getByRole('link', { name: 'accounting' }).waitFor()
+    await inspect(page, 'flow')
+    await link(page, 'pricing').click()
+    await page.waitForURL('**/streams/pricing')
+  },
+)
 
-job('the replication factor is raised after a preview, and the preferred leader elected', '/topics', async (page, width) => {
-  const name = `stock-${width}`
-  const first = async () => (await kafka.refresh([name]))[0]!.partitions[0]!
-  await link(page, name).click()
-  await link(page, 'Partitions').click()
-  await button(page, 'Change replication factor …').click()
-  await page.getByRole('spinbutton', { name: 'Replication factor' }).fill('4')
-  await shows(page, 'needs 4 brokers, but 3 are up')
-  await page.getByRole('spinbutton', { name: 'Replication factor' }).fill('3')
-  await shows(page, '2 partitions will be reassigned')
-  await inspect(page, 'replication')
-  await button(page, 'Reassign').click()
-  await until(
-    async () => (await first()).isr.length === 3 && (await admin.listPartitionReassignments()).length === 0,
-    () => `${name} has three in-sync replicas`,
-  )
-  const replicas = (await first()).replicas.toReversed()
-  await admin.alterPartitionReassignments([{ topic: name, partition: 0, replicas }])
-  await button(page, 'Elect preferred leaders …').click()
-  await inspect(page, 'election')
-  await button(page, 'Elect').click()
-  await shows(page.getByRole('row', { name: /^0 / }), `broker-${replicas[0]}`)
-})
+job(
+  'the replication factor is raised after a preview, and the preferred leader elected',
+  '/topics',
+  async (page, width) => {
+    const name = `stock-${width}`
+    const first = async () => (await kafka.refresh([name]))[0]!.partitions[0]!
+    await link(page, name).click()
+    await link(page, 'Partitions').click()
+    await button(page, 'Change replication factor …').click()
+    await page.getByRole('spinbutton', { name: 'Replication factor' }).fill('4')
+    await shows(page, 'needs 4 brokers, but 3 are up')
+    await page.getByRole('spinbutton', { name: 'Replication factor' }).fill('3')
+    await shows(page, '2 partitions will be reassigned')
+    await inspect(page, 'replication')
+    await button(page, 'Reassign').click()
+    await until(
+      async () => (await first()).isr.length === 3 && (await admin.listPartitionReassignments()).length === 0,
+      () => `${name} has three in-sync replicas`,
+    )
+    const replicas = (await first()).replicas.toReversed()
+    await admin.alterPartitionReassignments([{ topic: name, partition: 0, replicas }])
+    await button(page, 'Elect preferred leaders …').click()
+    await inspect(page, 'election')
+    await button(page, 'Elect').click()
+    await shows(page.getByRole('row', { name: /^0 / }), `broker-${replicas[0]}`)
+  },
+)
 
-job('a broker’s configuration is changed for it alone, and for the cluster', '/brokers/broker-1/settings', async (page, width) => {
-  const name = width === 400 ? 'log.retention.ms' : 'log.segment.bytes'
-  const valueOn = async (id: number) => (await admin.describeConfigs({ type: 'broker', name: `${id}` }, [name]))[0]!.value
-  const change = async (value: string, isClusterWide: boolean) => {
-    await button(page, `Change ${name}`).click()
-    await page.getByRole('dialog').getByLabel('Value').fill(value)
-    await page.getByLabel('Set the cluster-wide default').setChecked(isClusterWide)
-    if (isClusterWide) await inspect(page, 'broker-config')
-    await button(page, 'Save').click()
-    await page.getByRole('dialog').waitFor({ state: 'detached' })
-  }
-  await page.getByRole('searchbox').fill(name)
-  await change('900000000', false)
-  await page.getByRole('heading', { name: 'Dynamic, for this broker' }).waitFor()
-  await change('800000000', true)
-  assert.deepEqual([await valueOn(1), await valueOn(2)], ['900000000', '800000000'])
-  await change('', false)
-  await page.getByRole('heading', { name: 'Dynamic, cluster-wide' }).waitFor()
-  assert.equal(await valueOn(1), '800000000')
-})
+job(
+  'a broker’s configuration is changed for it alone, and for the cluster',
+  '/brokers/broker-1/settings',
+  async (page, width) => {
+    const name = width === 400 ? 'log.retention.ms' : 'log.segment.bytes'
+    const valueOn = async (id: number) =>
+      (await admin.describeConfigs({ type: 'broker', name: `${id}` }, [name]))[0]!.value
+    const change = async (value: string, isClusterWide: boolean) => {
+      await button(page, `Change ${name}`).click()
+      await page.getByRole('dialog').getByLabel('Value').fill(value)
+      await page.getByLabel('Set the cluster-wide default').setChecked(isClusterWide)
+      if (isClusterWide) await inspect(page, 'broker-config')
+      await button(page, 'Save').click()
+      await page.getByRole('dialog').waitFor({ state: 'detached' })
+    }
+    await page.getByRole('searchbox').fill(name)
+    await change('900000000', false)
+    await page.getByRole('heading', { name: 'Dynamic, for this broker' }).waitFor()
+    await change('800000000', true)
+    assert.deepEqual([await valueOn(1), await valueOn(2)], ['900000000', '800000000'])
+    await change('', false)
+    await page.getByRole('heading', { name: 'Dynamic, cluster-wide' }).waitFor()
+    assert.equal(await valueOn(1), '800000000')
+  },
+)

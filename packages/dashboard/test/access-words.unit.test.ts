@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { AccessView, Acl } from '../src/api/access.ts'
-import { mayDo, rightsOf, sentencesOf } from '../src/web/access-words.ts'
+import { aclsFor, mayDo, sentencesOf } from '../src/web/access-words.ts'
 
 const anna = 'User:anna'
 const acl = (change: Partial<Acl>): Acl => ({
@@ -48,7 +48,7 @@ test('the answer gives the reason, and follows the rules of the brokers', () => 
 })
 
 test('a program gets what it needs', () => {
-  const granted = view(...rightsOf('streams', { principal: anna, topic: 'shop-*', id: 'totals' }))
+  const granted = view(...aclsFor('streams', { principal: anna, topic: 'shop-*', id: 'totals' }))
   for (const topic of ['shop-orders', 'totals-counts-changelog'])
     for (const operation of ['READ', 'WRITE'] as const) assert.ok(ask(granted, operation, topic).isAllowed)
   assert.ok(ask(granted, 'CREATE', 'totals-counts-changelog').isAllowed)

@@ -15,7 +15,7 @@ test('a broker that hangs is slow at first, then down, until it answers again', 
   /** Looks until the broker's answer is as expected. */
   const until = async (id: number, isSo: (answer: Answer) => boolean): Promise<Answer> => {
     for (;;) {
-      const answer = (await watch.look(ids)).get(id)!
+      const answer = (await watch.probe(ids)).get(id)!
       if (isSo(answer)) return answer
     }
   }

@@ -13,21 +13,47 @@ const rates = (...names: string[]) => new Map(names.map(name => [name, 0]))
 test('a producer belongs to the application whose id it carries', () => {
   const groups = new Set(['pricing', 'pricing-eu'])
   const uuid = '0b1f6c1e-52a7-4c52-9d1c-3f0e8f7a9b10'
-  const names = ['pricing', `pricing-eu-${uuid}-StreamThread-1-producer`, `pricing-${uuid}-1`, 'pricing-tool', `other-${uuid}`]
-  assert.deepEqual(names.map(name => groupOf(name, groups)), ['pricing', 'pricing-eu', 'pricing', null, null])
+  const names = [
+    'pricing',
+    `pricing-eu-${uuid}-StreamThread-1-producer`,
+    `pricing-${uuid}-1`,
+    'pricing-tool',
+    `other-${uuid}`,
+  ]
+  assert.deepEqual(
+    names.map(name => groupOf(name, groups)),
+    ['pricing', 'pricing-eu', 'pricing', null, null],
+  )
   const topics = ['pricing-eu-totals-changelog', 'pricing-totals', 'shop-changelog']
-  assert.deepEqual(topics.map(topic => isInsideApplication(topic, groups)), [true, false, false])
+  assert.deepEqual(
+    topics.map(topic => isInsideApplication(topic, groups)),
+    [true, false, false],
+  )
 })
 
 test('the flow through a topic reaches upstream and downstream, also around a cycle, but not sideways', () => {
-  const writes = [write('x', 'b', { group: 'x' }), write('y', 'c', { group: 'y' }), write('y', 'b', { group: 'y' }), write('z', 'aside', { group: 'z' }), write('shop', 'a'), write('shop', 'other')]
+  const writes = [
+    write('x', 'b', { group: 'x' }),
+    write('y', 'c', { group: 'y' }),
+    write('y', 'b', { group: 'y' }),
+    write('z', 'aside', { group: 'z' }),
+    write('shop', 'a'),
+    write('shop', 'other'),
+  ]
   const reads = [read('a', 'x'), read('b', 'y'), read('a', 'z'), read('c', 'audit'), read('other', 'audit')]
-  const { topics } = chooseTopics(rates('a', 'b', 'c', 'aside', 'other'), writes, reads, { topic: 'b', search: '' })
+  const { topics } = chooseTopics(rates('a', 'b', 'c', 'aside', 'other'), writes, reads, {
+    topic: 'b',
+    search: '',
+  })
   assert.deepEqual(topics, ['b', 'a', 'c'])
 })
 
 test('a search finds topics by their name, their producers and their groups; without one, unused topics are left out', () => {
-  const found = (search: string) => chooseTopics(rates('a', 'b', 'shop-idle'), [write('Shop', 'a')], [read('b', 'audit')], { topic: '', search }).topics
+  const found = (search: string) =>
+    chooseTopics(rates('a', 'b', 'shop-idle'), [write('Shop', 'a')], [read('b', 'audit')], {
+      topic: '',
+      search,
+    }).topics
   assert.deepEqual([found('SHOP'), found('audit'), found('')], [['a', 'shop-idle'], ['b'], ['a', 'b']])
 })
 
@@ -47,6 +73,13 @@ test('the rate of a group is the advance of its committed offsets, once they wer
     const committed = [{ topic: 't', partition: 0, offset }]
     return readRates.add({ groups: [{ id: 'g', committed }], problems: [] }, seconds * 1000)('g', committed)
   }
-  const seen = [rateAt(0, 0), rateAt(5, 50), rateAt(10, 100), rateAt(20, 200), rateAt(40, 200), rateAt(1_000, 900)]
+  const seen = [
+    rateAt(0, 0),
+    rateAt(5, 50),
+    rateAt(10, 100),
+    rateAt(20, 200),
+    rateAt(40, 200),
+    rateAt(1_000, 900),
+  ]
   assert.deepEqual(seen, [null, null, 10, 10, 0, null])
 })

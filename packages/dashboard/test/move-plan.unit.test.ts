@@ -1,12 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { MovePlan } from '../src/api/moves.ts'
-import { type PlacedReplicas, planBalance, planEmptying, planReplication } from '../src/server/moves/plan.ts'
+import { type PartitionLoad, planBalance, planEmptying, planReplication } from '../src/server/moves/plan.ts'
 
 const mb = 1_000_000
 const brokers = (...ids: number[]) => ids.map(id => ({ id, rack: null }))
 /** Partitions of one topic: `[replicas, megabytes]`. */
-const place = (...list: [number[], number][]): PlacedReplicas[] =>
+const place = (...list: [number[], number][]): PartitionLoad[] =>
   list.map(([replicas, size], partition) => ({
     ...{ topic: 't', partition, replicas, bytes: size * mb, bytesPerSecond: 0 },
   }))
@@ -81,12 +81,23 @@ test('10,000 partitions are planned in a moment, in steps that one can read', ()
 test('new replicas go to other racks first, and are spread evenly', () => {
   const racks = [0, 1, 2, 3].map(id => ({ id, rack: id < 2 ? 'a' : 'b' }))
   const plan = planReplication(place([[0], 10], [[1], 10], [[2], 10], [[3], 10]), racks, 2)
-  assert.deepEqual(plan.moves.map(({ to }) => to), [[0, 2], [1, 3], [2, 0], [3, 1]])
+  assert.deepEqual(
+    plan.moves.map(({ to }) => to),
+    [
+      [0, 2],
+      [1, 3],
+      [2, 0],
+      [3, 1],
+    ],
+  )
   assert.deepEqual(sizes(plan), [20, 20, 20, 20])
 })
 
 test('a lower replication factor keeps the leader and in-sync replicas, and copies nothing', () => {
   const [partition] = place([[0, 1, 2], 10])
-  const kept = (factor: number) => planReplication([{ ...partition!, leader: 2, isr: [1, 2] }], brokers(0, 1, 2), factor).moves.map(({ to, bytes }) => [to, bytes])
+  const kept = (factor: number) =>
+    planReplication([{ ...partition!, leader: 2, isr: [1, 2] }], brokers(0, 1, 2), factor).moves.map(
+      ({ to, bytes }) => [to, bytes],
+    )
   assert.deepEqual([kept(3), kept(2), kept(1)], [[], [[[1, 2], 0]], [[[2], 0]]])
 })

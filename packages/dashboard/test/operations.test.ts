@@ -27,16 +27,26 @@ before(async () => {
   const { bootstrapServers, zookeeperConnect: address } = cluster
   client = parts.use(new Cluster({ bootstrapServers, clientId: 'checkout' }))
   const admin = new Admin(client)
-  await admin.createTopics(['shop-orders', 'shop-old', 'salaries'].map(name => ({ name, partitions: 2, replicationFactor: 2 })))
+  await admin.createTopics(
+    ['shop-orders', 'shop-old', 'salaries'].map(name => ({ name, partitions: 2, replicationFactor: 2 })),
+  )
   const producer = parts.adopt(new Producer(client), one => one.stop())
   await producer.send([
-    ...Array.from({ length: 300 }, (_, n) => ({ topic: 'shop-orders', partition: 1, key: n < 270 ? 'acme' : `c${n}`, value: 'x' })),
+    ...Array.from({ length: 300 }, (_, n) => ({
+      topic: 'shop-orders',
+      partition: 1,
+      key: n < 270 ? 'acme' : `c${n}`,
+      value: 'x',
+    })),
     { topic: 'salaries', value: 'x' },
   ])
   await admin.alterConfigs({ type: 'topic', name: 'shop-old' }, { 'retention.ms': '-1' })
   await producer.send([{ topic: 'shop-old', value: 'x', timestampMs: Date.now() - 8 * 86_400_000 }])
-  for (const group of ['shop-billing', 'taxes']) await admin.alterConsumerGroupOffsets(group, [{ topic: 'shop-orders', partition: 1, offset: 100 }])
-  const folder = parts.adopt(await mkdtemp(join(tmpdir(), 'operations-')), path => rm(path, { recursive: true }))
+  for (const group of ['shop-billing', 'taxes'])
+    await admin.alterConsumerGroupOffsets(group, [{ topic: 'shop-orders', partition: 1, offset: 100 }])
+  const folder = parts.adopt(await mkdtemp(join(tmpdir(), 'operations-')), path =>
+    rm(path, { recursive: true }),
+  )
   const peopleFile = join(folder, 'people.json')
   auditFile = join(folder, 'audit.jsonl')
   const people = {
@@ -44,9 +54,21 @@ before(async () => {
     ben: { role: 'administer', topics: ['shop-*'], groups: ['shop-*'] },
   }
   const masks = [{ topics: ['shop-orders'], keys: true }]
-  await writeFile(peopleFile, JSON.stringify({ people, masks, proxy: { header: 'X-User', addresses: ['127.0.0.1'] } }))
+  await writeFile(
+    peopleFile,
+    JSON.stringify({ people, masks, proxy: { header: 'X-User', addresses: ['127.0.0.1'] } }),
+  )
   const dashboard = new Dashboard(
-    { cluster: 'c', host: '127.0.0.1', port: 0, readOnly: false, bootstrapServers, servers: [{ name: 'server-1', address }], peopleFile, auditFile },
+    {
+      cluster: 'c',
+      host: '127.0.0.1',
+      port: 0,
+      readOnly: false,
+      bootstrapServers,
+      servers: [{ name: 'server-1', address }],
+      peopleFile,
+      auditFile,
+    },
     { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log: silentLog },
   )
   parts.defer(() => dashboard.stop())
@@ -59,7 +81,11 @@ after(() => parts.disposeAsync())
 async function ask<T>(user: string, request: string, body?: object, status = 200): Promise<T> {
   const [method, path] = request.split(' ') as [string, string]
   const headers = { 'x-user': user, 'content-type': 'application/json' }
-  const response = await fetch(`${origin}/api${path}`, { method, headers, ...(body && { body: JSON.stringify(body) }) })
+  const response = await fetch(`${origin}/api${path}`, {
+    method,
+    headers,
+    ...(body && { body: JSON.stringify(body) }),
+  })
   const text = await response.text()
   assert.equal(response.status, status, `${request}: ${text}`)
   return JSON.parse(text) as T
@@ -67,10 +93,20 @@ async function ask<T>(user: string, request: string, body?: object, status = 200
 
 test('the flow leads from producers to groups, and a limited user sees only their part', async () => {
   const edges = async (user: string) =>
-    (await ask<FlowMap>(user, 'GET /flow?search=s')).edges.map(({ from, to, lag }) => `${from} → ${to} ${lag ?? ''}`.trim()).sort()
-  const own = ['producer checkout → topic shop-old', 'producer checkout → topic shop-orders', 'topic shop-orders → group shop-billing 200']
+    (await ask<FlowMap>(user, 'GET /flow?search=s')).edges
+      .map(({ from, to, lag }) => `${from} → ${to} ${lag ?? ''}`.trim())
+      .sort()
+  const own = [
+    'producer checkout → topic shop-old',
+    'producer checkout → topic shop-orders',
+    'topic shop-orders → group shop-billing 200',
+  ]
   assert.deepEqual(await edges('ben'), own)
-  assert.deepEqual(await edges('anna'), ['producer checkout → topic salaries', ...own, 'topic shop-orders → group taxes 200'])
+  assert.deepEqual(await edges('anna'), [
+    'producer checkout → topic salaries',
+    ...own,
+    'topic shop-orders → group taxes 200',
+  ])
 })
 
 test('a topic without groups is unused once its last record is a week old, and a skewed one is named', async () => {
@@ -91,7 +127,15 @@ test('a limited user neither sees other topics nor changes the whole cluster', a
   const [id] = client.brokers.keys()
   const { partitions } = await ask<BrokerDetails>('ben', `GET /brokers/${id}`)
   assert.deepEqual(new Set(partitions.map(({ topic }) => topic)), new Set(['shop-orders', 'shop-old']))
-  for (const path of ['/flow?topic=salaries', '/topics/salaries/producers', '/topics/salaries/keys', '/topics/salaries/remarks', '/history/topics/salaries', '/moves/plan?goal=size', '/moves/plan?goal=replication&topic=salaries&replicas=1'])
+  for (const path of [
+    '/flow?topic=salaries',
+    '/topics/salaries/producers',
+    '/topics/salaries/keys',
+    '/topics/salaries/remarks',
+    '/history/topics/salaries',
+    '/moves/plan?goal=size',
+    '/moves/plan?goal=replication&topic=salaries&replicas=1',
+  ])
     await ask('ben', `GET ${path}`, undefined, 403)
   await ask('ben', 'POST /moves', { moves: [{ topic: 'salaries', partition: 0, from: [0], to: [1] }] }, 403)
   await ask('ben', 'DELETE /moves', undefined, 403)
@@ -103,13 +147,15 @@ test('a limited user neither sees other topics nor changes the whole cluster', a
 
 test('a change of a broker’s configuration is checked, and audited without secrets', async () => {
   const [id] = client.brokers.keys()
-  const change = (name: string, value: string, status: number) => ask<{ error: string }>('anna', `PATCH /brokers/${id}`, { name, value }, status)
+  const change = (name: string, value: string, status: number) =>
+    ask<{ error: string }>('anna', `PATCH /brokers/${id}`, { name, value }, status)
   assert.match((await change('log.retention.mss', '1', 400)).error, /has no configuration log.retention.mss/)
   assert.match((await change('broker.id', '7', 400)).error, /broker\.id/)
   await change('ssl.key.password', 'hunter2', 400)
   await change('log.retention.ms', '900000000', 200)
   await until(
-    async () => (await readFile(auditFile, 'utf8')).includes(`configure broker ${id} log.retention.ms=900000000`),
+    async () =>
+      (await readFile(auditFile, 'utf8')).includes(`configure broker ${id} log.retention.ms=900000000`),
     () => 'the change is audited',
   )
   assert.doesNotMatch(await readFile(auditFile, 'utf8'), /hunter2/)
@@ -121,11 +167,24 @@ test('an unclean election revives one offline partition, and must name it', asyn
   const state = async () => (await client.refresh(['salaries']))[0]!.partitions[0]!
   const [last, stale] = (await state()).replicas as [number, number]
   await cluster.broker(stale).stop()
-  await until(async () => (await state()).isr.length === 1, () => 'the stopped broker is out of sync')
+  await until(
+    async () => (await state()).isr.length === 1,
+    () => 'the stopped broker is out of sync',
+  )
   await cluster.broker(last).stop()
   await cluster.broker(stale).start()
   const election = { type: 'unclean', topic: 'salaries', partition: 0 }
-  await until(async () => (await state()).leader === -1, () => 'the partition is offline')
-  assert.deepEqual(await ask<ElectionResult>('anna', 'POST /elections', election), { elected: 1, failed: 0, errors: [] })
-  await until(async () => (await state()).leader === stale, () => 'the out-of-sync replica leads')
+  await until(
+    async () => (await state()).leader === -1,
+    () => 'the partition is offline',
+  )
+  assert.deepEqual(await ask<ElectionResult>('anna', 'POST /elections', election), {
+    elected: 1,
+    failed: 0,
+    errors: [],
+  })
+  await until(
+    async () => (await state()).leader === stale,
+    () => 'the out-of-sync replica leads',
+  )
 })

@@ -6,17 +6,32 @@ import { skewOf } from '../src/server/remarks.ts'
 import { clusterSeries, topicSeries } from '../src/server/series.ts'
 
 /** A sample at a second. `records` by topic; each has 100 bytes, and was a batch that took 2 ms. */
-function sample(second: number, records: Record<string, number>, { sinceMs = 0, omitted = 0, bytesIn = 0, isUp = true } = {}) {
+function sample(
+  second: number,
+  records: Record<string, number>,
+  { sinceMs = 0, omitted = 0, bytesIn = 0, isUp = true } = {},
+) {
   const topics = Object.entries(records).map(([topic, count]) => ({
     ...{ topic, records: count, bytesIn: count * 100, bytesOut: 0, sizeBytes: count * 100 },
     ...{ batches: count, acknowledgeSeconds: count / 500 },
   }))
   const brokers = [{ id: 1, isUp, produceMs: 3, counters: { bytesIn } }]
-  return { ts: second * 1000, written: 0, brokers, traffic: { sinceMs, hasBytes: true, topics, omitted } } as BrokersRecord
+  return {
+    ts: second * 1000,
+    written: 0,
+    brokers,
+    traffic: { sinceMs, hasBytes: true, topics, omitted },
+  } as BrokersRecord
 }
 
 test('a topic has no traffic before it enters the samples and after it has left them, and keeps its size', () => {
-  const samples = [sample(0, {}), sample(10, {}), sample(20, { t: 500 }), sample(30, { t: 1_500 }), sample(40, {})]
+  const samples = [
+    sample(0, {}),
+    sample(10, {}),
+    sample(20, { t: 500 }),
+    sample(30, { t: 1_500 }),
+    sample(40, {}),
+  ]
   const { values, hasTraffic } = topicSeries(samples, 't')
   assert.deepEqual(values, {
     recordsIn: [0, 50, 100, 0],
@@ -30,7 +45,12 @@ test('a topic has no traffic before it enters the samples and after it has left 
 
 test('unknown traffic is a gap, not zero: after a restart of the monitor, and beside too many busier topics', () => {
   const later = { sinceMs: 1 }
-  const samples = [sample(0, { t: 90 }), sample(10, {}, later), sample(20, { t: 10 }, later), sample(30, {}, { ...later, omitted: 1 })]
+  const samples = [
+    sample(0, { t: 90 }),
+    sample(10, {}, later),
+    sample(20, { t: 10 }, later),
+    sample(30, {}, { ...later, omitted: 1 }),
+  ]
   assert.deepEqual(topicSeries(samples, 't').values.recordsIn, [null, 1, null])
 })
 
@@ -59,5 +79,6 @@ test('the live state keeps the traffic of a quarter of an hour, and sends none o
 
 test('a topic is skewed if one partition has three times the records of the others, and more than a few', () => {
   assert.deepEqual(skewOf([40, 920, 40]), { partition: 1, share: 0.92 })
-  for (const counts of [[5_000], [0, 0], [20, 0, 0], [500, 300, 200]]) assert.equal(skewOf(counts), null, `${counts}`)
+  for (const counts of [[5_000], [0, 0], [20, 0, 0], [500, 300, 200]])
+    assert.equal(skewOf(counts), null, `${counts}`)
 })

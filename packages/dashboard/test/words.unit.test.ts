@@ -31,7 +31,7 @@ const texts = (live: Brief) => healthOf(live, 0).map(({ state, text }) => `${sta
 
 test('a healthy cluster is described in four sentences', () => {
   assert.deepEqual(texts(cluster()), [
-    'good: All 3 ZooKeeper servers serve; 1 may fail',
+    'good: All 3 ZooKeeper servers are up; 1 may fail',
     'good: All 3 brokers are up',
     'good: All 9 partitions are in sync',
     'good: No consumer groups',
@@ -53,8 +53,8 @@ test('the worst problem comes first, with names and numbers', () => {
   assert.deepEqual(texts(live), [
     'bad: broker-0 is down',
     'bad: 1 consumer group stuck',
-    'warn: 2 of 3 ZooKeeper servers serve; no other may fail',
-    'warn: 4 partitions not fully replicated',
+    'warn: 2 of 3 ZooKeeper servers are up; no other may fail',
+    'warn: 4 partitions under-replicated',
   ])
   assert.equal(healthOf(live, 0)[3]!.detail, 'a-0, a-1, a-2 and 1 more')
 })

@@ -11,7 +11,7 @@ export interface QuotaView {
 }
 
 export interface AccessView {
-  /** Whether the brokers check rights. Otherwise everybody may do everything, and there are no ACLs. */
+  /** Whether the brokers have an authorizer. Otherwise everybody may do everything, and there are no ACLs. */
   isEnforced: boolean
   /** Principals that may do everything; null if the brokers do not say. */
   superUsers: string[] | null
@@ -54,7 +54,7 @@ export const quotaChange = z.strictObject({
   entity: z
     .strictObject({ user: name.nullable().optional(), 'client-id': name.nullable().optional() })
     .refine(({ user, 'client-id': client }) => user !== undefined || client !== undefined, 'names nobody'),
-  /** Bytes a second, and the share of a broker's time in percent; null removes a limit. */
+  /** Bytes/s, and the share of a broker's time in percent; null removes a limit. */
   limits: z.strictObject({ producer_byte_rate: limit, consumer_byte_rate: limit, request_percentage: limit }),
 })
 export type QuotaChange = z.output<typeof quotaChange>

@@ -17,7 +17,7 @@ export interface BrokerLoad {
   leads: number
   bytes: number
   /**
-   * Bytes a second that are written to its replicas. With more than 1000 topics, they are only measured for the goal `traffic`, because
+   * Bytes/s that are written to its replicas. With more than 1000 topics, they are only measured for the goal `traffic`, because
    * that takes seconds; otherwise they are null.
    */
   bytesPerSecond: number | null
@@ -30,7 +30,7 @@ export interface MovePlan {
   brokers: { id: number; before: BrokerLoad; after: BrokerLoad }[]
 }
 
-/** A move in progress. */
+/** A reassignment in progress. */
 export interface MoveProgress {
   topic: string
   partition: number
@@ -43,7 +43,7 @@ export interface MoveProgress {
 
 export interface RunningMoves {
   moves: MoveProgress[]
-  /** Limit for copies between brokers, in bytes a second; null if there is none. */
+  /** Replication throttle, in bytes/s; null if there is none. */
   limit: number | null
 }
 
@@ -78,7 +78,7 @@ export const newMoves = z.strictObject({
     )
     .min(1)
     .max(1_000),
-  /** Limit for copies between brokers, in bytes a second. */
+  /** Replication throttle, in bytes/s. */
   limit: limit.default(null),
 })
 export type NewMoves = z.output<typeof newMoves>

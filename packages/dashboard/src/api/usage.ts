@@ -1,4 +1,4 @@
-/** Something about a topic that is no fault, but worth a look. */
+/** A finding about a topic that deserves attention, but no alert. */
 export type Remark = { topic: string } & (
   | {
       /** One partition has at least three times as many records as the others have on average. */

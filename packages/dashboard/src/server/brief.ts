@@ -3,9 +3,9 @@ import type { Brief, BriefUpdate, Update } from '../api/live.ts'
 import { isService } from '../api/service-groups.ts'
 
 /** Alerts of one rule that are listed, changes of alerts, and names of groups. */
-const mostAlike = 20
-const mostChanges = 20
-const mostNames = 3
+const maxAlike = 20
+const maxChanges = 20
+const maxNames = 3
 
 /** Shortens a message for pages that follow the live state: it stays small with thousands of groups and alerts. Pure. */
 export function briefly(message: Update): BriefUpdate {
@@ -14,7 +14,7 @@ export function briefly(message: Update): BriefUpdate {
     ...rest,
     ...(groups && { consumers: countByVerdict(groups) }),
     ...(alerts && listSome(alerts)),
-    ...(history && { history: history.slice(0, mostChanges) }),
+    ...(history && { history: history.slice(0, maxChanges) }),
   }
 }
 
@@ -23,7 +23,7 @@ function countByVerdict(groups: readonly GroupRecord[]): Brief['consumers'] {
   return Object.fromEntries(
     [...Map.groupBy(programs, ({ verdict }) => verdict)].map(([verdict, alike]) => [
       verdict,
-      { count: alike.length, names: alike.slice(0, mostNames).map(({ group }) => group) },
+      { count: alike.length, names: alike.slice(0, maxNames).map(({ group }) => group) },
     ]),
   )
 }
@@ -32,8 +32,8 @@ function listSome(alerts: readonly AlertRecord[]): Pick<Brief, 'alerts' | 'unlis
   const listed: AlertRecord[] = []
   const unlisted: Brief['unlisted'] = {}
   for (const [kind, alike] of Map.groupBy(alerts, ({ state, rule }) => `${state} ${rule}`)) {
-    listed.push(...alike.slice(0, mostAlike))
-    if (alike.length > mostAlike) unlisted[kind] = alike.length - mostAlike
+    listed.push(...alike.slice(0, maxAlike))
+    if (alike.length > maxAlike) unlisted[kind] = alike.length - maxAlike
   }
   return { alerts: listed, unlisted }
 }

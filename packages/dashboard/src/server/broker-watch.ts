@@ -36,7 +36,7 @@ export class BrokerWatch {
     this.#clock = clock
   }
 
-  async look(ids: readonly number[]): Promise<ReadonlyMap<number, Answer>> {
+  async probe(ids: readonly number[]): Promise<ReadonlyMap<number, Answer>> {
     return new Map(await Promise.all(ids.map(async id => [id, await this.#ask(id)] as const)))
   }
 
@@ -46,7 +46,7 @@ export class BrokerWatch {
     this.#heardMs.set(id, heardMs)
     // A slow broker is not asked again before it has answered.
     const question = this.#questions.get(id) ?? this.#send(id, nowMs)
-    const isAnswered = await Promise.race([question.isAnswered, this.#patience()])
+    const isAnswered = await Promise.race([question.isAnswered, this.#timeout()])
     const thenMs = this.#clock.monotonicMs()
     if (isAnswered === true) {
       this.#heardMs.set(id, thenMs)
@@ -70,7 +70,7 @@ export class BrokerWatch {
     return question
   }
 
-  #patience(): Promise<null> {
+  #timeout(): Promise<null> {
     return sleep(this.#clock, slowMs).then(() => null)
   }
 }

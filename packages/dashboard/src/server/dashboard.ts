@@ -204,7 +204,7 @@ export class Dashboard {
     const watch = new BrokerWatch(this.#cluster, this.#world.clock)
     while (!this.#stopping.signal.aborted) {
       const ids = this.#broadcast.hasListeners ? this.#state.brokerIds : []
-      this.#state.setAnswers(await watch.look(ids))
+      this.#state.setAnswers(await watch.probe(ids))
       await this.#pause(pingMs)
     }
   }

@@ -73,10 +73,10 @@ export class Exporter {
 
   async #scrape(): Promise<Scrape> {
     const topics = await this.#cluster.refresh(null)
-    const places = topics.flatMap(({ name: topic, partitions }) =>
+    const positions = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map((_, partition) => ({ topic, partition })),
     )
-    const led = await readable(this.#cluster, places)
+    const led = await readable(this.#cluster, positions)
     const offsets = async (at: 'earliest' | 'latest') => {
       const found = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
       return new Map(found.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
@@ -127,8 +127,10 @@ function lagOf(offset: number, end: number | undefined): number | undefined {
 function eachTopic(name: string, about: string, read: ReadOffset): Metric<Scrape> {
   return gauge(`kafka_consumergroup_${name}`, about, function* ({ groups, ends }) {
     for (const { id: consumergroup, committed } of groups)
-      for (const [topic, places] of Map.groupBy(committed, place => place.topic)) {
-        const values = places.map(({ partition, offset }) => read(offset, ends.get(`${topic} ${partition}`)))
+      for (const [topic, positions] of Map.groupBy(committed, one => one.topic)) {
+        const values = positions.map(({ partition, offset }) =>
+          read(offset, ends.get(`${topic} ${partition}`)),
+        )
         yield [{ consumergroup, topic }, values.reduce<number>((sum, value) => sum + (value ?? 0), 0)]
       }
   })

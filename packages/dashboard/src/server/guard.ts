@@ -3,7 +3,7 @@ import type { Context, MiddlewareHandler } from 'hono'
 /** Requests that change nothing. */
 export const safeMethods: readonly string[] = ['GET', 'HEAD']
 
-/** Restrictions on requests to the page. */
+/** Restrictions on requests to the dashboard. */
 export interface GuardOptions {
   /** Address at which the dashboard listens. */
   host: string
@@ -11,7 +11,7 @@ export interface GuardOptions {
 }
 
 /**
- * Accepts requests that the user of the page makes, and refuses those that another site makes the browser send:
+ * Accepts requests that the user of the dashboard makes, and refuses those that another site makes the browser send:
  * - On loopback, the Host header must name this machine. This stops a site whose own name resolves to this machine (DNS
  *   rebinding).
  * - A request that changes something must not come from a page of another origin.

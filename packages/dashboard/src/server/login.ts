@@ -21,14 +21,14 @@ export function login(token: string, { isSecure }: { isSecure: boolean }): Middl
     // The login page sends its form to the address that the user requested.
     if (c.req.method === 'POST' && !isApi(c)) {
       const { token: typed } = await c.req.parseBody()
-      return isToken(String(typed).trim()) ? remember(c) : refuse(c, 'This is not the token of the page.')
+      return isToken(String(typed).trim()) ? remember(c) : refuse(c, 'This is not the dashboard’s token.')
     }
     const asked = c.req.query('token')
     const bearer = /^Bearer (.+)$/.exec(c.req.header('authorization') ?? '')?.[1]
     if (![bearer, getCookie(c, cookie), asked].some(isToken))
       return refuse(
         c,
-        asked === undefined ? 'The page needs its token.' : 'This is not the token of the page.',
+        asked === undefined ? 'The dashboard needs its token.' : 'This is not the dashboard’s token.',
       )
     // Removes the token from the address bar, since history and screenshots would keep it.
     if (asked !== undefined && c.req.method === 'GET') return remember(c)

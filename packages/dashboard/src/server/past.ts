@@ -14,14 +14,14 @@ const minStepMs = 6_000
 /** The monitor samples the traffic of topics at least this often, up to 60,000 partitions. */
 const maxTrafficIntervalMs = 210_000
 /** Samples that are read at a time. */
-const parallel = 8
-/** Enough for a look at each server. */
-const lookBytes = 64 * 1024
-/** Reads until a look at one group is found: enough for a thousand groups. */
-const mostReads = 10
+const concurrency = 8
+/** Enough for a sample of each server. */
+const readBytes = 64 * 1024
+/** Reads until a sample of one group is found: enough for a thousand groups. */
+const maxReads = 10
 /** Newest entries of each topic that are read for a range of time. */
-const mostEntries = 10_000
-const mostAlerts = 2_000
+const maxEntries = 10_000
+const maxAlerts = 2_000
 /** The monitor publishes an entry this much later at most, unless it was down for longer. */
 const publishedWithinMs = 10 * 60_000
 /** Ranges whose log entries stay in memory, so that a search in them is fast. */
@@ -39,22 +39,22 @@ export class Past {
     this.#cluster = cluster
   }
 
-  /** Reads one look at each server for every point of the charts. Counters in the looks give the mean rate between them. */
+  /** Reads one sample of each server for every point of the charts. Counters in the samples give the mean rate between them. */
   async charts({ from, to }: TimeRange): Promise<PastCharts> {
     const { stepMs, times } = pointsOf({ from, to })
-    const [looks, brokers] = await Promise.all([
-      this.#looks<MetricsRecord>('zookeeper-metrics', times, stepMs, ({ server }) => server),
-      this.#looks<BrokersRecord>('kafka-metrics', times, stepMs, ({ cluster }) => cluster),
+    const [records, brokers] = await Promise.all([
+      this.#samples<MetricsRecord>('zookeeper-metrics', times, stepMs, ({ server }) => server),
+      this.#samples<BrokersRecord>('kafka-metrics', times, stepMs, ({ cluster }) => cluster),
     ])
     const before = new Map<string, MetricsRecord>()
     const samples: Sample[] = []
-    for (const look of looks) {
-      samples.push(sampleOf(look, before.get(look.server) ?? null))
-      before.set(look.server, look)
+    for (const sample of records) {
+      samples.push(sampleOf(sample, before.get(sample.server) ?? null))
+      before.set(sample.server, sample)
     }
     const throughput: ThroughputSample[] = []
-    for (const [index, look] of brokers.entries())
-      if (index > 0) throughput.push(throughputOf(look, brokers[index - 1]!))
+    for (const [index, sample] of brokers.entries())
+      if (index > 0) throughput.push(throughputOf(sample, brokers[index - 1]!))
     const isWanted = ({ ts }: { ts: number }) => ts >= from && ts <= to
     return { stepMs, samples: samples.filter(isWanted), throughput: throughput.filter(isWanted) }
   }
@@ -64,23 +64,23 @@ export class Past {
     const { stepMs, times } = pointsOf(range)
     const points: PastGroup['points'] = []
     let before: GroupRecord | null = null
-    for (const look of await this.#firstSamples<GroupRecord>(
+    for (const sample of await this.#firstSamples<GroupRecord>(
       'consumer-lag',
       times,
       stepMs,
       Buffer.from(id),
       ([first]) => first,
     )) {
-      const seconds = before === null ? 0 : (look.ts - before.ts) / 1000
+      const seconds = before === null ? 0 : (sample.ts - before.ts) / 1000
       const rise = (now: number | undefined, then: number | undefined) =>
         now === undefined || then === undefined || seconds === 0 ? null : Math.max(0, now - then) / seconds
       points.push({
-        ts: look.ts,
-        lag: look.lag,
-        writtenPerSecond: rise(look.written, before?.written),
-        readPerSecond: rise(readBy(look), before === null ? undefined : readBy(before)),
+        ts: sample.ts,
+        lag: sample.lag,
+        writtenPerSecond: rise(sample.written, before?.written),
+        readPerSecond: rise(readBy(sample), before === null ? undefined : readBy(before)),
       })
-      before = look
+      before = sample
     }
     return { stepMs, points: points.filter(({ ts }) => ts >= range.from && ts <= range.to) }
   }
@@ -120,8 +120,8 @@ export class Past {
     for (const partition of await this.#partitions(topic)) {
       await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
         let next = offset
-        for (let read = 0; read < mostReads; read++) {
-          const records = await readAt(this.#cluster, { ...partition, offset: next }, lookBytes)
+        for (let read = 0; read < maxReads; read++) {
+          const records = await readAt(this.#cluster, { ...partition, offset: next }, readBytes)
           const sample = pick(valuesIn<T>(records, time, time + stepMs, key))
           if (sample !== undefined) return void samples.push(sample)
           if (records.nextOffset === next || records.timestampMs >= time + stepMs) return
@@ -134,7 +134,7 @@ export class Past {
 
   /** Alerts that began to fire or ended in that time, newest first. */
   async alerts({ from, to }: TimeRange): Promise<AlertRecord[]> {
-    const found = await this.#between<AlertRecord>('alerts-history', { from, to }, mostAlerts)
+    const found = await this.#between<AlertRecord>('alerts-history', { from, to }, maxAlerts)
     const changes = new Map(found.map(alert => [alert.id, alert]))
     return [...changes.values()]
       .filter(({ state, ts }) => (state === 'firing' || state === 'resolved') && ts >= from && ts <= to)
@@ -155,72 +155,72 @@ export class Past {
   }
 
   async #readLogs({ from, to }: TimeRange): Promise<LogKinds> {
-    // Separate reads, so that many later entries do not take the place of those that are wanted.
+    // Separate reads, so that many later entries do not displace those that are wanted.
     const stretches = [
       { from, to },
       { from: to + 1, to: to + publishedWithinMs },
     ]
     const found = await Promise.all(
       ['zookeeper-logs', 'kafka-logs'].flatMap(topic =>
-        stretches.map(stretch => this.#between<LogRecord>(topic, stretch, mostEntries)),
+        stretches.map(stretch => this.#between<LogRecord>(topic, stretch, maxEntries)),
       ),
     )
     const logs = new LogKinds()
     const entries = found.flat().filter(({ ts }) => ts >= from && ts <= to)
-    for (const entry of entries.sort((a, b) => a.ts - b.ts).slice(-mostEntries)) logs.add(entry)
+    for (const entry of entries.sort((a, b) => a.ts - b.ts).slice(-maxEntries)) logs.add(entry)
     return logs
   }
 
-  /** For each time, the first look since then at every server, in the order of time. */
-  async #looks<T extends { ts: number }>(
+  /** For each time, the first sample of every server, in the order of time. */
+  async #samples<T extends { ts: number }>(
     topic: string,
     times: readonly number[],
     stepMs: number,
-    keyOf: (look: T) => string,
+    keyOf: (sample: T) => string,
   ): Promise<T[]> {
-    const looks = new Map<string, T>()
-    for (const place of await this.#partitions(topic)) {
-      await eachOf(await this.#measuredAt(place, times), async ({ time, offset }) => {
+    const found = new Map<string, T>()
+    for (const partition of await this.#partitions(topic)) {
+      await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
         const seen = new Map<string, number>()
-        for (const look of valuesIn<T>(
-          await readAt(this.#cluster, { ...place, offset }, lookBytes),
+        for (const sample of valuesIn<T>(
+          await readAt(this.#cluster, { ...partition, offset }, readBytes),
           time,
           time + stepMs,
         )) {
-          const key = keyOf(look)
+          const key = keyOf(sample)
           const count = (seen.get(key) ?? 0) + 1
           seen.set(key, count)
-          if (count === 1) looks.set(`${key} ${look.ts}`, look)
-          // Looks at servers that do not answer are rarer, but by now there was one at each.
+          if (count === 1) found.set(`${key} ${sample.ts}`, sample)
+          // Samples of servers that do not answer are rarer, but by now there was one of each.
           if (count === 4) break
         }
       })
     }
-    return [...looks.values()].sort((a, b) => a.ts - b.ts)
+    return [...found.values()].sort((a, b) => a.ts - b.ts)
   }
 
   /** The offset of the first record since each time, for times in which anything was written. */
   async #measuredAt(
-    place: TopicPartition,
+    partition: TopicPartition,
     times: readonly number[],
   ): Promise<{ time: number; offset: number }[]> {
     const starts = await eachOf(times, async time => {
-      const [at] = await offsetsOf(this.#cluster, [place], time)
+      const [at] = await offsetsOf(this.#cluster, [partition], time)
       return { time, offset: at!.offset }
     })
     return starts.filter(({ offset }, index) => offset !== starts[index + 1]?.offset)
   }
 
-  /** The records that were written to a topic in that time; the newest `most` of each partition. */
-  async #between<T>(topic: string, { from, to }: TimeRange, most: number): Promise<T[]> {
-    const places = await this.#partitions(topic)
+  /** The records that were written to a topic in that time; the newest `limit` of each partition. */
+  async #between<T>(topic: string, { from, to }: TimeRange, limit: number): Promise<T[]> {
+    const partitions = await this.#partitions(topic)
     const [starts, ends] = [
-      await offsetsOf(this.#cluster, places, from),
-      await offsetsOf(this.#cluster, places, to + 1),
+      await offsetsOf(this.#cluster, partitions, from),
+      await offsetsOf(this.#cluster, partitions, to + 1),
     ]
     const stretches = ends.map(({ partition, offset: end }) => {
-      const start = starts.find(place => place.partition === partition)!.offset
-      return { topic, partition, offset: Math.max(start, end - most), end }
+      const start = starts.find(one => one.partition === partition)!.offset
+      return { topic, partition, offset: Math.max(start, end - limit), end }
     })
     const found: T[] = []
     for await (const fetched of readStretches(this.#cluster, stretches, new AbortController().signal))
@@ -234,7 +234,7 @@ export class Past {
   }
 }
 
-/** The times at which the points of a chart begin. The rates of the first point need a look before it. */
+/** The times at which the points of a chart begin. The rates of the first point need a sample before it. */
 function pointsOf({ from, to }: TimeRange): { stepMs: number; times: number[] } {
   const stepMs = Math.max(minStepMs, Math.ceil((to - from) / steps))
   const times: number[] = []
@@ -253,7 +253,7 @@ async function eachOf<T, R>(items: readonly T[], work: (item: T) => Promise<R>):
   const run = async () => {
     for (const [index, item] of waiting) results[index] = await work(item)
   }
-  await Promise.all(Array.from({ length: parallel }, run))
+  await Promise.all(Array.from({ length: concurrency }, run))
   return results
 }
 

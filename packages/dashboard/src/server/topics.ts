@@ -108,7 +108,7 @@ export class Topics {
     )
     const remote = hasRemote ? await remoteOffsets(this.#cluster, led) : []
     const partitions = topic.partitions.map((info, partition) => {
-      const place = remote.find(one => one.partition === partition)
+      const tiered = remote.find(one => one.partition === partition)
       const key = `${name} ${partition}`
       return {
         partition,
@@ -116,7 +116,7 @@ export class Topics {
         start: starts.get(key) ?? null,
         end: ends.get(key) ?? null,
         sizeBytes: sizes.get(key) ?? null,
-        remote: place === undefined ? null : { localStart: place.localStart, end: place.remoteEnd },
+        remote: tiered === undefined ? null : { localStart: tiered.localStart, end: tiered.remoteEnd },
       }
     })
     return { name, partitions, settings }

@@ -16,7 +16,7 @@ const contentTypes: Record<string, string> = {
   '.svg': 'image/svg+xml',
 }
 
-/** Serves the built page. Every path without an extension is a view of the page, so it gets `index.html`. */
+/** Serves the built front end. Every path without an extension is one of its views, so it gets `index.html`. */
 export class WebFiles {
   readonly #root: URL
   readonly #compressed = new Map<string, Promise<Uint8Array>>()
@@ -35,7 +35,7 @@ export class WebFiles {
       content = await this.#read(path)
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-      if (path === '/index.html') return c.text('The page is not built yet. Run: npm run setup', 503)
+      if (path === '/index.html') return c.text('The dashboard is not built yet. Run: npm run setup', 503)
       return c.text('There is nothing here.', 404)
     }
     // The names of built files change with their content.
@@ -58,7 +58,7 @@ export class WebFiles {
 
   async #read(path: string): Promise<Uint8Array> {
     if (this.#root.protocol === 'file:') return readFile(join(fileURLToPath(this.#root), path))
-    // The single executable contains the page.
+    // The single executable contains the front end.
     const asset = join(this.#root.pathname, path)
     if (!getAssetKeys().includes(asset)) throw Object.assign(new Error(asset), { code: 'ENOENT' })
     return new Uint8Array(getRawAsset(asset))

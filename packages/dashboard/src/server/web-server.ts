@@ -6,7 +6,7 @@ import { secureHttp } from '@vivarium/platform/https'
 import type { Hono } from 'hono'
 import type { DashboardConfig } from './config.ts'
 
-/** Serves the page, with TLS if the settings have a certificate. */
+/** Serves the dashboard, with TLS if the settings have a certificate. */
 export class WebServer {
   readonly #http: HttpServer
   readonly #listener: Server
@@ -48,7 +48,7 @@ export class WebServer {
   }
 }
 
-/** Redirects to https, because people often type an address without it. */
+/** Redirects to https, because users often type an address without it. */
 function redirectToTls(): HttpServer {
   return createServer((request, response) => {
     const { host = 'localhost' } = request.headers

@@ -12,8 +12,8 @@ const verbs: Record<Operation, string> = {
   ALTER: 'change',
   DESCRIBE: 'see',
   CLUSTER_ACTION: 'act as a broker of',
-  DESCRIBE_CONFIGS: 'see the settings of',
-  ALTER_CONFIGS: 'change the settings of',
+  DESCRIBE_CONFIGS: 'see the configuration of',
+  ALTER_CONFIGS: 'change the configuration of',
   IDEMPOTENT_WRITE: 'write without duplicates in',
   CREATE_TOKENS: 'create tokens for',
   DESCRIBE_TOKENS: 'see the tokens of',
@@ -35,7 +35,7 @@ export function resourceInWords({ resourceType, resourceName, patternType }: Res
   return resourceName === '*' ? `every ${thing}` : `${thing} ${resourceName}`
 }
 
-/** Rights on one resource, as one sentence without its subject. */
+/** ACLs of one resource, as one sentence without its subject. */
 export interface Sentence {
   text: string
   acls: Acl[]
@@ -57,14 +57,14 @@ export function sentencesOf(acls: readonly Acl[]): Sentence[] {
   })
 }
 
-/** Things that people ask about. */
+/** Operations that users ask about. */
 export const actions = [
   { text: 'read topic', resourceType: 'TOPIC', operation: 'READ' },
   { text: 'write to topic', resourceType: 'TOPIC', operation: 'WRITE' },
   { text: 'create topic', resourceType: 'TOPIC', operation: 'CREATE' },
   { text: 'delete topic', resourceType: 'TOPIC', operation: 'DELETE' },
   { text: 'see topic', resourceType: 'TOPIC', operation: 'DESCRIBE' },
-  { text: 'change the settings of topic', resourceType: 'TOPIC', operation: 'ALTER_CONFIGS' },
+  { text: 'change the configuration of topic', resourceType: 'TOPIC', operation: 'ALTER_CONFIGS' },
   { text: 'read as group', resourceType: 'GROUP', operation: 'READ' },
   { text: 'delete group', resourceType: 'GROUP', operation: 'DELETE' },
   { text: 'write in transactions as', resourceType: 'TRANSACTIONAL_ID', operation: 'WRITE' },
@@ -77,16 +77,16 @@ export interface Question {
   name: string
 }
 
-/** Having one of these rights includes the one on the left. */
+/** Having one of these permissions includes the one on the left. */
 const impliedBy: Partial<Record<Operation, readonly Operation[]>> = {
   DESCRIBE: ['READ', 'WRITE', 'DELETE', 'ALTER'],
   DESCRIBE_CONFIGS: ['ALTER_CONFIGS'],
 }
 
-/** Answers as the brokers do: a ban wins over a permission. `because` completes the answer. */
+/** Answers as the brokers do: Deny wins over Allow. `because` completes the answer. */
 export function mayDo(view: AccessView, question: Question): { isAllowed: boolean; because: string } {
   const { principal, resourceType, operation, name } = question
-  if (!view.isEnforced) return { isAllowed: true, because: 'the brokers check no rights' }
+  if (!view.isEnforced) return { isAllowed: true, because: 'the brokers have no authorizer' }
   if (view.superUsers?.includes(principal))
     return { isAllowed: true, because: `${principal} is a super user` }
   const about = view.acls.filter(
@@ -125,8 +125,8 @@ export const programs = {
 } as const
 export type Program = keyof typeof programs
 
-/** The rights that a program needs. A topic that ends with `*` stands for all that begin so. */
-export function rightsOf(
+/** The ACLs that a client needs. A topic that ends with `*` stands for all that begin so. */
+export function aclsFor(
   program: Program,
   { principal, topic, id }: { principal: string; topic: string; id: string },
 ): Acl[] {

@@ -13,7 +13,7 @@ export interface AlertEntry {
 
 const rank = { critical: 0, warning: 1, info: 2 }
 /** More alerts of one rule form one entry. */
-const mostSingle = 5
+const maxSingle = 5
 
 /** Puts the alerts that follow from the failure of a server or broker beneath it. The worst come first. */
 export function entriesOf(alerts: readonly Alert[]): AlertEntry[] {
@@ -26,7 +26,7 @@ export function entriesOf(alerts: readonly Alert[]): AlertEntry[] {
   const byRule = Map.groupBy(own, ({ rule }) => rule)
   return own.flatMap(alert => {
     const all = byRule.get(alert.rule)!
-    const isMany = all.length > mostSingle
+    const isMany = all.length > maxSingle
     if (isMany && alert !== all[0]) return []
     return {
       alert,

@@ -80,16 +80,16 @@ function ensemble({ servers }: Brief): Statement {
     return up === 1
       ? {
           state: 'good',
-          text: 'The ZooKeeper server serves',
-          detail: 'It is alone: if it fails, all stops',
+          text: 'The ZooKeeper server is up',
+          detail: 'Standalone: it tolerates no failure',
           href,
         }
-      : { state: 'bad', text: 'The ZooKeeper server does not serve', detail: '', href }
+      : { state: 'bad', text: 'The ZooKeeper server is not serving', detail: '', href }
   const needed = Math.floor(voters.length / 2) + 1
   if (up < needed)
     return {
       state: 'bad',
-      text: `The ensemble has no quorum: ${up} of ${voters.length} servers serve, ${needed} are needed`,
+      text: `The ensemble has no quorum: ${up} of ${voters.length} servers are up, ${needed} are needed`,
       detail: 'Nothing can be written',
       href,
     }
@@ -98,13 +98,13 @@ function ensemble({ servers }: Brief): Statement {
   if (up < voters.length)
     return {
       state: 'warn',
-      text: `${up} of ${voters.length} ZooKeeper servers serve; ${loss}`,
+      text: `${up} of ${voters.length} ZooKeeper servers are up; ${loss}`,
       detail,
       href,
     }
   return {
     state: 'good',
-    text: `All ${up} ZooKeeper servers serve; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
+    text: `All ${up} ZooKeeper servers are up; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
     detail,
     href,
   }
@@ -186,7 +186,7 @@ function partitions({ brokers: record }: Brief): Statement {
   if (underReplicated.count > 0)
     return {
       state: 'warn',
-      text: `${counted(underReplicated.count, 'partition')} not fully replicated`,
+      text: `${counted(underReplicated.count, 'partition')} under-replicated`,
       detail: named(underReplicated),
       href,
     }

@@ -17,7 +17,7 @@ export function param(name: string, fallback = ''): string {
   return params.value.get(name) ?? fallback
 }
 
-/** Opens another page, as a click on a link to it does. The chosen stretch of time stays, unless the address has its own. */
+/** Opens another page, as a click on a link to it does. The chosen time range stays, unless the address has its own. */
 export function go(href: string): void {
   const next = new URL(href, location.href)
   if (!next.searchParams.has('since'))

@@ -2,26 +2,26 @@ import { computed } from '@preact/signals'
 import { dateTime, time } from './format.ts'
 import { param, setParams } from './location.ts'
 
-// The stretch of time that all pages show, from the address: `since=24h`, or `since=2026-12-24T01:00:00.000Z&until=…`. Without it,
+// The time range that all pages show, from the address: `since=24h`, or `since=2026-12-24T01:00:00.000Z&until=…`. Without it,
 // the pages are live.
 
 const minuteMs = 60_000
-/** Stretches that end now, by their name in the address. */
+/** Ranges that end now, by their name in the address. */
 export const recent = [
   { name: '1h', text: 'Last hour', ms: 60 * minuteMs },
   { name: '6h', text: 'Last 6 hours', ms: 360 * minuteMs },
   { name: '24h', text: 'Last 24 hours', ms: 1_440 * minuteMs },
   { name: '7d', text: 'Last 7 days', ms: 10_080 * minuteMs },
 ] as const
-/** Times are rounded to this, so that requests for one page ask for the same stretch. */
+/** Times are rounded to this, so that requests for one page ask for the same range. */
 const roundedMs = 30_000
 const month = 31 * 1_440 * minuteMs
 
 export interface Range {
-  /** Identifies the stretch, also while time passes. */
+  /** Identifies the range, also while time passes. */
   key: string
   text: string
-  /** Milliseconds after which there is more to see; 0 for a stretch that is over. */
+  /** Milliseconds after which there is more to see; 0 for a range that is over. */
   everyMs: number
   /** Milliseconds since the Unix epoch, as the API takes them. */
   bounds(): { from: string; to: string }

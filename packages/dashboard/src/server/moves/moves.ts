@@ -12,14 +12,14 @@ import { readable } from '../broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { partitionsOf } from '../partition-offsets.ts'
 import { manyTopics } from '../topics.ts'
-import { type PlacedReplicas, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
-import { clearLimit, currentLimit, limitCopies } from './throttle.ts'
+import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
+import { clearThrottle, currentThrottle, throttleMoves } from './throttle.ts'
 
 /** Traffic is the mean of this time. */
 const trafficMs = 3_600_000
 const watchEveryMs = 2_000
 
-/** Plans moves of partitions, starts and cancels them, and removes their limit when they have ended. */
+/** Plans, starts and cancels reassignments, and removes their throttle when they have ended. */
 export class Moves {
   readonly #cluster: Cluster
   readonly #admin: Admin
@@ -70,7 +70,7 @@ export class Moves {
     return planReplication(partitions, targets, factor)
   }
 
-  /** Refuses moves of partitions that have changed since they were planned. */
+  /** Refuses to reassign partitions that have changed since they were planned. */
   async start({ moves, limit }: NewMoves): Promise<void> {
     const topics = await this.#cluster.refresh([...new Set(moves.map(({ topic }) => topic))])
     const now = new Map(
@@ -80,8 +80,8 @@ export class Moves {
     )
     for (const { topic, partition, from } of moves)
       if (now.get(`${topic}-${partition}`) !== from.join())
-        throw new RequestError(409, `${topic}-${partition} has changed since; look at the plan again`)
-    if (limit !== null) await limitCopies(this.#cluster, moves, limit)
+        throw new RequestError(409, `${topic}-${partition} has changed since; review the plan again`)
+    if (limit !== null) await throttleMoves(this.#cluster, moves, limit)
     await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
     )
@@ -91,7 +91,7 @@ export class Moves {
   async progress(): Promise<RunningMoves> {
     const [moves, limit] = await Promise.all([
       this.#admin.listPartitionReassignments(),
-      currentLimit(this.#cluster),
+      currentThrottle(this.#cluster),
     ])
     if (moves.length > 0 && limit !== null) this.#watch()
     const sizes = await this.#sizes(moves)
@@ -114,13 +114,13 @@ export class Moves {
     }
   }
 
-  /** Changes the limit while partitions move; null removes it. */
+  /** Changes the throttle of the reassignments in progress; null removes it. */
   async limit(limit: number | null): Promise<void> {
-    if (limit === null) return clearLimit(this.#cluster)
+    if (limit === null) return clearThrottle(this.#cluster)
     const moves = await this.#admin.listPartitionReassignments()
-    if (moves.length === 0) throw new RequestError(409, 'no partition moves')
+    if (moves.length === 0) throw new RequestError(409, 'no reassignment is in progress')
     const before = ({ replicas, adding }: OngoingReassignment) => replicas.filter(id => !adding.includes(id))
-    await limitCopies(
+    await throttleMoves(
       this.#cluster,
       moves.map(move => ({ ...move, from: before(move), to: move.replicas })),
       limit,
@@ -134,10 +134,10 @@ export class Moves {
     await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
     )
-    await clearLimit(this.#cluster)
+    await clearThrottle(this.#cluster)
   }
 
-  /** Removes the limit once all moves have ended: it would also slow down replicas that catch up after a restart. */
+  /** Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up after a restart. */
   #watch(): void {
     if (this.#isWatching || this.#isClosed) return
     this.#isWatching = true
@@ -145,12 +145,12 @@ export class Moves {
       try {
         do await sleep(this.#clock, watchEveryMs)
         while (!this.#isClosed && (await this.#admin.listPartitionReassignments()).length > 0)
-        if (!this.#isClosed) await clearLimit(this.#cluster)
+        if (!this.#isClosed) await clearThrottle(this.#cluster)
       } finally {
         this.#isWatching = false
       }
     }
-    // The page shows a limit that is left, with a button that removes it.
+    // The dashboard shows a throttle that is left, with a button that removes it.
     background(watch(), () => {})
   }
 
@@ -160,33 +160,33 @@ export class Moves {
     return [...this.#cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
   }
 
-  async #measure(topics: readonly TopicInfo[], hasTraffic: boolean): Promise<PlacedReplicas[]> {
+  async #measure(topics: readonly TopicInfo[], hasTraffic: boolean): Promise<PartitionLoad[]> {
     const all = topics.flatMap(({ name: topic, partitions }) =>
       partitions.map(({ replicas }, partition) => ({ topic, partition, replicas })),
     )
     const sizes = await this.#sizesOf(this.#cluster.brokers.keys(), null)
     const bytesOf = ({ topic, partition, replicas }: (typeof all)[number]) =>
       Math.max(0, ...replicas.map(id => sizes.get(`${id} ${topic} ${partition}`) ?? 0))
-    if (!hasTraffic) return all.map(place => ({ ...place, bytes: bytesOf(place), bytesPerSecond: null }))
+    if (!hasTraffic) return all.map(one => ({ ...one, bytes: bytesOf(one), bytesPerSecond: null }))
     // Nothing has been written to an empty partition, so that its leader need not look.
-    const written = all.filter(place => bytesOf(place) > 0)
+    const written = all.filter(one => bytesOf(one) > 0)
     const led = await readable(this.#cluster, written)
     const offsets = async (at: 'earliest' | 'latest' | number) => {
-      const places = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
-      return new Map(places.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
+      const found = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
+      return new Map(found.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
     }
     const [starts, ends, hourAgo] = await Promise.all([
       offsets('earliest'),
       offsets('latest'),
       offsets(this.#clock.wallMs() - trafficMs),
     ])
-    return all.map(place => {
-      const name = `${place.topic} ${place.partition}`
-      const bytes = bytesOf(place)
+    return all.map(one => {
+      const name = `${one.topic} ${one.partition}`
+      const bytes = bytesOf(one)
       const [start = 0, end = 0] = [starts.get(name), ends.get(name)]
       const records = end - Math.max(start, hourAgo.get(name) ?? end)
       const recordBytes = end > start ? bytes / (end - start) : 0
-      return { ...place, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
+      return { ...one, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
     })
   }
 

@@ -1,7 +1,7 @@
 import type { BrokerLoad, MovePlan, PlannedMove } from '../../api/moves.ts'
 
 /** A partition as the planner sees it. */
-export interface PlacedReplicas {
+export interface PartitionLoad {
   topic: string
   partition: number
   replicas: readonly number[]
@@ -19,7 +19,7 @@ export interface Target {
 }
 
 /** Most moves of one plan. A longer one could not be read, and its first part would be old before the last one begins. */
-const mostMoves = 500
+const maxMoves = 500
 /** An empty replica also costs files and requests: as much as this many bytes, or bytes a second. */
 const emptyReplica = { bytes: 1_000_000, bytesPerSecond: 100 }
 /** Brokers count as even if they differ by this share of the mean. */
@@ -27,16 +27,16 @@ const tolerance = 0.1
 
 /** Plans reassignments. Replicas stay in as many racks as possible. Pure. */
 class Planner {
-  readonly #partitions: readonly PlacedReplicas[]
+  readonly #partitions: readonly PartitionLoad[]
   readonly #racks: ReadonlyMap<number, string | null>
   readonly #measure: 'bytes' | 'bytesPerSecond'
   readonly #load = new Map<number, number>()
-  readonly #replicas = new Map<PlacedReplicas, number[]>()
+  readonly #replicas = new Map<PartitionLoad, number[]>()
   /** Partitions with a replica on each broker. */
-  readonly #held = new Map<number, Set<PlacedReplicas>>()
+  readonly #held = new Map<number, Set<PartitionLoad>>()
 
   constructor(
-    partitions: readonly PlacedReplicas[],
+    partitions: readonly PartitionLoad[],
     brokers: readonly Target[],
     measure: 'bytes' | 'bytesPerSecond',
   ) {
@@ -61,18 +61,18 @@ class Planner {
     const held = this.#partitions.filter(({ replicas }) => replicas.includes(broker))
     // The largest first: small ones even out the rest.
     held.sort((a, b) => this.#costOf(b) - this.#costOf(a))
-    for (const partition of held.slice(0, mostMoves)) {
+    for (const partition of held.slice(0, maxMoves)) {
       const to = this.#byLoad().find(id => id !== broker && this.#mayMove(partition, broker, id))
       if (to === undefined) continue
       this.#move(partition, broker, to)
     }
-    return held.length > mostMoves
+    return held.length > maxMoves
   }
 
   /** Moves replicas from the broker with the most load to that with the least, as long as that helps. */
   balance(): boolean {
     const full = new Set<number>()
-    for (let count = 0; count < mostMoves; ) {
+    for (let count = 0; count < maxMoves; ) {
       const brokers = this.#byLoad()
       const from = brokers.findLast(id => !full.has(id))
       if (from === undefined) return false
@@ -90,7 +90,7 @@ class Planner {
   /** Adds and removes replicas until each partition has `factor`. Returns whether more partitions are left. */
   replicate(factor: number): boolean {
     const uneven = this.#partitions.filter(({ replicas }) => replicas.length !== factor)
-    for (const partition of uneven.slice(0, mostMoves)) {
+    for (const partition of uneven.slice(0, maxMoves)) {
       const replicas = this.#replicas.get(partition)!
       while (replicas.length < factor) {
         const free = this.#byLoad().filter(id => !replicas.includes(id))
@@ -105,11 +105,11 @@ class Planner {
         this.#add(removed, -this.#costOf(partition))
       }
     }
-    return uneven.length > mostMoves
+    return uneven.length > maxMoves
   }
 
   /** Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the busiest broker. */
-  #leastNeeded({ leader, isr = [] }: PlacedReplicas, replicas: readonly number[]): number {
+  #leastNeeded({ leader, isr = [] }: PartitionLoad, replicas: readonly number[]): number {
     const isOnlyInRack = (id: number) =>
       this.#rackCount(replicas.filter(other => other !== id)) < this.#rackCount(replicas)
     const worth = (id: number) =>
@@ -129,13 +129,13 @@ class Planner {
     from: number,
     brokers: readonly number[],
     tolerated: number,
-  ): { partition: PlacedReplicas; to: number } | null {
+  ): { partition: PartitionLoad; to: number } | null {
     const held = this.#held.get(from)!
     for (const to of brokers) {
       const gap = this.#load.get(from)! - this.#load.get(to)!
       if (gap <= tolerated) return null
-      let best: PlacedReplicas | null = null
-      const rest = (one: PlacedReplicas) => Math.abs(gap - 2 * this.#costOf(one))
+      let best: PartitionLoad | null = null
+      const rest = (one: PartitionLoad) => Math.abs(gap - 2 * this.#costOf(one))
       // Moving more than the gap would only exchange the roles.
       for (const one of held)
         if (
@@ -149,14 +149,14 @@ class Planner {
     return null
   }
 
-  #mayMove(partition: PlacedReplicas, from: number, to: number): boolean {
+  #mayMove(partition: PartitionLoad, from: number, to: number): boolean {
     const now = this.#replicas.get(partition)!
     if (now.includes(to)) return false
     const next = now.map(id => (id === from ? to : id))
     return this.#rackCount(next) >= this.#rackCount(now)
   }
 
-  #move(partition: PlacedReplicas, from: number, to: number): void {
+  #move(partition: PartitionLoad, from: number, to: number): void {
     const replicas = this.#replicas.get(partition)!
     replicas[replicas.indexOf(from)] = to
     this.#held.get(from)?.delete(partition)
@@ -171,7 +171,7 @@ class Planner {
     if (load !== undefined) this.#load.set(broker, load + cost)
   }
 
-  #costOf(partition: PlacedReplicas): number {
+  #costOf(partition: PartitionLoad): number {
     return (partition[this.#measure] ?? 0) + emptyReplica[this.#measure]
   }
 
@@ -207,7 +207,7 @@ class Planner {
 
 /** Evens out the brokers by the size of their data, or by what is written to them. */
 export function planBalance(
-  partitions: readonly PlacedReplicas[],
+  partitions: readonly PartitionLoad[],
   brokers: readonly Target[],
   by: 'size' | 'traffic',
 ): MovePlan {
@@ -217,7 +217,7 @@ export function planBalance(
 
 /** Moves everything away from a broker that is to leave. */
 export function planEmptying(
-  partitions: readonly PlacedReplicas[],
+  partitions: readonly PartitionLoad[],
   brokers: readonly Target[],
   broker: number,
 ): MovePlan {
@@ -227,7 +227,7 @@ export function planEmptying(
 
 /** Gives each partition `factor` replicas, which must not exceed the number of brokers. */
 export function planReplication(
-  partitions: readonly PlacedReplicas[],
+  partitions: readonly PartitionLoad[],
   brokers: readonly Target[],
   factor: number,
 ): MovePlan {
@@ -235,7 +235,7 @@ export function planReplication(
   return planner.result(planner.replicate(factor))
 }
 
-function loadOf(broker: number, partitions: readonly PlacedReplicas[]): BrokerLoad {
+function loadOf(broker: number, partitions: readonly PartitionLoad[]): BrokerLoad {
   const load: BrokerLoad = { replicas: 0, leads: 0, bytes: 0, bytesPerSecond: 0 }
   for (const { replicas, bytes, bytesPerSecond } of partitions) {
     if (!replicas.includes(broker)) continue

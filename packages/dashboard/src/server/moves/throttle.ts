@@ -1,6 +1,6 @@
 import { Admin, type Cluster, type ConfigResource } from '@vivarium/kafka-client'
 
-/** Bytes a second that a broker sends to, and takes from, other replicas of the partitions below. */
+/** Bytes/s that a broker sends to, and takes from, other replicas of the partitions below. */
 const rates = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const
 /** Replicas of a topic to which the rates apply, as `partition:broker`. */
 const throttled = [
@@ -9,7 +9,7 @@ const throttled = [
 ] as const
 
 /** Partitions often move because a broker is slow. Waiting for it once for each topic would take too long. */
-const atOnce = { awaitsBrokers: false }
+const withoutWaiting = { awaitsBrokers: false }
 
 interface Copy {
   topic: string
@@ -18,8 +18,8 @@ interface Copy {
   to: readonly number[]
 }
 
-/** Limits the copies that moves need. Other replicas stay as fast as before. */
-export async function limitCopies(
+/** Throttles the replication that reassignments cause. Other replicas stay as fast as before. */
+export async function throttleMoves(
   cluster: Cluster,
   moves: readonly Copy[],
   bytesPerSecond: number,
@@ -33,7 +33,7 @@ export async function limitCopies(
         [throttled[0]]: pairs(({ from }) => from),
         [throttled[1]]: pairs(({ from, to }) => to.filter(id => !from.includes(id))),
       },
-      atOnce,
+      withoutWaiting,
     )
   }
   await setLimit(cluster, bytesPerSecond)
@@ -45,15 +45,15 @@ async function setLimit(cluster: Cluster, bytesPerSecond: number): Promise<void>
     await new Admin(cluster).alterConfigs(owner, { [rates[0]]: value, [rates[1]]: value })
 }
 
-/** The lowest limit of any broker; null if there is none. */
-export async function currentLimit(cluster: Cluster): Promise<number | null> {
+/** The lowest throttle of any broker; null if there is none. */
+export async function currentThrottle(cluster: Cluster): Promise<number | null> {
   const found = await Promise.all(brokersOf(cluster).map(owner => ownConfigs(cluster, owner, rates)))
   const limits = found.flatMap(configs => configs.map(({ value }) => Number(value)))
   return limits.length === 0 ? null : Math.min(...limits)
 }
 
-/** Removes the limit from brokers and topics. */
-export async function clearLimit(cluster: Cluster): Promise<void> {
+/** Removes the throttle from brokers and topics. */
+export async function clearThrottle(cluster: Cluster): Promise<void> {
   for (const owner of brokersOf(cluster)) await clear(cluster, owner, rates)
   const topics = (await cluster.refresh(null)).map(({ name }) => name)
   for (const [name, configs] of await new Admin(cluster).describeTopicConfigs(topics, throttled))
@@ -65,7 +65,7 @@ async function clear(cluster: Cluster, owner: ConfigResource, names: readonly st
   await new Admin(cluster).alterConfigs(
     owner,
     Object.fromEntries(present.map(({ name }) => [name, null])),
-    atOnce,
+    withoutWaiting,
   )
 }
 

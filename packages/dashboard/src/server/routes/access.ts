@@ -9,11 +9,11 @@ const done = { done: true } as const
 export function accessRoutes(access: Access) {
   return new Hono()
     .get('/', may('read', 'see who may do what'), async c => c.json(await access.describe()))
-    .post('/acls', may('administer', 'add rights: {acls}'), body(aclList), async c => {
+    .post('/acls', may('administer', 'create ACLs: {acls}'), body(aclList), async c => {
       await access.allow(c.req.valid('json').acls)
       return c.json(done, 201)
     })
-    .delete('/acls', may('administer', 'take away rights: {acls}'), body(aclList), async c => {
+    .delete('/acls', may('administer', 'delete ACLs: {acls}'), body(aclList), async c => {
       await access.remove(c.req.valid('json').acls)
       return c.json(done)
     })

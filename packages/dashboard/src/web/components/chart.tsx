@@ -155,11 +155,11 @@ function optionsFor(
   }
 }
 
-/** Shows the stretch of time across which the user has dragged. */
+/** Shows the time range across which the user has dragged. */
 function showSelected(self: uPlot): void {
   const { left, width } = self.select
   if (width < shortestDrag) return
-  const at = (place: number) => self.posToVal(place, 'x') * 1000
+  const at = (pixel: number) => self.posToVal(pixel, 'x') * 1000
   showBetween(at(left), at(left + width))
 }
 

@@ -49,11 +49,7 @@ export default function FlowDiagram({ nodes, edges }: Pick<FlowMap, 'nodes' | 'e
         {edges.flatMap(edge => {
           const { x, y } = graph.edge(edge.from, edge.to) as Point
           return edgeFacts(edge).map((text, line) => (
-            <text
-              key={`${edge.from} ${edge.to} ${line}`}
-              x={x}
-              y={y + (line - 0.5) * lineHeight}
-            >
+            <text key={`${edge.from} ${edge.to} ${line}`} x={x} y={y + (line - 0.5) * lineHeight}>
               {text}
             </text>
           ))

@@ -4,7 +4,7 @@ import { live } from '../live.ts'
 import { go, href } from '../location.ts'
 import { closeDialog, Frame } from './dialog.tsx'
 
-interface Place {
+interface Destination {
   name: string
   kind: string
   href: string
@@ -31,7 +31,7 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
   const groups = useSearch('groups', wanted, () =>
     ask(api.lag.$get({ query: { internal: 'true', search: wanted, from: '0', count: String(shown) } })),
   )
-  const places: Place[] = [
+  const destinations: Destination[] = [
     ...pages.map(page => ({ ...page, kind: 'page' })),
     ...(live.value?.brokers?.brokers ?? []).map(({ id }) => ({
       ...{ name: `broker-${id}`, kind: 'broker', href: href(['brokers', `broker-${id}`]) },
@@ -42,7 +42,7 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
     ...(topics.value?.rows ?? []).map(({ name }) => ({ name, kind: 'topic', href: href(['topics', name]) })),
     ...(groups.value?.rows ?? []).map(({ id }) => ({ name: id, kind: 'group', href: href(['groups', id]) })),
   ]
-  const found = places
+  const found = destinations
     .filter(({ name }) => name.toLowerCase().includes(wanted))
     // Names that begin with the text come first; otherwise the order above stays.
     .sort(
@@ -52,12 +52,12 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
     .slice(0, shown)
   const at = Math.min(chosen, found.length - 1)
   const isPending = topics.isPending || groups.isPending
-  const open = (place: Place | undefined) => {
-    if (place === undefined) return
+  const open = (destination: Destination | undefined) => {
+    if (destination === undefined) return
     closeDialog()
-    go(place.href)
+    go(destination.href)
   }
-  // A quick typist presses Enter before the server has answered. The first place that is found then opens.
+  // A quick typist presses Enter before the server has answered. The first destination that is found then opens.
   useEffect(() => {
     if (!hasEntered) return
     open(found[at])
@@ -87,18 +87,18 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
           event.preventDefault()
         }}
       />
-      <div id="places" role="listbox" aria-label="Places" class="places">
-        {found.map((place, index) => (
+      <div id="places" role="listbox" aria-label="Results" class="places">
+        {found.map((destination, index) => (
           // biome-ignore lint/a11y/useKeyWithClickEvents: the input above handles the keys.
           // biome-ignore lint/a11y/useFocusableInteractive: the focus stays in the input.
           <div
-            key={`${place.kind} ${place.name}`}
+            key={`${destination.kind} ${destination.name}`}
             id={`place-${index}`}
             role="option"
             aria-selected={index === at}
-            onClick={() => open(place)}
+            onClick={() => open(destination)}
           >
-            {place.name} <span class="soft">{place.kind}</span>
+            {destination.name} <span class="soft">{destination.kind}</span>
           </div>
         ))}
       </div>

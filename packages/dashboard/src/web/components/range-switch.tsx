@@ -4,14 +4,14 @@ import { Dialog, Field, openDialog } from './dialog.tsx'
 
 const other = 'other'
 
-/** Chooses the stretch of time that charts, logs and alerts show. */
+/** Chooses the time range that charts, logs and alerts show. */
 export function RangeSwitch() {
   const chosen = range.value
   const isRecent = recent.some(({ name }) => name === chosen?.key)
   return (
     <select
       class="range"
-      aria-label="Time that charts, logs and alerts show"
+      aria-label="Time range"
       value={chosen === null ? '' : isRecent ? chosen.key : 'chosen'}
       onChange={event => {
         const { value } = event.currentTarget
@@ -40,7 +40,7 @@ function ChooseRange() {
   const [fromMs, toMs] = [Date.parse(from), Date.parse(to)]
   return (
     <Dialog
-      title="Show another time"
+      title="Choose a time range"
       action="Show"
       isReady={fromMs < toMs}
       run={async () => {

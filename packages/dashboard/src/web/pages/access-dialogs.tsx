@@ -1,5 +1,5 @@
 import { useState } from 'preact/hooks'
-import { type Program, programs, rightsOf, type Sentence, sentencesOf } from '../access-words.ts'
+import { aclsFor, type Program, programs, type Sentence, sentencesOf } from '../access-words.ts'
 import { api, ask } from '../client.ts'
 import { Dialog, Field } from '../components/dialog.tsx'
 
@@ -12,7 +12,7 @@ function Text(props: { label: string; hint?: string; value: string; onInput(text
   )
 }
 
-/** Gives a program all rights that it needs. */
+/** Creates all ACLs that a client needs. */
 export function AllowProgram() {
   const [program, setProgram] = useState<Program>('producer')
   const [user, setUser] = useState('')
@@ -20,10 +20,10 @@ export function AllowProgram() {
   const [id, setId] = useState('')
   const principal = user.includes(':') ? user : `User:${user}`
   const isReady = user !== '' && topic !== '' && (program === 'producer' || id !== '')
-  const acls = isReady ? rightsOf(program, { principal, topic, id }) : []
+  const acls = isReady ? aclsFor(program, { principal, topic, id }) : []
   return (
     <Dialog
-      title="Allow a program"
+      title="Grant access"
       action="Allow"
       isReady={isReady}
       run={async () => {
@@ -31,7 +31,7 @@ export function AllowProgram() {
         return `${user} may do that now`
       }}
     >
-      <Field label="Program">
+      <Field label="Client">
         <select value={program} onChange={event => setProgram(event.currentTarget.value as Program)}>
           {Object.entries(programs).map(([value, text]) => (
             <option key={value} value={value}>
@@ -67,16 +67,16 @@ export function AllowProgram() {
 export function TakeAway({ principal, sentence }: { principal: string; sentence: Sentence }) {
   return (
     <Dialog
-      title="Take away a right"
-      action="Take away"
+      title="Delete ACL"
+      action="Delete ACL"
       isDangerous
       run={async () => {
         await ask(api.access.acls.$delete({ json: { acls: sentence.acls } }))
-        return 'The right is taken away'
+        return 'The ACL is deleted'
       }}
     >
       <p>
-        {principal} {sentence.text}. Programs that need this fail from now on.
+        {principal} {sentence.text}. Clients that need this fail from now on.
       </p>
     </Dialog>
   )
@@ -92,7 +92,7 @@ export function AddUser() {
       isReady={name !== '' && password.length >= 8}
       run={async () => {
         await ask(api.access.users[':name'].$put({ param: { name }, json: { password } }))
-        return `${name} can log in`
+        return `${name} can authenticate`
       }}
     >
       <Text label="Name" value={name} onInput={setName} />
@@ -104,7 +104,7 @@ export function AddUser() {
           onInput={event => setPassword(event.currentTarget.value)}
         />
       </Field>
-      <p class="soft">For logins with SCRAM-SHA-512. What the user may do is said separately.</p>
+      <p class="soft">For authentication with SCRAM-SHA-512. Grant access separately.</p>
     </Dialog>
   )
 }
@@ -121,7 +121,7 @@ export function DeleteUser({ name }: { name: string }) {
         return `${name} is deleted`
       }}
     >
-      <p>{name} cannot log in any more. The rights stay until you take them away.</p>
+      <p>{name} can no longer authenticate. The user’s ACLs stay until you delete them.</p>
     </Dialog>
   )
 }
@@ -147,13 +147,13 @@ export function SetQuota() {
       <Field label="For">
         <select value={type} onChange={event => setType(event.currentTarget.value as typeof type)}>
           <option value="user">A user</option>
-          <option value="client-id">Programs with a client id</option>
+          <option value="client-id">A client id</option>
         </select>
       </Field>
       <Text label="Name" value={name} onInput={setName} />
-      <Text label="Writes, megabytes a second" value={writes} onInput={setWrites} />
+      <Text label="Produce quota in MB/s" value={writes} onInput={setWrites} />
       <Text
-        label="Reads, megabytes a second"
+        label="Fetch quota in MB/s"
         hint="For each broker. An empty field means no limit."
         value={reads}
         onInput={setReads}

@@ -12,7 +12,7 @@ import { param, setParams } from '../location.ts'
 import { AddUser, AllowProgram, DeleteUser, SetQuota, TakeAway } from './access-dialogs.tsx'
 import { AuditLog } from './audit-log.tsx'
 
-/** Users, rights and quotas in words, and the audit log. */
+/** Users, ACLs and quotas in words, and the audit log. */
 export function Access({ view }: { view: string }) {
   const isAudit = view === 'audit'
   const tabs = [
@@ -28,18 +28,18 @@ export function Access({ view }: { view: string }) {
       <AuditLog />
     </>
   ) : (
-    <Rights tabs={hasAudit ? <Tabs tabs={tabs} /> : null} />
+    <Permissions tabs={hasAudit ? <Tabs tabs={tabs} /> : null} />
   )
 }
 
-function Rights({ tabs }: { tabs: VNode | null }) {
+function Permissions({ tabs }: { tabs: VNode | null }) {
   const { value: view, error } = useAnswer('access', () => ask(api.access.$get()), 10_000)
   const about =
     view === null
       ? undefined
       : view.isEnforced
-        ? 'The brokers check the rights of every program'
-        : 'Everybody may do everything: the brokers check no rights'
+        ? 'The brokers enforce ACLs'
+        : 'Everybody may do everything: the brokers have no authorizer'
   return (
     <>
       <PageHead title="Access" about={about}>
@@ -47,7 +47,7 @@ function Rights({ tabs }: { tabs: VNode | null }) {
           <>
             {view.isEnforced ? (
               <button type="button" class="primary" onClick={() => openDialog(<AllowProgram />)}>
-                Allow a program …
+                Grant access …
               </button>
             ) : null}
             <button type="button" onClick={() => openDialog(<AddUser />)}>
@@ -127,11 +127,11 @@ function Check({ view }: { view: AccessView }) {
 }
 
 function Users({ view: { users, acls, superUsers, isEnforced } }: { view: AccessView }) {
-  const rights = Map.groupBy(acls, ({ principal }) => principal)
+  const byPrincipal = Map.groupBy(acls, ({ principal }) => principal)
   const principals = new Set([
     ...(superUsers ?? []),
     ...users.map(({ name }) => `User:${name}`),
-    ...[...rights.keys()].sort(),
+    ...[...byPrincipal.keys()].sort(),
   ])
   return (
     <>
@@ -139,7 +139,7 @@ function Users({ view: { users, acls, superUsers, isEnforced } }: { view: Access
       {principals.size === 0 ? (
         <Empty>
           <p>
-            Nobody has a password or rights yet.{' '}
+            There are no SCRAM users or ACLs yet.{' '}
             {isEnforced ? null : (
               <>
                 <code>npm start -- --secure</code> starts a cluster that asks for both.
@@ -155,7 +155,7 @@ function Users({ view: { users, acls, superUsers, isEnforced } }: { view: Access
               principal={principal}
               isSuper={superUsers?.includes(principal) === true}
               hasPassword={users.some(({ name }) => `User:${name}` === principal)}
-              acls={rights.get(principal) ?? []}
+              acls={byPrincipal.get(principal) ?? []}
             />
           </li>
         ))}
@@ -171,7 +171,7 @@ function User(props: { principal: string; isSuper: boolean; hasPassword: boolean
     <>
       <h3>
         {principal === 'User:*' ? 'Everybody' : name}{' '}
-        <span class="soft">{hasPassword ? 'logs in with a password' : ''}</span>{' '}
+        <span class="soft">{hasPassword ? 'has SCRAM credentials' : ''}</span>{' '}
         {hasPassword && may('administer') ? (
           <button type="button" class="quiet" onClick={() => openDialog(<DeleteUser name={name} />)}>
             Delete {name} …
@@ -183,7 +183,7 @@ function User(props: { principal: string; isSuper: boolean; hasPassword: boolean
         {sentencesOf(acls).map(sentence => (
           <Right key={sentence.text} principal={principal} sentence={sentence} />
         ))}
-        {!isSuper && acls.length === 0 ? <li class="soft">has no rights of its own</li> : null}
+        {!isSuper && acls.length === 0 ? <li class="soft">has no ACLs of its own</li> : null}
       </ul>
     </>
   )
@@ -197,10 +197,10 @@ function Right({ principal, sentence }: { principal: string; sentence: Sentence 
         <button
           type="button"
           class="quiet"
-          aria-label={`Take away: ${sentence.text}`}
+          aria-label={`Delete ACL: ${sentence.text}`}
           onClick={() => openDialog(<TakeAway principal={principal} sentence={sentence} />)}
         >
-          Take away …
+          Delete ACL …
         </button>
       )}
     </li>
@@ -230,8 +230,8 @@ function ownerInWords(owner: QuotaView['owner']): string {
 }
 
 function limitInWords([key, value]: [string, number]): string {
-  if (key === 'producer_byte_rate') return `writes ${bytes(value)} a second at most`
-  if (key === 'consumer_byte_rate') return `reads ${bytes(value)} a second at most`
+  if (key === 'producer_byte_rate') return `writes ${bytes(value)}/s at most`
+  if (key === 'consumer_byte_rate') return `reads ${bytes(value)}/s at most`
   if (key === 'request_percentage') return `takes ${value} % of a broker’s time at most`
   return `${key} ${value}`
 }

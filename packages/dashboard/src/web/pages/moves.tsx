@@ -258,8 +258,8 @@ function StartMoves({ moves }: { moves: readonly PlannedMove[] }) {
       action="Reassign"
       isReady={limit !== undefined}
       run={async () => {
-        const places = moves.map(({ topic, partition, from, to }) => ({ topic, partition, from, to }))
-        await ask(api.moves.$post({ json: { moves: places, limit: limit ?? null } }))
+        const planned = moves.map(({ topic, partition, from, to }) => ({ topic, partition, from, to }))
+        await ask(api.moves.$post({ json: { moves: planned, limit: limit ?? null } }))
         return 'The reassignment has started'
       }}
     >
@@ -302,7 +302,7 @@ export function LimitField({ typed, onInput }: { typed: string; onInput(text: st
   )
 }
 
-/** Bytes a second; null without a limit, undefined while the input is not a positive number. */
+/** Bytes/s; null without a limit, undefined while the input is not a positive number. */
 export function limitIn(typed: string): number | null | undefined {
   if (typed.trim() === '') return null
   const value = Math.round(Number(typed) * 1e6)

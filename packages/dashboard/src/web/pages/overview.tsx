@@ -50,6 +50,6 @@ function verdictOf(statements: readonly Statement[]): string {
   const wrong = statements.filter(({ state }) => state === 'bad' || state === 'warn').length
   if (wrong > 0) return wrong === 1 ? 'One thing needs attention' : `${wrong} things need attention`
   return statements.some(({ state }) => state === 'unknown')
-    ? 'Looking at the cluster …'
-    : 'Everything is well'
+    ? 'Sampling the cluster …'
+    : 'The cluster is healthy'
 }

@@ -40,13 +40,13 @@ export function ZooKeeper({ view }: { view: string }) {
 function quorumInWords(servers: readonly ServerView[]): string {
   const voters = servers.filter(({ metrics }) => metrics?.role !== 'observer')
   const up = voters.filter(({ metrics }) => isServing(metrics?.role)).length
-  if (voters.every(({ metrics }) => metrics === null)) return 'The monitor has not looked at the servers yet'
-  if (voters.length === 1) return 'One server alone: if it fails, nothing serves'
+  if (voters.every(({ metrics }) => metrics === null)) return 'The monitor has not sampled the servers yet'
+  if (voters.length === 1) return 'Standalone: it tolerates no failure'
   const needed = Math.floor(voters.length / 2) + 1
   if (up < needed)
-    return `${up} of ${voters.length} servers serve, ${needed} are needed: nothing can be written`
+    return `${up} of ${voters.length} servers are up, ${needed} are needed: nothing can be written`
   const spare = up - needed
-  return `${up} of ${voters.length} servers serve and ${needed} are needed: ${spare === 0 ? 'none' : spare} may fail`
+  return `${up} of ${voters.length} servers are up and ${needed} are needed: ${spare === 0 ? 'none' : spare} may fail`
 }
 
 function Ensemble() {
@@ -125,7 +125,7 @@ function Server({ server, newest }: { server: ServerView; newest: readonly [numb
       </th>
       <td>
         {role === undefined ? (
-          'not looked at yet'
+          'not sampled yet'
         ) : (
           <Marked state={states[role] ?? 'good'}>
             {role === 'leader' ? <strong>leader</strong> : role}
