@@ -63,6 +63,8 @@ before(async () => {
       host: '127.0.0.1',
       port: 0,
       readOnly: false,
+      production: true,
+      otherClusters: [{ name: 'staging', url: 'https://staging.invalid:8080' }],
       servers,
       bootstrapServers,
       schemaRegistry: cluster.schemaRegistry,
@@ -129,6 +131,24 @@ test('on a phone, every page fits and begins at its left edge while an alert fir
       assert.ok(left >= 0, `the heading begins at ${left} px`)
       await page.close()
     })
+})
+
+test('a production cluster is marked, also before a deletion, and links to the other clusters', {
+  skip,
+}, async () => {
+  for (const width of [1280, 400]) {
+    await using page = await open('/topics/orders/settings', width)
+    const clusters = page.getByRole('navigation', { name: 'Clusters' })
+    await shows(clusters, 'vivarium (production)')
+    assert.equal(
+      await clusters.getByRole('link', { name: 'staging' }).getAttribute('href'),
+      'https://staging.invalid:8080/topics',
+    )
+    await page.getByRole('button', { name: 'Delete topic …' }).click()
+    await shows(page.getByRole('dialog'), 'vivarium is a production cluster')
+    await keepPicture(page, `production-${width}`)
+    assert.deepEqual(await barriers(page), [])
+  }
 })
 
 test('a dead broker is one entry among the alerts, with what follows from it beneath', { skip }, async t => {

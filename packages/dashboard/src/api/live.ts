@@ -62,8 +62,18 @@ export interface Live {
   silences: SilenceView[]
 }
 
+/** The dashboard of another cluster. */
+export interface OtherCluster {
+  name: string
+  url: string
+  production?: boolean | undefined
+}
+
 export interface Snapshot extends Live {
   cluster: string
+  /** Both as in dashboard.json. */
+  production?: boolean | undefined
+  otherClusters?: OtherCluster[] | undefined
   isReadOnly: boolean
   me: Me
   /** The server's time, and when the last record of the monitor arrived; null if none has. */

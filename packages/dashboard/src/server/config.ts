@@ -10,6 +10,19 @@ const schema = z.strictObject({
   monitor: z.url({ protocol: /^https?$/, error: 'is not an http or https URL' }).optional(),
   /** The `super.users` of the brokers, which do not tell them. For the Access page. */
   superUsers: z.array(z.string().regex(/^[^:]+:./, 'is written like User:anna')).optional(),
+  /** Marks every page, so that nobody mistakes the cluster for a test cluster. */
+  production: z.boolean().optional(),
+  /** The dashboards of other clusters, for the cluster switcher. */
+  otherClusters: z
+    .array(
+      z.strictObject({
+        name: z.string().min(1),
+        url: z.url({ protocol: /^https?$/, error: 'is not an http or https URL' }),
+        production: z.boolean().optional(),
+      }),
+    )
+    .max(100)
+    .optional(),
   /** Refuses all requests that change something. */
   readOnly: z.boolean().default(false),
   /** Certificate and key of the page, as PEM texts. Without them, the connection is not encrypted. */

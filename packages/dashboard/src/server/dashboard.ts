@@ -88,7 +88,12 @@ export class Dashboard {
     this.#world = world
     this.#log = world.log.named('Dashboard')
     this.#state = new LiveState(config.cluster, config.servers, { isReadOnly: config.readOnly })
-    this.#broadcast = new Broadcast(() => this.#state.snapshot(world.clock.wallMs()))
+    const { production, otherClusters } = config
+    this.#broadcast = new Broadcast(() => ({
+      ...this.#state.snapshot(world.clock.wallMs()),
+      production,
+      otherClusters,
+    }))
     this.#cluster = new Cluster({
       bootstrapServers: config.bootstrapServers,
       ...config.client,

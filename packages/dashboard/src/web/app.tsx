@@ -1,5 +1,6 @@
 import { useEffect } from 'preact/hooks'
 import { Account } from './components/account.tsx'
+import { ClusterBar } from './components/cluster-bar.tsx'
 import { Dialogs, openDialog } from './components/dialog.tsx'
 import { Empty, PageHead } from './components/page.tsx'
 import { RangeSwitch } from './components/range-switch.tsx'
@@ -87,6 +88,7 @@ export function App() {
         </div>
       </header>
       <main id="main">
+        <ClusterBar />
         <Page />
       </main>
       <Dialogs />

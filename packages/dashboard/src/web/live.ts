@@ -1,6 +1,13 @@
 import { computed, type Signal, signal } from '@preact/signals'
 import { isSilencedBy } from '@vivarium/monitor/silencing'
-import type { Brief, BriefSnapshot, BriefUpdate, Sample, ThroughputSample } from '../api/live.ts'
+import type {
+  Brief,
+  BriefSnapshot,
+  BriefUpdate,
+  OtherCluster,
+  Sample,
+  ThroughputSample,
+} from '../api/live.ts'
 import { includesRole, type Me, type Role } from '../api/people.ts'
 import { entriesOf } from './alert-entries.ts'
 import { askForLogin } from './client.ts'
@@ -12,6 +19,8 @@ const silentMs = 3_000
 const defaultMaxAgeMs = 20_000
 
 export const cluster: Signal<string> = signal('')
+export const isProduction: Signal<boolean> = signal(false)
+export const otherClusters: Signal<readonly OtherCluster[]> = signal([])
 const isReadOnly = signal(false)
 export const me: Signal<Me> = signal({ name: null, role: 'administer', canLogOut: false })
 /** null until the first message from the server. */
@@ -80,6 +89,8 @@ function take(message: BriefUpdate): void {
 function begin(snapshot: BriefSnapshot): void {
   const {
     cluster: name,
+    production = false,
+    otherClusters: others = [],
     isReadOnly: readOnly,
     me: person,
     samples: newer,
@@ -87,6 +98,8 @@ function begin(snapshot: BriefSnapshot): void {
     ...rest
   } = snapshot
   cluster.value = name
+  isProduction.value = production
+  otherClusters.value = others
   isReadOnly.value = readOnly
   me.value = person
   samples.value = newer

@@ -2,6 +2,7 @@ import { signal } from '@preact/signals'
 import type { ComponentChildren, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { changed } from '../client.ts'
+import { cluster, isProduction } from '../live.ts'
 
 const open = signal<VNode | null>(null)
 /** Confirms the last action for some seconds. */
@@ -82,6 +83,9 @@ export function Dialog(props: {
   return (
     <Frame title={title}>
       <form onSubmit={submit}>
+        {isDangerous && isProduction.value ? (
+          <p class="problem">{cluster.value} is a production cluster.</p>
+        ) : null}
         {children}
         {word === undefined ? null : (
           <Field label={`To confirm, type ${word}`}>
