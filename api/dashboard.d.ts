@@ -33,6 +33,11 @@ export interface Me {
     role: Role;
     canLogOut: boolean;
 }
+export interface OtherCluster {
+    name: string;
+    url: string;
+    production?: boolean | undefined;
+}
 export type Role = (typeof roles)[number];
 export interface Sample {
     ts: number;
@@ -52,6 +57,8 @@ export interface SilenceView extends $monitor.Silence {
 }
 export interface Snapshot extends Live {
     cluster: string;
+    production?: boolean | undefined;
+    otherClusters?: OtherCluster[] | undefined;
     isReadOnly: boolean;
     me: Me;
     nowMs: number;
@@ -115,6 +122,12 @@ export declare const schema: $zod.z.ZodObject<{
     port: $zod.z.ZodDefault<$zod.z.ZodNumber>;
     monitor: $zod.z.ZodOptional<$zod.z.ZodURL>;
     superUsers: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodString>>;
+    production: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+    otherClusters: $zod.z.ZodOptional<$zod.z.ZodArray<$zod.z.ZodObject<{
+        name: $zod.z.ZodString;
+        url: $zod.z.ZodURL;
+        production: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+    }, $zod.z.core.$strict>>>;
     readOnly: $zod.z.ZodDefault<$zod.z.ZodBoolean>;
     tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
         certificate: $zod.z.ZodString;

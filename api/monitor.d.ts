@@ -43,6 +43,9 @@ export interface BrokerCounters {
     failedWrites?: number;
     reads?: number;
     failedReads?: number;
+    recordsIn?: number;
+    bytesIn?: number;
+    bytesOut?: number;
 }
 export interface BrokerStatus {
     id: number;
@@ -56,6 +59,7 @@ export interface BrokerStatus {
         totalBytes: number;
         freeBytes: number;
     } | null;
+    sizeBytes?: number;
     produceMs: number | null;
     fetchMs?: number;
     queuedMs?: number;
@@ -88,6 +92,7 @@ export interface BrokersRecord {
     singleCopy?: Trouble;
     needAll?: Trouble;
     silentTopics?: Trouble;
+    traffic?: TrafficSample;
     scrapeMs: number;
 }
 export interface DeadLetter {
@@ -237,6 +242,21 @@ export type Severity = 'info' | 'warning' | 'critical';
 export interface Silence {
     until: number;
     note: string;
+}
+export interface TopicCounters {
+    topic: string;
+    records: number;
+    bytesIn: number;
+    bytesOut: number;
+    batches: number;
+    acknowledgeSeconds: number;
+    sizeBytes: number | null;
+}
+export interface TrafficSample {
+    sinceMs: number;
+    hasBytes: boolean;
+    topics: TopicCounters[];
+    omitted: number;
 }
 export interface Transport {
     post(request: {

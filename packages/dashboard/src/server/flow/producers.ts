@@ -12,7 +12,7 @@ export interface Clients extends Pick<TopicProducers, 'clients' | 'completeForMs
   unable: ReadonlySet<number>
 }
 
-/** Who writes to a topic: clients where the brokers count them, and else idempotent producers. */
+/** The producers of a topic: clients where the brokers count them, and else idempotent producers. */
 export async function producersOf(cluster: Cluster, name: string): Promise<TopicProducers> {
   const [topic] = await cluster.refresh([name])
   if (topic === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)

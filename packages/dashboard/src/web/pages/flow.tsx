@@ -9,7 +9,7 @@ import { count } from '../format.ts'
 import { href, param, setParams } from '../location.ts'
 import { onlyIdempotent } from './producers.tsx'
 
-/** Who writes to which topic, and who reads it: as a diagram, and as a table that also fits a phone. */
+/** The producers and groups of topics: as a diagram, and as a table that also fits a phone. */
 export function Flow() {
   const query = {
     search: param('search'),

@@ -7,7 +7,7 @@ import { nowMs } from '../live.ts'
 export const onlyIdempotent =
   'Apache Kafka’s brokers do not know which clients write to a topic. They know only the ids of idempotent and transactional producers.'
 
-/** Who writes to a topic. */
+/** The producers of a topic. */
 export function Producers({ topic }: { topic: string }) {
   const { value, error } = useAnswer(
     `producers ${topic}`,
