@@ -54,8 +54,10 @@ async function receiver(t: TestContext) {
 }
 
 /** Waits until the monitor has seen the brokers. */
-async function firstLook(bootstrapServers: readonly string[]): Promise<void> {
+async function firstSample(bootstrapServers: readonly string[]): Promise<void> {
   const client = new Cluster({ bootstrapServers })
+  // A reader waits only some seconds for a missing topic.
+  while ((await client.refresh([topics.brokers])).length === 0) await client.pause(50)
   for await (const records of readTopics(client, [{ topic: topics.brokers, last: 1 }]))
     if (records.length > 0) break
   await client.close()
@@ -88,7 +90,7 @@ test('a failure of the broker that stores the monitor’s own topics is reported
   const monitor = new Monitor(config, world, error => failures.push(error))
   try {
     await monitor.start()
-    await firstLook(cluster.bootstrapServers)
+    await firstSample(cluster.bootstrapServers)
     cluster.broker(1).pause()
     await until('BrokerDown firing')
     cluster.broker(1).resume()
