@@ -70,6 +70,7 @@ export interface BrokerSettings {
     controlPlaneListener: string;
     logDirs: readonly string[];
     loginFile: LoginFile;
+    jvmFlags?: ReadonlyMap<string, $platform.Property>;
     zooKeeperAccess: $zookeeper_client.ClientAccess;
     embeddedZooKeeper?: string;
     remoteStore: RemoteStore | null;

@@ -88,6 +88,7 @@ export declare const schema: $zod.z.ZodObject<{
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        auditFile: $zod.z.ZodOptional<$zod.z.ZodString>;
         timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
@@ -106,6 +107,14 @@ export declare const schema: $zod.z.ZodObject<{
                 "SCRAM-SHA-512": "SCRAM-SHA-512";
             }>;
         }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
     zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
         tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -116,6 +125,14 @@ export declare const schema: $zod.z.ZodObject<{
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
             password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
         }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
     host: $zod.z.ZodDefault<$zod.z.ZodString>;

@@ -240,7 +240,7 @@ export interface ClusterOptions {
     bootstrapServers: string | readonly string[];
     clientId?: string;
     tls?: $node_tls.ConnectionOptions | boolean | undefined;
-    sasl?: $kafka_protocol.Sasl | SaslMechanism | undefined;
+    sasl?: $kafka_protocol.Sasl | GssapiSasl | SaslMechanism | undefined;
     logger?: Logger | false | undefined;
     connectTimeoutMs?: number;
     requestTimeoutMs?: number;
@@ -444,6 +444,9 @@ export interface GroupRole {
     lost(): void | Promise<void>;
 }
 export type GroupType = 'classic' | 'consumer' | 'share';
+export interface GssapiSasl extends $platform.KerberosOptions {
+    readonly mechanism: 'GSSAPI';
+}
 export type Header = readonly [name: string, value: Buffer | null];
 export interface Holding {
     owned: readonly TopicPartition[];

@@ -26,6 +26,20 @@ export interface Attempts {
     held: number;
     released: number;
 }
+export interface AuditRecord {
+    ts: number;
+    server: string;
+    cluster: string;
+    user: string;
+    operation: string;
+    result: string;
+    session?: string;
+    ip?: string;
+    znode?: string;
+    znodeType?: string;
+    acl?: string;
+    source: LogRecord['source'];
+}
 export interface BrokerCounters {
     idleRatio?: number;
     networkIdleRatio?: number;
@@ -288,6 +302,7 @@ export declare const clusterSettings: {
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        auditFile: $zod.z.ZodOptional<$zod.z.ZodString>;
         timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
@@ -306,6 +321,14 @@ export declare const clusterSettings: {
                 "SCRAM-SHA-512": "SCRAM-SHA-512";
             }>;
         }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
     zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
         tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -316,6 +339,14 @@ export declare const clusterSettings: {
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
             password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
         }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
 };
@@ -333,6 +364,7 @@ export declare const schema: $zod.z.ZodObject<{
         myid: $zod.z.ZodOptional<$zod.z.ZodNumber>;
         address: $zod.z.ZodString;
         logFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+        auditFile: $zod.z.ZodOptional<$zod.z.ZodString>;
         timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
     }, $zod.z.core.$strict>>;
     bootstrapServers: $zod.z.ZodArray<$zod.z.ZodString>;
@@ -351,6 +383,14 @@ export declare const schema: $zod.z.ZodObject<{
                 "SCRAM-SHA-512": "SCRAM-SHA-512";
             }>;
         }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
+        }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
     zookeeper: $zod.z.ZodOptional<$zod.z.ZodObject<{
         tls: $zod.z.ZodOptional<$zod.z.ZodObject<{
@@ -361,6 +401,14 @@ export declare const schema: $zod.z.ZodObject<{
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
             password: $zod.z.ZodString;
+        }, $zod.z.core.$strict>>;
+        kerberos: $zod.z.ZodOptional<$zod.z.ZodObject<{
+            principal: $zod.z.ZodOptional<$zod.z.ZodString>;
+            keytab: $zod.z.ZodOptional<$zod.z.ZodString>;
+            ticketCache: $zod.z.ZodOptional<$zod.z.ZodString>;
+            serviceName: $zod.z.ZodOptional<$zod.z.ZodString>;
+            canonicalizeHostName: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
+            krb5Conf: $zod.z.ZodOptional<$zod.z.ZodString>;
         }, $zod.z.core.$strict>>;
     }, $zod.z.core.$strict>>;
     brokers: $zod.z.ZodDefault<$zod.z.ZodArray<$zod.z.ZodObject<{
@@ -482,6 +530,7 @@ export declare const schema: $zod.z.ZodObject<{
 export declare const timeZone: $zod.z.ZodOptional<$zod.z.ZodString>;
 export declare const topics: {
     readonly logs: 'zookeeper-logs';
+    readonly audit: 'zookeeper-audit';
     readonly brokerLogs: 'kafka-logs';
     readonly metrics: 'zookeeper-metrics';
     readonly brokers: 'kafka-metrics';

@@ -151,6 +151,18 @@ export interface JvmFlags {
     properties: Map<string, Property>;
     notes: string[];
 }
+export interface KerberosOptions {
+    readonly principal?: string | undefined;
+    readonly keytab?: string | boolean | undefined;
+    readonly ticketCache?: string | boolean | undefined;
+    readonly serviceName?: string | undefined;
+    readonly canonicalizeHostName?: boolean | undefined;
+    readonly krb5Conf?: string | undefined;
+    readonly kinitCommand?: string | undefined;
+    readonly renewWindowFactor?: number | undefined;
+    readonly renewJitter?: number | undefined;
+    readonly minTimeBeforeReloginMs?: number | undefined;
+}
 export type Labels = Readonly<Record<string, string | number>>;
 export type Level = 'error' | 'warn' | 'info' | 'debug';
 export interface Listener {

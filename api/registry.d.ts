@@ -20,6 +20,7 @@ export interface ParsedSchema {
     formatted(format: string): string;
     whyUnreadable(writer: ParsedSchema): readonly Incompatibility[];
 }
+export type Properties = ReadonlyMap<string, $platform.Property>;
 export interface RegistrySettings {
     readonly listeners: readonly ListenerSettings[];
     readonly hostName: string;
@@ -63,7 +64,7 @@ export interface StoredIds {
 }
 export declare const levels: readonly ['NONE', 'BACKWARD', 'BACKWARD_TRANSITIVE', 'FORWARD', 'FORWARD_TRANSITIVE', 'FULL', 'FULL_TRANSITIVE'];
 export declare function parseSchema(type: SchemaType, text: string, references?: ReadonlyMap<string, string>): ParsedSchema;
-export declare function readSettings(disk: $platform.Disk, path: string, toContext: (identity: Awaited<ReturnType<typeof $platform.readTlsIdentity>>) => $kafka_client.ClusterOptions['tls']): Promise<{
+export declare function readSettings(disk: $platform.Disk, path: string, toContext: (identity: Awaited<ReturnType<typeof $platform.readTlsIdentity>>) => $kafka_client.ClusterOptions['tls'], jvmFlags?: Properties): Promise<{
     settings: RegistrySettings;
     warnings: readonly string[];
 }>;

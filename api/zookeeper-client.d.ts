@@ -3,6 +3,7 @@ import * as $platform from './platform.js';
 import * as $zookeeper_protocol from './zookeeper-protocol.js';
 export interface ClientAccess {
     readonly sasl: $zookeeper_protocol.Credentials | null;
+    readonly kerberos?: $platform.KerberosOptions;
     readonly tls: (() => Promise<$platform.TlsClient>) | null;
 }
 export type ClientTls = TlsOptions | (() => Promise<$platform.TlsClient>) | null;
@@ -241,6 +242,7 @@ export interface ZooKeeperOptions {
         auth: string | Buffer;
     }[];
     sasl?: $zookeeper_protocol.Credentials | null | undefined;
+    kerberos?: $platform.KerberosOptions | null | undefined;
     tls?: ClientTls | boolean | undefined;
     session?: SessionSecret;
     renewsSession?: boolean;

@@ -6,6 +6,8 @@ export declare class ClientConnection {
 }
 export interface ClientLogins {
     readonly users: ReadonlyMap<string, string> | null;
+    readonly kerberos?: $platform.KerberosOptions | undefined;
+    readonly ensembleNames?: ReadonlySet<string> | undefined;
     readonly mayBeInAcls: boolean;
     readonly superUsers: ReadonlySet<string>;
     readonly requiredSchemes: ReadonlySet<string> | null;
@@ -38,6 +40,8 @@ export interface MemberLoginSettings {
     readonly users: ReadonlyMap<string, string>;
     readonly own: $zookeeper_protocol.Credentials | null;
     readonly isRequired: boolean;
+    readonly acceptor?: $platform.KerberosOptions | undefined;
+    readonly initiator?: $platform.KerberosOptions | undefined;
 }
 export interface NamedFile {
     path: string;
@@ -108,6 +112,7 @@ export interface ServerWorld {
     disk: $platform.Disk;
     network: $platform.Network;
     log: $platform.Log;
+    auditLog?: $platform.Log;
 }
 export declare class SessionTracker {
 }
@@ -115,6 +120,7 @@ export interface TlsSettings {
     readonly identity: $platform.TlsIdentity;
     readonly clientAuth: 'none' | 'requested' | 'required';
     readonly checksHost: boolean;
+    readonly reload?: () => Promise<$platform.TlsIdentity>;
 }
 export interface WriteRequest {
     readonly sessionId: bigint;
@@ -143,6 +149,32 @@ export declare class ZooKeeperServer {
 export declare function adler32(bytes: Uint8Array, seed?: number): number;
 export declare function findSetting(name: string): string | null;
 export declare const keys: {
+    readonly 'DigestAuthenticationProvider.enabled': $platform.ConfigKey<boolean>;
+    readonly 'DigestAuthenticationProvider.superDigest': $platform.ConfigKey<string | null>;
+    readonly 'DigestAuthenticationProvider.digestAlg': $platform.ConfigKey<string | null>;
+    readonly ensembleAuthName: $platform.ConfigKey<string | null>;
+    readonly letAnySaslUserDoX: $platform.ConfigKey<string | null>;
+    readonly 'java.security.auth.login.config': $platform.ConfigKey<string | null>;
+    readonly 'sasl.serverconfig': $platform.ConfigKey<string | null>;
+    readonly 'fips-mode': $platform.ConfigKey<boolean>;
+    readonly allowSaslFailedClients: $platform.ConfigKey<boolean>;
+    readonly sessionRequireClientSASLAuth: $platform.ConfigKey<boolean>;
+    readonly 'enforce.auth.enabled': $platform.ConfigKey<boolean>;
+    readonly 'enforce.auth.schemes': $platform.ConfigKey<readonly string[]>;
+    readonly 'quorum.auth.enableSasl': $platform.ConfigKey<boolean>;
+    readonly 'quorum.auth.learnerRequireSasl': $platform.ConfigKey<boolean>;
+    readonly 'quorum.auth.serverRequireSasl': $platform.ConfigKey<boolean>;
+    readonly 'quorum.auth.learner.saslLoginContext': $platform.ConfigKey<string>;
+    readonly 'quorum.auth.server.saslLoginContext': $platform.ConfigKey<string>;
+    readonly 'quorum.auth.kerberos.servicePrincipal': $platform.ConfigKey<string | null>;
+    readonly 'java.security.krb5.conf': $platform.ConfigKey<string | null>;
+    readonly 'security.auth_to_local': $platform.ConfigKey<string>;
+    readonly 'kerberos.removeHostFromPrincipal': $platform.ConfigKey<boolean>;
+    readonly 'kerberos.removeRealmFromPrincipal': $platform.ConfigKey<boolean>;
+    readonly 'kerberos.canonicalizeHostNames': $platform.ConfigKey<boolean>;
+    readonly 'kerberos.minReLoginTimeMs': $platform.ConfigKey<number>;
+    readonly kinit: $platform.ConfigKey<string>;
+    readonly jaasLoginRenew: $platform.ConfigKey<string | null>;
     readonly dataDir: $platform.ConfigKey<string | null>;
     readonly dataLogDir: $platform.ConfigKey<string | null>;
     readonly clientPort: $platform.ConfigKey<number | null>;
@@ -286,15 +318,6 @@ export declare const keys: {
     readonly 'snapshot.compression.method': $platform.ConfigKey<string>;
     readonly 'snapshot.trust.empty': $platform.ConfigKey<boolean>;
     readonly '4lw.commands.whitelist': $platform.ConfigKey<string>;
-    readonly 'DigestAuthenticationProvider.enabled': $platform.ConfigKey<boolean>;
-    readonly 'DigestAuthenticationProvider.superDigest': $platform.ConfigKey<string | null>;
-    readonly 'java.security.auth.login.config': $platform.ConfigKey<string | null>;
-    readonly 'sasl.serverconfig': $platform.ConfigKey<string | null>;
-    readonly 'fips-mode': $platform.ConfigKey<boolean>;
-    readonly allowSaslFailedClients: $platform.ConfigKey<boolean>;
-    readonly sessionRequireClientSASLAuth: $platform.ConfigKey<boolean>;
-    readonly 'enforce.auth.enabled': $platform.ConfigKey<boolean>;
-    readonly 'enforce.auth.schemes': $platform.ConfigKey<readonly string[]>;
     readonly 'admin.enableServer': $platform.ConfigKey<boolean>;
     readonly 'admin.serverAddress': $platform.ConfigKey<string>;
     readonly 'admin.serverPort': $platform.ConfigKey<number>;
@@ -320,40 +343,26 @@ export declare const keys: {
     readonly 'metricsProvider.exportJvmInfo': $platform.ConfigKey<boolean>;
     readonly secureClientPort: $platform.ConfigKey<number | null>;
     readonly secureClientPortAddress: $platform.ConfigKey<string | null>;
-    readonly syncEnabled: $platform.ConfigKey<string | null>;
     readonly sslQuorum: $platform.ConfigKey<boolean>;
     readonly portUnification: $platform.ConfigKey<boolean>;
     readonly 'client.portUnification': $platform.ConfigKey<boolean>;
-    readonly sslQuorumReloadCertFiles: $platform.ConfigKey<string | null>;
-    readonly 'quorum.auth.enableSasl': $platform.ConfigKey<boolean>;
-    readonly 'quorum.auth.learnerRequireSasl': $platform.ConfigKey<boolean>;
-    readonly 'quorum.auth.serverRequireSasl': $platform.ConfigKey<boolean>;
-    readonly 'quorum.auth.learner.saslLoginContext': $platform.ConfigKey<string>;
-    readonly 'quorum.auth.server.saslLoginContext': $platform.ConfigKey<string>;
-    readonly 'quorum.auth.kerberos.servicePrincipal': $platform.ConfigKey<string | null>;
+    readonly sslQuorumReloadCertFiles: $platform.ConfigKey<string>;
+    readonly 'client.certReload': $platform.ConfigKey<boolean>;
+    readonly emulate353TTLNodes: $platform.ConfigKey<string>;
+    readonly enableEagerACLCheck: $platform.ConfigKey<string>;
+    readonly 'db.autocreate': $platform.ConfigKey<string>;
+    readonly 'datadir.autocreate': $platform.ConfigKey<string>;
+    readonly 'audit.enable': $platform.ConfigKey<string>;
+    readonly 'auditlog.file': $platform.ConfigKey<string | null>;
+    readonly 'audit.impl.class': $platform.ConfigKey<string | null>;
+    readonly forceSnapshotSync: $platform.ConfigKey<string>;
+    readonly quorumCnxnTimeoutMs: $platform.ConfigKey<string | null>;
+    readonly syncEnabled: $platform.ConfigKey<string | null>;
     readonly oraclePath: $platform.ConfigKey<string | null>;
     readonly 'serializeLastProcessedZxid.enabled': $platform.ConfigKey<string | null>;
-    readonly emulate353TTLNodes: $platform.ConfigKey<string | null>;
-    readonly enableEagerACLCheck: $platform.ConfigKey<string | null>;
-    readonly 'db.autocreate': $platform.ConfigKey<string | null>;
-    readonly 'datadir.autocreate': $platform.ConfigKey<string | null>;
-    readonly 'DigestAuthenticationProvider.digestAlg': $platform.ConfigKey<string | null>;
-    readonly 'audit.enable': {
-        type: 'boolean' | 'int' | 'long' | 'double' | 'string' | 'list' | 'password';
-        default: string;
-        about: string;
-        unsupported?: string;
-        dynamic?: 'per-broker' | 'cluster-wide';
-        topicKey?: string;
-        parse: (text: string) => string;
-    };
-    readonly forceSnapshotSync: $platform.ConfigKey<string | null>;
     readonly 'leader.maxTimeToWaitForEpoch': $platform.ConfigKey<string | null>;
-    readonly quorumCnxnTimeoutMs: $platform.ConfigKey<string | null>;
     readonly flushDelay: $platform.ConfigKey<string | null>;
     readonly maxBatchSize: $platform.ConfigKey<string | null>;
-    readonly ensembleAuthName: $platform.ConfigKey<string | null>;
-    readonly letAnySaslUserDoX: $platform.ConfigKey<string | null>;
     readonly requireClientAuthScheme: $platform.ConfigKey<string | null>;
     readonly 'quorum.cnxn.threads.size': $platform.ConfigKey<string | null>;
     readonly 'nio.numSelectorThreads': $platform.ConfigKey<string | null>;

@@ -1,4 +1,4 @@
-// Generates docs/settings.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
+// Generates docs/settings.md and the gaps in docs/compatibility.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -6,18 +6,17 @@ import { fileURLToPath } from 'node:url'
 import { topicKeys } from '../packages/broker/src/metadata/topic-configs.ts'
 import { groupKeys } from '../packages/broker/src/settings/group-settings.ts'
 import { brokerKeys } from '../packages/broker/src/settings/keys.ts'
+import { protections } from '../packages/broker/src/settings/protection.ts'
 import type { ConfigKey } from '../packages/platform/src/index.ts'
 import { keys as registryKeys } from '../packages/registry/src/settings.ts'
 import { keys as serverKeys } from '../packages/zookeeper-server/src/settings-keys.ts'
 
-const path = fileURLToPath(new URL('../docs/settings.md', import.meta.url))
 const begin =
   '<!-- The rest is made from the declarations: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts -->'
 
 type Keys = Readonly<Record<string, ConfigKey<unknown>>>
 
 test('docs/settings.md describes every setting as declared', () => {
-  const [head] = readFileSync(path, 'utf8').split(begin)
   const parts = [
     section('ZooKeeper servers', 'zoo.cfg', serverKeys),
     section('Brokers', 'server.properties', brokerKeys),
@@ -25,15 +24,54 @@ test('docs/settings.md describes every setting as declared', () => {
     `## Topics\n\nA topic without a value of its own has that of the broker’s key.\n\n${topicTable()}`,
     `## Groups\n\nConsumer groups of the new kind (KIP-848) and share groups can have settings of their own.\n\n${groupTable()}`,
   ]
-  const page = `${head}${begin}\n\n${parts.join('\n')}`
+  checkGenerated('settings.md', parts.join('\n'))
+})
+
+test('docs/compatibility.md lists every setting of Apache’s that has no effect or is refused', () => {
+  const refused = Object.entries(protections).map(([name, [, problem]]) => ({
+    name,
+    reason: `it ${problem}`,
+  }))
+  const parts = [
+    `### Ignored by ZooKeeper servers\n\n${reasonTable(ignoredIn(serverKeys))}`,
+    `### Ignored by brokers\n\n${reasonTable(ignoredIn(brokerKeys))}`,
+    `### Refused by brokers\n\nA value other than the default or one of Apache’s own classes stops the start.\n\n${reasonTable(refused)}`,
+  ]
+  checkGenerated('compatibility.md', parts.join('\n'))
+})
+
+test('no setting is put off without a reason', () => {
+  for (const { name, reason } of [serverKeys, brokerKeys].flatMap(ignoredIn))
+    assert.doesNotMatch(reason, /not supported/, name)
+})
+
+/** Compares the end of a page with `text`, or replaces it. */
+function checkGenerated(name: string, text: string): void {
+  const path = fileURLToPath(new URL(`../docs/${name}`, import.meta.url))
+  const [head] = readFileSync(path, 'utf8').split(begin)
+  const page = `${head}${begin}\n\n${text}`
   if (process.env.UPDATE === '1') writeFileSync(path, page)
   assert.equal(readFileSync(path, 'utf8'), page)
-})
+}
+
+function ignoredIn(keys: Keys): { name: string; reason: string }[] {
+  return Object.entries(keys).flatMap(([name, { unsupported: reason }]) =>
+    reason === undefined ? [] : { name, reason },
+  )
+}
+
+function reasonTable(settings: readonly { name: string; reason: string }[]): string {
+  const rows = [...Map.groupBy(settings, ({ reason }) => reason)].map(([reason, entries]) => {
+    const names = entries.map(({ name }) => `\`${name}\``).sort()
+    return `| ${names.join(', ')} | ${reason} |`
+  })
+  return `| settings | reason |\n|---|---|\n${rows.sort().join('\n')}\n`
+}
 
 test('every setting is used in the code, or its description says why it has no effect', () => {
   const code = globSync(fileURLToPath(new URL('../packages/*/src/**/*.ts', import.meta.url)))
     .filter(file => /(broker|platform|zookeeper-client|zookeeper-server).src/.test(file))
-    .filter(file => !/settings(-keys|\/keys|\/remote-storage-keys)\.ts$/.test(file))
+    .filter(file => !/(settings(-keys|\/keys|\/remote-storage-keys)|access\/keys)\.ts$/.test(file))
     .map(file => readFileSync(file, 'utf8'))
     .join('\n')
   const words = new Set([...code.match(/\w+/g)!, ...code.match(/(?<=')[\w.-]+(?=')/g)!])
@@ -41,9 +79,7 @@ test('every setting is used in the code, or its description says why it has no e
   const composed = [...new Set(templates)].filter(text => text.includes('.'))
   const isRead = (name: string) => words.has(name) || composed.some(template => isMadeBy(template, name))
   const all = Object.entries<ConfigKey<unknown>>({ ...serverKeys, ...brokerKeys })
-  const unread = all.filter(
-    ([name, key]) => key.unsupported === undefined && !isRead(name) && !isRefused(key),
-  )
+  const unread = all.filter(([name, key]) => key.unsupported === undefined && !isRead(name))
   assert.deepEqual(Object.keys(Object.fromEntries(unread)), [])
 })
 
@@ -51,16 +87,6 @@ test('every setting is used in the code, or its description says why it has no e
 function isMadeBy(template: string, name: string): boolean {
   const [start = '', end = ''] = template.split(/\$\{.*\}/)
   return name.length > start.length + end.length && name.startsWith(start) && name.endsWith(end)
-}
-
-/** A server refuses to start with settings for protection that it does not support. */
-function isRefused(key: ConfigKey<unknown>): boolean {
-  try {
-    key.parse('true')
-    return false
-  } catch (error) {
-    return /does not support/.test((error as Error).message)
-  }
 }
 
 function section(title: string, file: string, keys: Keys): string {

@@ -16,7 +16,7 @@ RUN npm run build \
 FROM $BASE
 ENV NODE_ENV=production PATH=/opt/vivarium/bin:$PATH
 # The usual health checks call nc and curl. The folders are where the images of Apache, Bitnami and Confluent have tools and data.
-RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd curl && rm -rf /var/lib/apt/lists/* \
+RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd curl libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/* \
  && mkdir -p /opt/kafka /opt/bitnami/kafka && ln -s /opt/vivarium/bin /opt/kafka/bin && ln -s /opt/vivarium/bin /opt/bitnami/kafka/bin \
  && install -d -o node -g node /var/lib/vivarium /data /datalog /bitnami /bitnami/kafka /bitnami/zookeeper \
     /var/lib/kafka /var/lib/kafka/data /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log

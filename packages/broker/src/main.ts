@@ -46,7 +46,7 @@ const log = createLog({
 function die(error: Error): never {
   // The message of an operator's mistake says what to do. A bug needs its stack.
   const isOperatorError =
-    error instanceof ConfigError || ['LogDirectoryError', 'DataError'].includes(error.name)
+    error instanceof ConfigError || ['LogDirectoryError', 'DataError', 'KerberosError'].includes(error.name)
   log.error(error.message, isOperatorError ? undefined : error)
   process.exit(1)
 }

@@ -49,6 +49,8 @@ export interface BrokerSettings {
   logDirs: readonly string[]
   /** Sections of the JAAS file, by name. */
   loginFile: LoginFile
+  /** The `-D` flags in KAFKA_OPTS. */
+  jvmFlags?: ReadonlyMap<string, Property>
   /** How the broker connects to ZooKeeper. */
   zooKeeperAccess: ClientAccess
   /** The data folder of the ZooKeeper server that a single KRaft node runs in its own process. */
@@ -103,6 +105,7 @@ export async function readSettings(
   return {
     ...settings,
     ...(isSingleNode && { embeddedZooKeeper: await findEmbeddedZooKeeper(disk, directories) }),
+    jvmFlags: flags,
     listeners: await withOwnName(settings, ownName),
     zooKeeperAccess: await readZooKeeperAccess(given, flags, readFile),
   }

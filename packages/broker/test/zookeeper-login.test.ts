@@ -59,5 +59,5 @@ test('a broker logs in at ZooKeeper with its JAAS file, and protects its znodes 
   const login = `Client { ${digest} username=kafka password="secret"; };`
   await assert.rejects(brokerWith(login, '-Dzookeeper.sasl.client=false'), /it tells ZooKeeper no user/)
   const kerberos = 'Client { com.sun.security.auth.module.Krb5LoginModule required; };'
-  await assert.rejects(brokerWith(kerberos), /section Client of .* Kerberos is not supported/)
+  await assert.rejects(brokerWith(kerberos), /section Client of .* has neither a keytab nor a ticket cache/)
 })

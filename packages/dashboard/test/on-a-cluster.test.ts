@@ -33,6 +33,7 @@ import { Subjects } from '../src/server/schemas/subjects.ts'
 import { Silences } from '../src/server/silences.ts'
 import { Streams } from '../src/server/streams.ts'
 import { Topics } from '../src/server/topics.ts'
+import { ZnodeAudit } from '../src/server/znode-audit.ts'
 import { Znodes } from '../src/server/znodes.ts'
 
 let brokers: InspectableCluster
@@ -72,6 +73,7 @@ before(async () => {
     streams: new Streams(cluster),
     subjects: new Subjects(null, cluster),
     znodes,
+    znodeAudit: new ZnodeAudit(cluster),
     logs,
     silences,
     past: new Past(cluster),

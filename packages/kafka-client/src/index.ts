@@ -15,6 +15,7 @@ export type { ScramUser } from './admin/users.ts'
 export type { SaslMechanism } from './cluster/authentication.ts'
 export { type BrokerInfo, Cluster } from './cluster/cluster.ts'
 export type { ClusterOptions } from './cluster/cluster-options.ts'
+export type { GssapiSasl } from './cluster/gssapi.ts'
 export type { PartitionInfo, TopicInfo } from './cluster/known-topics.ts'
 export type { Logger } from './common/client-log.ts'
 export type {

@@ -34,6 +34,8 @@ const server = z.strictObject({
   }),
   /** Where the monitor can read the server's log. */
   logFile: z.string().optional(),
+  /** The file with the server's audit log, which may be `logFile`. The monitor publishes its events to `zookeeper-audit`. */
+  auditFile: z.string().optional(),
   timeZone,
 })
 
@@ -46,6 +48,19 @@ const tls = z.strictObject({
 
 const login = z.strictObject({ username: z.string(), password: z.string() })
 
+/** Without `keytab`, the ticket of `kinit` is used. */
+const kerberos = z.strictObject({
+  principal: z.string().optional(),
+  keytab: z.string().optional(),
+  ticketCache: z.string().optional(),
+  serviceName: z.string().optional(),
+  canonicalizeHostName: z.boolean().optional(),
+  krb5Conf: z.string().optional(),
+})
+
+const oneMechanism = 'has both sasl and kerberos; remove one'
+const hasOneMechanism = (given: { sasl?: unknown; kerberos?: unknown }) => !(given.sasl && given.kerberos)
+
 /** The settings of monitor and dashboard that describe a cluster, so that both accept the same lines. */
 export const clusterSettings = {
   cluster: z.string().min(1).default('vivarium'),
@@ -56,10 +71,15 @@ export const clusterSettings = {
     .strictObject({
       tls: tls.optional(),
       sasl: login.extend({ mechanism: z.enum(['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']) }).optional(),
+      kerberos: kerberos.optional(),
     })
+    .refine(hasOneMechanism, oneMechanism)
     .optional(),
   /** How to connect to the ZooKeeper servers, if they require TLS or authentication. The monitor needs only TLS there. */
-  zookeeper: z.strictObject({ tls: tls.optional(), sasl: login.optional() }).optional(),
+  zookeeper: z
+    .strictObject({ tls: tls.optional(), sasl: login.optional(), kerberos: kerberos.optional() })
+    .refine(hasOneMechanism, oneMechanism)
+    .optional(),
 }
 
 /** Reads a JSON file. Rejects with a ConfigError with file, key, problem and `page`, which shows the keys. */

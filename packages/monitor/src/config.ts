@@ -1,6 +1,7 @@
 import type { Clock, Disk, Network, Random } from '@vivarium/platform'
 import { z } from 'zod'
 import { clusterSettings, readSettings, timeZone } from './cluster-settings.ts'
+import type { PublishedLog } from './collect/log-reader.ts'
 import { receiver } from './receiver-settings.ts'
 import { topics } from './records.ts'
 
@@ -51,6 +52,14 @@ export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
   return readSettings(disk, path, schema, 'docs/operations.md')
 }
 
+/** The options `tls` and `sasl` of a Kafka client. */
+export function clientSecurity({ kerberos, ...others }: MonitorConfig['client'] = {}) {
+  return {
+    ...others,
+    sasl: kerberos === undefined ? others.sasl : { mechanism: 'GSSAPI' as const, ...kerberos },
+  }
+}
+
 /** Options for a Kafka client of the monitor. It logs nothing: the rules report what is unreachable. */
 export function clientOptions(
   { bootstrapServers, client }: MonitorConfig,
@@ -59,7 +68,7 @@ export function clientOptions(
 ) {
   return {
     bootstrapServers,
-    ...client,
+    ...clientSecurity(client),
     clientId,
     logger: false as const,
     clock,
@@ -68,12 +77,22 @@ export function clientOptions(
   }
 }
 
-/** The logs that the monitor reads, each with the topic for its entries. */
-export function logSources({ cluster, servers, brokers }: MonitorConfig) {
+/** The logs that the monitor reads. */
+export function logSources({ cluster, servers, brokers }: MonitorConfig): PublishedLog[] {
+  const source = (path: string | undefined, rest: Omit<PublishedLog, 'cluster' | 'path'>) =>
+    path === undefined ? [] : [{ cluster, path, ...rest }]
   return [
-    ...servers.map(server => ({ ...server, topic: topics.logs })),
-    ...brokers.map(broker => ({ ...broker, topic: topics.brokerLogs })),
-  ].flatMap(({ name, logFile: path, timeZone: zone, topic }) =>
-    path === undefined ? [] : [{ cluster, name, path, timeZone: zone, topic }],
-  )
+    ...servers.flatMap(({ name, logFile, auditFile, timeZone: zone }) => [
+      ...source(logFile, { name, timeZone: zone, topic: topics.logs, skipsAudit: auditFile === logFile }),
+      ...source(auditFile, {
+        name: `${name}-audit`,
+        timeZone: zone,
+        topic: topics.audit,
+        audit: { server: name, isShared: auditFile === logFile },
+      }),
+    ]),
+    ...brokers.flatMap(({ name, logFile, timeZone: zone }) =>
+      source(logFile, { name, timeZone: zone, topic: topics.brokerLogs }),
+    ),
+  ]
 }

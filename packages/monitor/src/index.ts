@@ -2,6 +2,7 @@ export { Monitor } from './monitor.ts'
 export {
   type AlertRecord,
   type AlertState,
+  type AuditRecord,
   type BrokerStatus,
   type BrokersRecord,
   type DeadLetter,

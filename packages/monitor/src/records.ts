@@ -2,6 +2,7 @@
 
 export const topics = {
   logs: 'zookeeper-logs',
+  audit: 'zookeeper-audit',
   brokerLogs: 'kafka-logs',
   metrics: 'zookeeper-metrics',
   brokers: 'kafka-metrics',
@@ -34,6 +35,28 @@ export interface LogRecord {
   source: { kind: 'file'; file: string; offset: number }
   /** The entry was longer than 64 KiB and is cut. */
   truncated?: true
+}
+
+/** One event of a ZooKeeper server's audit log. Topic `zookeeper-audit`, for servers with `auditFile`. */
+export interface AuditRecord {
+  /** Milliseconds since the Unix epoch. */
+  ts: number
+  server: string
+  cluster: string
+  /** All identities of the client, separated by commas; or the server's own user. */
+  user: string
+  /** Such as `create`, `delete`, `setData`, `setAcl` or `serverStart`. */
+  operation: string
+  /** `success`, `failure`, or `invoked` if the outcome is not known. */
+  result: string
+  session?: string
+  ip?: string
+  znode?: string
+  /** Such as `persistent` or `ephemeral_sequential`. */
+  znodeType?: string
+  /** The new ACL, with `x` in place of password hashes. */
+  acl?: string
+  source: LogRecord['source']
 }
 
 export type ServerRole = 'leader' | 'follower' | 'observer' | 'standalone' | 'read-only' | 'looking' | 'down'

@@ -1,6 +1,6 @@
 import { Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
-import type { MonitorConfig } from './config.ts'
+import { clientSecurity, type MonitorConfig } from './config.ts'
 import { objectIn } from './publish/connection.ts'
 import {
   type AlertRecord,
@@ -28,7 +28,7 @@ export async function* replay(
 ): AsyncGenerator<AlertRecord> {
   await using cluster = new Cluster({
     bootstrapServers: config.bootstrapServers,
-    ...config.client,
+    ...clientSecurity(config.client),
     clientId: 'vivarium-replay',
   })
   const names = config.servers.map(({ name }) => name)

@@ -17,6 +17,7 @@ export { type Disk, type DiskFile, type FileAccess, type FileLock, FileLockedErr
 export { Fifo } from './fifo.ts'
 export { type JaasEntry, loginFileKey, parseJaas, parseJaasFile, readLoginFile } from './jaas.ts'
 export { type JvmFlags, readJvmFlags } from './jvm-flags.ts'
+export type { KerberosOptions } from './kerberos/options.ts'
 export {
   createLog,
   jsonLayout,

@@ -17,7 +17,7 @@ const takesArgument = /^(-cp|-classpath|--add-(opens|exports|modules))$/
 const jvmOnlyProperty =
   /^(java|sun|com\.sun|jdk|log4j2?|logback|file\.encoding|user|kafka\.logs?\.dir|zookeeper\.log|javax)\b/
 /** Exceptions, which configure the server itself. */
-const serverProperty = /^java\.security\.auth\.login\.config$/
+const serverProperty = /^java\.security\.(auth\.login\.config|krb5\.(conf|realm|kdc))$/
 
 /** Reads the environment variables `names`. Later ones override earlier ones. */
 export function readJvmFlags(

@@ -34,6 +34,10 @@ export function zookeeperLayout(myid: () => string, thread = 'main'): LogLayout 
     `${timestamp(e.wallMs)} [myid:${myid()}] - ${e.level.toUpperCase().padEnd(5)} [${thread}:${e.name}@1] - ${e.message}\n${stack(e)}`
 }
 
+/** The layout of ZooKeeper's audit file: `2026-11-24 12:00:00,123 INFO audit.Slf4jAuditLogger: message`. */
+export const auditLayout: LogLayout = e =>
+  `${timestamp(e.wallMs)} ${e.level.toUpperCase()} audit.${e.name}: ${e.message}\n`
+
 /** Apache Kafka's layout: `[2026-11-24 12:00:00,123] INFO message (kafka.server.KafkaServer)`. */
 export function kafkaLayout(): LogLayout {
   return e => `[${timestamp(e.wallMs)}] ${e.level.toUpperCase()} ${e.message} (${e.name})\n${stack(e)}`

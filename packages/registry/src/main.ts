@@ -1,4 +1,4 @@
-import { background, ConfigError, createLog, kafkaLayout } from '@vivarium/platform'
+import { background, ConfigError, createLog, kafkaLayout, readJvmFlags } from '@vivarium/platform'
 import {
   contextOptions,
   fileSink,
@@ -31,7 +31,8 @@ function die(error: Error): never {
 process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
-  const { settings, warnings } = await readSettings(nodeDisk, configFile!, contextOptions)
+  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SCHEMA_REGISTRY_OPTS'])
+  const { settings, warnings } = await readSettings(nodeDisk, configFile!, contextOptions, properties)
   for (const warning of warnings) log.warn(warning)
   const registry = new SchemaRegistryServer(settings, {
     clock: nodeClock,

@@ -11,9 +11,11 @@ import {
   parseJaas,
   parseProperties,
   readConfig,
+  readLoginFile,
   readTlsIdentity,
   type TlsServer,
 } from '@vivarium/platform'
+import { readKafkaKerberos, readKerberosOptions } from '@vivarium/platform/internal'
 import { type Level, levels } from './store/records.ts'
 
 /** The settings of `schema-registry.properties`, with the names and defaults of Confluent's registry. */
@@ -130,6 +132,7 @@ export async function readSettings(
   disk: Disk,
   path: string,
   toContext: (identity: Awaited<ReturnType<typeof readTlsIdentity>>) => ClusterOptions['tls'],
+  jvmFlags: Properties = new Map(),
 ): Promise<{ settings: RegistrySettings; warnings: readonly string[] }> {
   const content = await disk.readFile(path).catch((error: Error) => {
     const fix = 'give the path of a schema-registry.properties; docs/schema-registry.md shows one'
@@ -147,7 +150,7 @@ export async function readSettings(
     throw missingKey('kafkastore.bootstrap.servers', 'PLAINTEXT://localhost:9092', path, given)
   const tls = await serverTls(disk, given)
   const listeners = values.listeners.map(text => listenerOf(text, tls, given.get('listeners')?.where ?? path))
-  const brokers = { bootstrapServers: servers, ...(await brokerAccess(disk, given, toContext)) }
+  const brokers = { bootstrapServers: servers, ...(await brokerAccess(disk, given, toContext, jvmFlags)) }
   const settings: RegistrySettings = {
     ...settingsFor(brokers, listeners),
     ...(values['host.name'] !== null && { hostName: values['host.name'] }),
@@ -195,13 +198,14 @@ async function serverTls(disk: Disk, given: Properties): Promise<ListenerSetting
   return { ...identity, clientAuth }
 }
 
-const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
+const mechanisms = ['GSSAPI', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512'] as const
 
 /** Reads how to connect to the brokers. */
 async function brokerAccess(
   disk: Disk,
   given: Properties,
   toContext: Parameters<typeof readSettings>[2],
+  jvmFlags: Properties,
 ): Promise<Pick<ClusterOptions, 'tls' | 'sasl'>> {
   const textOf = (name: string) => given.get(`kafkastore.${name}`)?.value
   const fail = (name: string, problem: string, fix: string): never => {
@@ -223,10 +227,20 @@ async function brokerAccess(
   const mechanism =
     mechanisms.find(one => one === named) ??
     fail('sasl.mechanism', `is ${named}, which is not supported`, `use one of ${mechanisms.join(', ')}`)
-  const jaas =
-    textOf('sasl.jaas.config') ??
-    fail('sasl.jaas.config', 'is missing', 'add the login module with username and password')
-  const { options } = parseJaas(jaas)
+  const jaas = textOf('sasl.jaas.config')
+  const inFile = async () =>
+    (await readLoginFile(jvmFlags, path => disk.readFile(path))).get('KafkaClient')?.[0]
+  const entry =
+    (jaas === undefined ? await inFile() : parseJaas(jaas)) ??
+    fail('sasl.jaas.config', 'is missing', 'add the login module with its credentials')
+  if (mechanism === 'GSSAPI') {
+    const credentials = readKerberosOptions(entry, jvmFlags, { key: 'kafkastore.sasl.jaas.config' })
+    return {
+      ...(tls !== undefined && { tls }),
+      sasl: { mechanism, ...credentials, ...readKafkaKerberos(textOf) },
+    }
+  }
+  const { options } = entry
   const [username, password] = [options.get('username'), options.get('password')]
   if (username === undefined || password === undefined)
     return fail('sasl.jaas.config', 'lacks username="…" or password="…"', 'add them')

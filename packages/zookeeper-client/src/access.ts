@@ -1,5 +1,6 @@
 import {
   ConfigError,
+  type KerberosOptions,
   loginFileKey,
   type Property,
   readLoginFile,
@@ -7,12 +8,15 @@ import {
   type TlsClient,
   zooKeeperTlsNames,
 } from '@vivarium/platform'
+import { isKerberosFlag, kerberosModule, readKerberosOptions } from '@vivarium/platform/internal'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
 /** Credentials and TLS of a client, as options for `ZooKeeper`. */
 export interface ClientAccess {
   /** User and password for SASL; null: without. */
   readonly sasl: Credentials | null
+  /** Credentials for SASL/GSSAPI, if the JAAS file asks for Kerberos. */
+  readonly kerberos?: KerberosOptions
   /** Reads the key stores; null: without TLS. */
   readonly tls: (() => Promise<TlsClient>) | null
 }
@@ -21,6 +25,12 @@ type Properties = ReadonlyMap<string, Property>
 type ReadFile = (path: string) => Promise<Buffer>
 
 const saslKeys = { isUsed: 'zookeeper.sasl.client', section: 'zookeeper.sasl.clientconfig' } as const
+const kerberosKeys = {
+  serviceName: 'zookeeper.sasl.client.username',
+  principal: 'zookeeper.server.principal',
+  canonicalize: 'zookeeper.sasl.client.canonicalize.hostname',
+  kinit: 'zookeeper.kinit',
+} as const
 const tlsKey = 'zookeeper.client.secure'
 const tlsPrefix = 'zookeeper.ssl.'
 
@@ -29,8 +39,8 @@ const neededByApache = ['zookeeper.fips-mode', 'zookeeper.clientCnxnSocket']
 
 /** Whether a JVM flag concerns the client's connection to its ensemble. */
 export function isAccessFlag(key: string): boolean {
-  const keys = [loginFileKey, ...Object.values(saslKeys), tlsKey, ...neededByApache]
-  return keys.includes(key) || key.startsWith(tlsPrefix)
+  const keys = [loginFileKey, ...Object.values({ ...saslKeys, ...kerberosKeys }), tlsKey, ...neededByApache]
+  return keys.includes(key) || key.startsWith(tlsPrefix) || isKerberosFlag(key)
 }
 
 /**
@@ -42,27 +52,46 @@ export async function readAccess(properties: Properties, readFile: ReadFile): Pr
   const usesTls = properties.get(`${tlsPrefix}client.enable`) ?? properties.get(tlsKey)
   const tls = isTrue(usesTls) ? () => readTls(properties, readFile) : null
   await tls?.()
-  return { sasl: await readLogin(properties, readFile), tls }
+  return { ...(await readCredentials(properties, readFile)), tls }
 }
 
-async function readLogin(properties: Properties, readFile: ReadFile): Promise<Credentials | null> {
-  if (!isTrue(properties.get(saslKeys.isUsed) ?? { value: 'true' })) return null
-  const file = properties.get(loginFileKey)
+async function readCredentials(
+  properties: Properties,
+  readFile: ReadFile,
+): Promise<Omit<ClientAccess, 'tls'>> {
+  if (!isTrue(properties.get(saslKeys.isUsed) ?? { value: 'true' })) return { sasl: null }
   const section = properties.get(saslKeys.section)?.value ?? 'Client'
   const entries = (await readLoginFile(properties, readFile)).get(section)
-  if (entries === undefined) return null
-  // Apache's clients always authenticate with DIGEST-MD5, even if the user and password come from another module, such as Kafka's
+  if (entries === undefined) return { sasl: null }
+  const key = `section ${section} of ${properties.get(loginFileKey)?.value}`
+  const kerberos = entries.find(({ module }) => module === kerberosModule)
+  if (kerberos !== undefined)
+    return {
+      sasl: null,
+      kerberos: withServer(readKerberosOptions(kerberos, properties, { key }), properties),
+    }
+  // Apache's clients otherwise authenticate with DIGEST-MD5, even if the user and password come from another module, such as Kafka's
   // PlainLoginModule.
-  for (const { module, options } of entries) {
+  for (const { options } of entries) {
     const [username, password] = [options.get('username'), options.get('password')]
-    if (module !== 'Krb5LoginModule' && username !== undefined && password !== undefined)
-      return { username, password }
+    if (username !== undefined && password !== undefined) return { sasl: { username, password } }
   }
   throw new ConfigError({
-    key: `section ${section} of ${file?.value}`,
-    problem: 'holds no login that can be used: Kerberos is not supported',
-    fix: 'write org.apache.zookeeper.server.auth.DigestLoginModule required username="…" password="…";',
+    key,
+    problem: 'has neither a user and password nor Kerberos credentials',
+    fix: `write org.apache.zookeeper.server.auth.DigestLoginModule required username="…" password="…"; or use ${kerberosModule}`,
   })
+}
+
+/** ZooKeeper's clients take the server's principal from flags, and ignore the option `serviceName` in the JAAS file. */
+function withServer(options: KerberosOptions, properties: Properties): KerberosOptions {
+  const textOf = (key: string) => properties.get(key)?.value.trim()
+  return {
+    ...options,
+    serviceName: textOf(kerberosKeys.principal) ?? textOf(kerberosKeys.serviceName),
+    canonicalizeHostName: isTrue(properties.get(kerberosKeys.canonicalize) ?? { value: 'true' }),
+    kinitCommand: textOf(kerberosKeys.kinit),
+  }
 }
 
 async function readTls(properties: Properties, readFile: ReadFile): Promise<TlsClient> {

@@ -1,3 +1,4 @@
+export type { KerberosOptions } from '@vivarium/platform'
 export { type Credentials, errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 export { type ClientAccess, isAccessFlag, readAccess } from './access.ts'
 export type { CreateOptions } from './create.ts'

@@ -2,7 +2,7 @@ import { nearest } from '@vivarium/platform'
 
 /** Warns of unknown options. Throws if one asks for TLS or authentication that the connection would lack. */
 export function checkOptionNames(
-  options: { tls?: unknown; sasl?: unknown; auth?: unknown },
+  options: { tls?: unknown; sasl?: unknown; auth?: unknown; kerberos?: unknown },
   known: object,
 ): void {
   for (const [name, value] of Object.entries(options)) {
@@ -11,7 +11,13 @@ export function checkOptionNames(
       throw new TypeError(
         `the unknown option ${name} asks for TLS, but the connection would have none: use the option tls`,
       )
-    if (value && !options.sasl && !options.auth && /^(sasl|user|password|credentials)/i.test(name))
+    if (
+      value &&
+      !options.sasl &&
+      !options.auth &&
+      !options.kerberos &&
+      /^(sasl|user|password|credentials|kerberos|krb|gssapi|keytab|principal)/i.test(name)
+    )
       throw new TypeError(
         `the unknown option ${name} asks for authentication, but there would be none: use the option sasl or auth`,
       )

@@ -1,5 +1,6 @@
 import { ByteReader } from '@vivarium/bytes'
-import type { Random } from '@vivarium/platform'
+import type { KerberosOptions, Log, Random } from '@vivarium/platform'
+import { GssapiClient, KerberosError } from '@vivarium/platform/internal'
 import {
   type Credentials,
   DigestClient,
@@ -13,30 +14,96 @@ import {
   setSaslResponse,
 } from '@vivarium/zookeeper-protocol'
 
+export interface SaslSettings {
+  /** User and password for DIGEST-MD5, or null. */
+  sasl: Credentials | null
+  /** Credentials for GSSAPI, or null. */
+  kerberos: KerberosOptions | null
+  random: Random
+  log: Log
+}
+
+interface SaslEvents {
+  /** Sends a request with opcode `sasl`. */
+  send(body: Buffer): void
+  succeeded(): void
+  /** `mayRetry`: another server, or a later attempt, may succeed. */
+  failed(reason: string, mayRetry: boolean): void
+}
+
 /** The authentication on one connection, before the session uses it. */
-export class SaslLogin {
-  readonly #client: DigestClient
-  readonly #send: (body: Buffer) => void
+export interface SaslLogin {
+  /** Takes the server's reply. */
+  take(frame: Buffer): void
+}
 
-  /** Begins at once. `send` sends a request with opcode `sasl`. */
-  constructor(credentials: Credentials, random: Random, send: (body: Buffer) => void) {
-    this.#client = new DigestClient(digestServices.client, credentials, random.bytes(24).toString('base64'))
-    this.#send = send
-    this.#sendToken(Buffer.alloc(0))
-  }
+/** Begins to authenticate with the server at `host`. Returns null if there are no credentials. */
+export function startSasl(settings: SaslSettings, host: string, events: SaslEvents): SaslLogin | null {
+  const { sasl, kerberos, random, log } = settings
+  if (kerberos !== null) return startGssapi(kerberos, host, log, events)
+  return sasl && startDigest(sasl, random, events)
+}
 
-  /** Takes the server's reply. Returns whether authentication is complete. Throws a DigestError if it has failed. */
-  take(frame: Buffer): boolean {
-    const reader = new ByteReader(frame)
-    const { err } = replyHeader.read(reader)
-    if (err !== errorCode.OK) throw new DigestError(`the server refused the login (${errorName(err)})`)
-    const answer = this.#client.take(setSaslResponse.read(reader).token)
-    if (answer === null) return true
-    this.#sendToken(answer)
-    return false
+function startDigest(credentials: Credentials, random: Random, events: SaslEvents): SaslLogin {
+  const client = new DigestClient(digestServices.client, credentials, random.bytes(24).toString('base64'))
+  events.send(request(Buffer.alloc(0)))
+  return {
+    take(frame) {
+      const { refusal, token } = readReply(frame)
+      if (refusal !== null) return events.failed(refusal, false)
+      let answer: Buffer | null
+      try {
+        answer = client.take(token)
+      } catch (error) {
+        if (!(error instanceof DigestError)) throw error
+        return events.failed(error.message, false)
+      }
+      if (answer === null) events.succeeded()
+      else events.send(request(answer))
+    },
   }
+}
 
-  #sendToken(token: Buffer): void {
-    this.#send(encode(getSaslRequest, { token }))
+/** Credentials that have worked before. If they fail later, the cause is an outage or a key rotation, which must not end the client. */
+const proven = new WeakSet<KerberosOptions>()
+
+function startGssapi(options: KerberosOptions, host: string, log: Log, events: SaslEvents): SaslLogin {
+  const target = { host, serviceName: 'zookeeper', canonicalizeHostName: true }
+  const client = new GssapiClient(options, target, message => log.warn(message))
+  const send = (token: Promise<Buffer>) =>
+    void token.then(
+      bytes => events.send(request(bytes)),
+      (error: Error) =>
+        events.failed(
+          error.message,
+          proven.has(options) || (error instanceof KerberosError && error.isRetriable),
+        ),
+    )
+  send(client.start())
+  return {
+    take(frame) {
+      const { refusal, token } = readReply(frame)
+      if (refusal !== null) {
+        client.refused()
+        const { client: user, service } = client.parties
+        const hint = `its log names the cause. The Kerberos ticket is that of ${user} for ${service}`
+        return events.failed(`${refusal}; ${hint}`, proven.has(options))
+      }
+      if (!client.isComplete) return send(client.step(token))
+      proven.add(options)
+      events.succeeded()
+    },
   }
+}
+
+function request(token: Buffer): Buffer {
+  return encode(getSaslRequest, { token })
+}
+
+function readReply(frame: Buffer): { refusal: string | null; token: Buffer | null } {
+  const reader = new ByteReader(frame)
+  const { err } = replyHeader.read(reader)
+  if (err !== errorCode.OK)
+    return { refusal: `the server refused the login (${errorName(err)})`, token: null }
+  return { refusal: null, token: setSaslResponse.read(reader).token }
 }

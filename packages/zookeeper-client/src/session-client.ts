@@ -3,12 +3,14 @@ import {
   type Address,
   backoff,
   type Clock,
+  type KerberosOptions,
   type Log,
   type Network,
   type Random,
   silentLog,
   sleep,
 } from '@vivarium/platform'
+import { kerberosOptionsProblem } from '@vivarium/platform/internal'
 import { type Credentials, errorCode, type WatcherEvent, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { parseConnectString, shuffled } from './host-list.ts'
 import type { State } from './lifecycle.ts'
@@ -39,6 +41,8 @@ export interface ZooKeeperOptions {
   auth?: readonly { scheme: string; auth: string | Buffer }[]
   /** User and password for SASL (DIGEST-MD5), such as `{ username: 'anna', password: 'secret' }`. */
   sasl?: Credentials | null | undefined
+  /** Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab' }`; `{}` for the ticket of `kinit`. */
+  kerberos?: KerberosOptions | null | undefined
   /** How to use TLS, such as `{ ca, cert, key }` with texts in PEM format; `true` for the defaults. Default: without TLS. */
   tls?: ClientTls | boolean | undefined
   /** An existing session to continue. If it has ended, the state becomes `expired`. */
@@ -61,7 +65,24 @@ const optionNames: Record<keyof ZooKeeperOptions, true> = {
     readOnly: true,
     hasExtensions: true,
   },
-  ...{ auth: true, sasl: true, tls: true, log: true, network: true, clock: true, random: true },
+  ...{
+    auth: true,
+    sasl: true,
+    kerberos: true,
+    tls: true,
+    log: true,
+    network: true,
+    clock: true,
+    random: true,
+  },
+}
+
+function checkKerberos({ sasl, kerberos }: ZooKeeperOptions): void {
+  if (sasl && 'mechanism' in sasl && sasl.mechanism === 'GSSAPI')
+    throw new TypeError('the option sasl is for DIGEST-MD5: use the option kerberos for GSSAPI')
+  if (!kerberos) return
+  const problem = sasl ? 'excludes the option sasl' : kerberosOptionsProblem(kerberos)
+  if (problem !== null) throw new TypeError(`the option kerberos ${problem}`)
 }
 
 /** The part of a client that keeps a session, and sends requests in it. */
@@ -80,6 +101,7 @@ export abstract class SessionClient implements AsyncDisposable {
 
   constructor(options: ZooKeeperOptions) {
     checkOptionNames(options, optionNames)
+    checkKerberos(options)
     const { connect, sessionTimeoutMs = 10_000, log = silentLog, readOnly = false } = options
     const { network, clock, random } = { ...machine, ...options }
     const { hosts, chroot } = parseConnectString(connect)
@@ -93,6 +115,7 @@ export abstract class SessionClient implements AsyncDisposable {
       sessionTimeoutMs,
       readOnly,
       sasl: options.sasl ?? null,
+      kerberos: options.kerberos ?? null,
       network: overTls(network, options.tls),
       clock,
       random,

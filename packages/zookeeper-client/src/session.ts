@@ -5,16 +5,12 @@ import {
   type Clock,
   type Connection,
   Fifo,
-  type Log,
   type Network,
-  type Random,
   type Timer,
 } from '@vivarium/platform'
 import {
   authPacket,
-  type Credentials,
   connectRequest,
-  DigestError,
   encode,
   errorCode,
   errorName,
@@ -29,7 +25,7 @@ import {
 import { type Event, Lifecycle, type Output, type State } from './lifecycle.ts'
 import { framed, noBody, PendingRequests, type Settle } from './pending-requests.ts'
 import { QuorumSearch } from './quorum-search.ts'
-import { SaslLogin } from './sasl-login.ts'
+import { type SaslLogin, type SaslSettings, startSasl } from './sasl-login.ts'
 
 /** Largest accepted reply. Replies may be longer than the largest request. */
 const maxFrameBytes = 64 * 1024 * 1024
@@ -60,20 +56,16 @@ export interface SessionSecret {
   password: Buffer
 }
 
-export interface SessionOptions {
+export interface SessionOptions extends SaslSettings {
   hosts: readonly Address[]
   sessionTimeoutMs: number
   readOnly: boolean
-  /** Authenticates with SASL after each connect; null: without. */
-  sasl: Credentials | null
   /** An existing session to continue, or null. */
   session: SessionSecret | null
   /** The newest transaction that the client has seen; servers that lack it are refused. */
   lastZxid: bigint
   network: Network
   clock: Clock
-  random: Random
-  log: Log
 }
 
 /** Connects a client's lifecycle to the network, and matches replies with requests. */
@@ -405,7 +397,7 @@ export class Session {
   #frame(frame: Buffer): void {
     if (this.#lifecycle.phase === 'handshaking') {
       if (this.#login === null) this.#sessionAnswer(frame)
-      else this.#loginAnswer(this.#login, frame)
+      else this.#login.take(frame)
       return
     }
     const reader = new ByteReader(frame)
@@ -447,28 +439,33 @@ export class Session {
     this.#options.log.info(
       `Session 0x${formatZxid(sessionId)} established with ${host}:${port}, timeout ${timeOut} ms${readOnly ? ', read-only' : ''}`,
     )
-    const { sasl, random } = this.#options
     this.#grantedTimeoutMs = timeOut
-    if (sasl === null) this.#accepted()
-    else this.#login = new SaslLogin(sasl, random, body => this.#send(loginXid, opCode.sasl, body))
+    this.#authenticate(host)
+  }
+
+  #authenticate(host: string): void {
+    const connection = this.#connection
+    // Kerberos answers later, when the connection may be gone.
+    const ifCurrent = (react: () => void) => connection === this.#connection && react()
+    this.#login = startSasl(this.#options, host, {
+      send: body => ifCurrent(() => this.#send(loginXid, opCode.sasl, body)),
+      succeeded: () => this.#accepted(),
+      failed: (reason, mayRetry) =>
+        ifCurrent(() => {
+          if (!mayRetry) return this.#refused(reason)
+          this.#options.log.warn(`Cannot authenticate with ${host}, trying the next server: ${reason}`)
+          this.#lose(new Error(reason))
+        }),
+    })
+    if (this.#login === null) this.#accepted()
   }
 
   #accepted(): void {
+    this.#login = null
     const nowMs = this.#options.clock.monotonicMs()
     this.#apply({ kind: 'accepted', nowMs, timeoutMs: this.#grantedTimeoutMs })
     if (this.#lifecycle.phase === 'connected') this.#sendWaiting()
     if (this.#isReadOnly) this.#search.start(this.#lifecycle.host)
-  }
-
-  #loginAnswer(login: SaslLogin, frame: Buffer): void {
-    try {
-      if (!login.take(frame)) return
-    } catch (error) {
-      if (!(error instanceof DigestError)) throw error
-      return this.#refused(error.message)
-    }
-    this.#login = null
-    this.#accepted()
   }
 
   /** The server refuses the client's credentials, or the client refuses the server's. Trying again would not help. */

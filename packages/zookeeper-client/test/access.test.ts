@@ -90,6 +90,6 @@ test('a client whose properties are unusable reports an error before it connects
   await writeFile(kerberos, 'Client { com.sun.security.auth.module.Krb5LoginModule required; };')
   await assert.rejects(
     access(`-Djava.security.auth.login.config=${kerberos}`),
-    /section Client of .* Kerberos is not supported/,
+    /section Client of .* has neither a keytab nor a ticket cache/,
   )
 })

@@ -1,14 +1,17 @@
+import { resolve } from 'node:path'
 import {
   type Address,
   background,
   ConfigError,
   createLog,
   formatAddress,
+  type Log,
   prometheusText,
   readJvmFlags,
   type TlsServer,
   zookeeperLayout,
 } from '@vivarium/platform'
+import { auditLayout, rotatingSink } from '@vivarium/platform/internal'
 import {
   fileSink,
   nodeClock,
@@ -53,7 +56,8 @@ const log = createLog({
 
 function die(error: Error): never {
   // Log one clear sentence for an operator's mistake, but the stack for a bug.
-  log.error(error.message, error instanceof ConfigError || error.name === 'DataError' ? undefined : error)
+  const isOperatorError = error instanceof ConfigError || ['DataError', 'KerberosError'].includes(error.name)
+  log.error(error.message, isOperatorError ? undefined : error)
   process.exit(1)
 }
 process.on('uncaughtException', die)
@@ -62,7 +66,14 @@ async function main(): Promise<void> {
   const jvm = readJvmFlags(process.env, jvmVariables)
   const settings = await readSettings(nodeDisk, configFile!, jvm)
   if (settings.quorum !== null) myid = String(settings.quorum.sid)
-  const world = { clock: nodeClock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log }
+  const world = {
+    clock: nodeClock,
+    random: nodeRandom,
+    disk: nodeDisk,
+    network: nodeNetwork,
+    log,
+    auditLog: auditLogOf(settings),
+  }
   const server = new ZooKeeperServer(settings, world, error => process.nextTick(die, error))
   stopOnSignal(signal => {
     log.info(`Stopping: ${signal}`)
@@ -70,6 +81,23 @@ async function main(): Promise<void> {
   }, die)
   await servePages(server, settings)
   await server.start()
+}
+
+/** Opens the file of the audit log, with the layout and the rotation of Apache's logback.xml. */
+function auditLogOf({ values, file }: ServerSettings): Log {
+  const name = values['auditlog.file']
+  if (values['audit.enable'] !== 'true' || name === null) return log
+  const path = resolve(process.env.ZOO_LOG_DIR ?? '', name)
+  try {
+    const sink = rotatingSink(path, 10, error =>
+      log.error(`Audit events are lost: ${path}: ${error.message}`),
+    )
+    return createLog({ layout: auditLayout, sink, wallMs: nodeClock.wallMs })
+  } catch (error) {
+    const problem = `cannot be opened: ${(error as Error).message}`
+    const fix = 'name a file in an existing directory to which this server may write'
+    throw new ConfigError({ key: 'auditlog.file', value: path, where: file, problem, fix })
+  }
 }
 
 /**

@@ -7,19 +7,24 @@ import {
   type Timer,
   withTls,
 } from '@vivarium/platform'
+import { KerberosService } from '@vivarium/platform/internal'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
 import { ServerView } from './admin/server-view.ts'
+import { AuditLog } from './audit/audit-log.ts'
 import { Clients } from './clients/clients.ts'
 import type { Role } from './clients/connection.ts'
 import type { QuorumPeer } from './quorum/quorum-peer.ts'
+import { ReloadedIdentity } from './reloaded-identity.ts'
 import { Ordering } from './roles/ordering.ts'
 import type { RoleContext } from './roles/serving.ts'
 import { StandaloneQuorum } from './roles/standalone-quorum.ts'
 import type { ServerSettings } from './settings.ts'
 import { ServerStats } from './stats.ts'
+import { initializeFiles, requireDirectories } from './storage/autocreate.ts'
 import { DataError } from './storage/data-error.ts'
 import { Database } from './storage/database.ts'
+import type { TlsSettings } from './tls-settings.ts'
 import type { DataTree } from './tree/data-tree.ts'
 import type { ServerWorld } from './world.ts'
 
@@ -34,6 +39,8 @@ export class ZooKeeperServer {
   readonly #settings: ServerSettings
   readonly #world: ServerWorld
   readonly #onFailure: (error: Error) => void
+  readonly #audit: AuditLog | null
+  readonly #reloaded: ReloadedIdentity[] = []
   #peer: QuorumPeer | null = null
   readonly #locks: FileLock[] = []
   #purging: Timer | null = null
@@ -55,16 +62,31 @@ export class ZooKeeperServer {
     this.database = new Database(world, settings, this.stats, fail)
     const answer = (word: string) =>
       isFourLetterWord(word) ? answerWord(word, this.view, settings.fourLetterWords) : null
-    this.clients = new Clients(world, settings, this.database, this.stats, answer, fail)
+    const clientWorld = settings.values['client.certReload'] ? this.#reloading(settings.clientTls) : world
+    this.clients = new Clients(clientWorld, settings, this.database, this.stats, answer, fail)
+    this.#audit = settings.values['audit.enable'] === 'true' ? new AuditLog(world, settings) : null
+  }
+
+  /** Returns the world in which new TLS connections use the newest certificates in the key stores of `tls`. */
+  #reloading(tls: TlsSettings | null): ServerWorld {
+    if (tls?.reload === undefined) return this.#world
+    const reloaded = new ReloadedIdentity(this.#world, tls)
+    this.#reloaded.push(reloaded)
+    return { ...this.#world, network: reloaded.network }
   }
 
   /** Loads the data, then serves clients: a standalone server at once, a member of an ensemble after an election. */
   async start(): Promise<void> {
-    const { directories } = this.#settings
+    const { directories, values, logins, memberLogins } = this.#settings
     try {
+      for (const keytab of [logins.kerberos, memberLogins?.acceptor])
+        if (keytab !== undefined) await new KerberosService(keytab).check()
+      if (values['datadir.autocreate'] === 'false') await requireDirectories(this.#world.disk, directories)
       for (const directory of directories) this.#locks.push(await lockDirectory(this.#world.disk, directory))
       await this.#start()
+      this.#audit?.ofServer('serverStart', 'success')
     } catch (error) {
+      this.#audit?.ofServer('serverStart', 'failure')
       this.#unlockDirectories()
       throw explainDiskError(error as Error, directories)
     }
@@ -77,6 +99,7 @@ export class ZooKeeperServer {
     await this.clients.open()
     if (quorum === null) this.#runAlone()
     else await this.#joinEnsemble(quorum.sid, isDataWhole)
+    if (!this.#isStopped) for (const reloaded of this.#reloaded) reloaded.start()
     const purgeHours = values['autopurge.purgeInterval']
     if (purgeHours === 0) return
     this.#purge()
@@ -86,8 +109,7 @@ export class ZooKeeperServer {
   /** Returns whether the data on disk is valid. If not, rejects on a standalone server, which cannot get the data from others. */
   async #openDatabase(isMember: boolean): Promise<boolean> {
     try {
-      await this.database.open()
-      return true
+      return await this.#openOrAwaitLeader(isMember)
     } catch (error) {
       if (!(error instanceof DataError) || !isMember) throw error
       this.#world.log
@@ -99,6 +121,25 @@ export class ZooKeeperServer {
       await this.database.abandon()
       return false
     }
+  }
+
+  /** With `db.autocreate=false`, an empty member counts as one that has lost its data: its vote could elect a leader that lacks writes. */
+  async #openOrAwaitLeader(isMember: boolean): Promise<boolean> {
+    const { disk, log } = this.#world
+    const { values, directories } = this.#settings
+    if (!isMember || values['db.autocreate'] === 'true') return this.database.open()
+    const permits = await initializeFiles(disk, directories)
+    if (await this.database.open(permits.length > 0)) {
+      for (const path of permits) await disk.remove(path)
+      return true
+    }
+    log
+      .named('FileTxnSnapLog')
+      .warn(
+        `Unexpected empty data tree, and db.autocreate is false: this server does not vote until a leader has sent it the database. For a new ensemble, create the file initialize in ${directories[0]!.path} and restart`,
+      )
+    await this.database.abandon()
+    return false
   }
 
   #runAlone(): void {
@@ -127,7 +168,8 @@ export class ZooKeeperServer {
     if (quorumTls === null) return this.#world
     const { identity, checksHost } = quorumTls
     const log = this.#world.log.named('QuorumCnxManager')
-    const network = withTls(this.#world.network, {
+    const world = values.sslQuorumReloadCertFiles === 'true' ? this.#reloading(quorumTls) : this.#world
+    const network = withTls(world.network, {
       client: values.sslQuorum ? () => ({ ...identity, checksHost }) : null,
       server: {
         ...identity,
@@ -141,7 +183,15 @@ export class ZooKeeperServer {
 
   #roleContext(myId: bigint): RoleContext {
     const { clock, log } = this.#world
-    return { myId, database: this.database, settings: this.#settings, stats: this.stats, clock, log }
+    return {
+      myId,
+      database: this.database,
+      settings: this.#settings,
+      stats: this.stats,
+      clock,
+      log,
+      audit: this.#audit,
+    }
   }
 
   /**
@@ -180,7 +230,9 @@ export class ZooKeeperServer {
     if (this.#isStopped) return
     this.#isStopped = true
     if (!this.#hasFailed) await this.#restoring
+    this.#audit?.ofServer('serverStop', 'invoked')
     this.#purging?.cancel()
+    for (const reloaded of this.#reloaded) reloaded.stop()
     await this.clients.close()
     await this.#peer?.stop()
     await this.database.close()

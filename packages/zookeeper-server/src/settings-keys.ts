@@ -1,4 +1,5 @@
 import { type ConfigKey, config } from '@vivarium/platform'
+import { accessKeys } from './access/keys.ts'
 
 const { boolean, string } = config
 
@@ -20,17 +21,11 @@ const atLeast = (least: number, extra: { default: number; about: string }) => {
 export const snapshotPackings = ['', 'gz', 'snappy'] as const
 export type SnapshotPacking = (typeof snapshotPackings)[number]
 
-/** A key of Apache's that this server does not support yet. If it is set, the server warns at its start. */
-const later = (what: string) =>
-  string({ default: null, about: `${what}.`, unsupported: `${inSentence(what)} is not supported yet` })
-/** A protection that this server does not have yet. If a configuration demands it, the server refuses to start. */
-const missingProtection = (what: string) => ({
-  ...string({ default: 'false', about: `${what}; not supported yet, so true stops the start.` }),
-  parse: (text: string) => {
-    if (text.toLowerCase() === 'false') return 'false'
-    throw new Error(`asks for ${inSentence(what)}, which this server does not support yet`)
-  },
-})
+/** A boolean whose value is the text `true` or `false`, because its released type is a string. */
+const booleanText = (value: boolean, about: string): ConfigKey<string> =>
+  string({ default: `${value}`, oneOf: ['true', 'false'], ignoresCase: true, about })
+/** A key of Apache's that has no meaning for this server. If it is set, the server gives the reason at its start. */
+const meaningless = (about: string, unsupported: string) => string({ default: null, about, unsupported })
 /** A key for threads or caches of Apache's server that do not exist here. */
 const moot = (what: string) =>
   string({ default: null, about: `${what}.`, unsupported: `this server has no ${inSentence(what)}` })
@@ -40,6 +35,8 @@ function inSentence(text: string): string {
   return text.replace(/^[A-Z](?=[a-z])/, letter => letter.toLowerCase())
 }
 
+const groupCommit =
+  'each flush takes all transactions that arrived during the previous one, which needs no tuning'
 const reachabilityCheck = 'Check before connecting: it reconnects at any address that answers'
 
 export const prometheusProvider = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'
@@ -332,41 +329,7 @@ export const keys = {
     default: '',
     about: 'Four-letter words that are answered, besides srvr; `*`: all.',
   }),
-  'DigestAuthenticationProvider.enabled': boolean({
-    default: true,
-    about: 'Whether clients may log in with user and password (digest).',
-  }),
-  'DigestAuthenticationProvider.superDigest': string({
-    default: null,
-    about: '`user:hash` of the superuser, who may do everything.',
-  }),
-  'java.security.auth.login.config': string({
-    default: null,
-    about:
-      'JAAS file with the users who may log in with SASL. Apache’s servers take it from the JVM’s flags.',
-  }),
-  'sasl.serverconfig': string({
-    default: null,
-    about: 'Section of the JAAS file with the users; default: Server.',
-  }),
-  'fips-mode': boolean({
-    default: false,
-    about: 'Refuse to serve logins that rest on MD5, as all SASL logins of ZooKeeper do.',
-  }),
-  allowSaslFailedClients: boolean({
-    default: false,
-    about: 'Whether a client whose SASL login fails may go on as a stranger.',
-  }),
-  sessionRequireClientSASLAuth: boolean({
-    default: false,
-    about: 'Whether a client must log in with SASL before its first request.',
-  }),
-  'enforce.auth.enabled': boolean({
-    default: false,
-    about:
-      'Whether a client must prove who it is before its first request, with one of enforce.auth.schemes.',
-  }),
-  'enforce.auth.schemes': config.list({ default: [], about: 'Schemes that count: sasl, digest, x509, ip.' }),
+  ...accessKeys,
   'admin.enableServer': boolean({
     default: true,
     about: 'Whether to serve the commands of the AdminServer over HTTP, with metrics and health.',
@@ -425,7 +388,6 @@ export const keys = {
 
   secureClientPort: int({ default: null, min: 0, max: 65535, about: 'Port for clients that use TLS.' }),
   secureClientPortAddress: string({ default: null, about: 'Address of secureClientPort; default: all.' }),
-  syncEnabled: later('Observers without a log'),
   sslQuorum: boolean({
     default: false,
     about: 'Whether the members of the ensemble use TLS among themselves.',
@@ -439,43 +401,75 @@ export const keys = {
     default: false,
     about: 'Whether clients may use TLS at clientPort, too, with the settings of secureClientPort.',
   }),
-  sslQuorumReloadCertFiles: later('New certificates between peers without a restart'),
-  'quorum.auth.enableSasl': boolean({
+  sslQuorumReloadCertFiles: booleanText(
+    false,
+    'Whether the key stores of ssl.quorum are read again every ten seconds, so that new connections use a replaced certificate.',
+  ),
+  'client.certReload': boolean({
     default: false,
-    about: 'Whether members of the ensemble may log in at this server with SASL.',
+    about:
+      'Whether the key stores for clients are read again every ten seconds, so that new connections use a replaced certificate.',
   }),
-  'quorum.auth.learnerRequireSasl': boolean({
-    default: false,
-    about: 'Whether this server logs in when it connects to other members.',
+  emulate353TTLNodes: booleanText(
+    false,
+    'Whether to recognize the TTL znodes that ZooKeeper 3.5.3 wrote. Needs extendedTypesEnabled, and server ids below 128.',
+  ),
+  enableEagerACLCheck: booleanText(
+    false,
+    'Whether the client’s server refuses a write that its ACLs forbid, without sending it to the leader.',
+  ),
+  'db.autocreate': booleanText(
+    true,
+    '`false`: a member with an empty data directory does not vote until a leader has sent it the database, unless the directory has a file `initialize`.',
+  ),
+  'datadir.autocreate': booleanText(
+    true,
+    '`false`: refuse to start unless dataDir and dataLogDir have the directory version-2.',
+  ),
+  'audit.enable': booleanText(
+    false,
+    'Whether to write the audit log, which records who changed which znode.',
+  ),
+  'auditlog.file': string({
+    default: null,
+    about:
+      'File for the audit log, relative to ZOO_LOG_DIR; default: the server’s log. Ten files of 10 MiB are kept beside it.',
   }),
-  'quorum.auth.serverRequireSasl': boolean({
-    default: false,
-    about: 'Whether this server refuses members that do not log in.',
+  'audit.impl.class': string({
+    default: null,
+    oneOf: ['org.apache.zookeeper.audit.Slf4jAuditLogger'],
+    about: 'Java class that writes the audit log. Only Apache’s default is accepted; it is built in.',
   }),
-  'quorum.auth.learner.saslLoginContext': string({
-    default: 'QuorumLearner',
-    about: 'Section of the JAAS file with the user and password of this server at other members.',
-  }),
-  'quorum.auth.server.saslLoginContext': string({
-    default: 'QuorumServer',
-    about: 'Section of the JAAS file with the members that may log in here.',
-  }),
-  'quorum.auth.kerberos.servicePrincipal': later('Kerberos'),
-  oraclePath: later('The failure detector for ensembles of two'),
-  'serializeLastProcessedZxid.enabled': later('Leaving the last zxid out of snapshots'),
-  emulate353TTLNodes: later('TTL znodes of 3.5.3'),
-  enableEagerACLCheck: later('Checking ACLs before a request is forwarded to the leader'),
-  'db.autocreate': later('Refusing to vote with an empty database'),
-  'datadir.autocreate': later('Refusing to create the data directory'),
-  'DigestAuthenticationProvider.digestAlg': later('Digests other than SHA1'),
-  'audit.enable': missingProtection('The audit log'),
-  forceSnapshotSync: later('Always sending a snapshot'),
-  'leader.maxTimeToWaitForEpoch': later('Giving up leadership early'),
-  quorumCnxnTimeoutMs: later('A read timeout of election connections'),
-  flushDelay: later('Delaying a flush'),
-  maxBatchSize: later('A limit on the transactions per flush'),
-  ensembleAuthName: later('Ensemble authentication'),
-  letAnySaslUserDoX: later('A user whom every sasl entry of an ACL admits'),
+  forceSnapshotSync: booleanText(
+    false,
+    'Whether the leader sends a whole snapshot to every learner that connects, even to one that is up to date.',
+  ),
+  quorumCnxnTimeoutMs: config.checked(
+    string({
+      default: null,
+      about: 'Timeout for the first message on a connection to the election port, ms; default: 5000.',
+    }),
+    text => (/^-?\d{1,9}$/.test(text!) ? null : 'is not a whole number'),
+  ),
+
+  syncEnabled: meaningless(
+    'Whether observers write transactions to disk.',
+    'observers always write their log, and no write waits for it',
+  ),
+  oraclePath: meaningless(
+    'File in which a failure detector lets one of two servers continue alone.',
+    'a quorum is always a majority, because a server that continues alone can lose acknowledged writes; use three servers',
+  ),
+  'serializeLastProcessedZxid.enabled': meaningless(
+    'Whether snapshots end with their last zxid.',
+    'snapshots are read with and without their last zxid, and older servers ignore it',
+  ),
+  'leader.maxTimeToWaitForEpoch': meaningless(
+    'Time after which a new leader gives up if its voters have returned to the election.',
+    'a new leader gives up as soon as a better candidate appears, and otherwise after initLimit',
+  ),
+  flushDelay: meaningless('Time to collect transactions before a flush.', groupCommit),
+  maxBatchSize: meaningless('Most transactions in one flush.', groupCommit),
   requireClientAuthScheme: string({
     default: null,
     about: 'Read by no server since 3.5.',

@@ -87,8 +87,8 @@ export class ServerStats {
   readonly followerSyncMs: Summary = new Summary()
   readonly observerSyncMs: Summary = new Summary()
   sessionsRevalidated = 0
-  /** Logins of other members. */
-  readonly memberLogins: { success: number; fail: number; skip: number } = { success: 0, fail: 0, skip: 0 }
+  /** Outcomes of the scheme `ensemble`, and of the authentication of other members. */
+  readonly ensembleAuth: { success: number; fail: number; skip: number } = { success: 0, fail: 0, skip: 0 }
   lookings = 0
   digestMismatches = 0
   snapshots = 0

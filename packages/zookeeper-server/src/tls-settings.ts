@@ -13,6 +13,8 @@ export interface TlsSettings {
   readonly clientAuth: 'none' | 'requested' | 'required'
   /** Whether this server checks that another one has a certificate for its host. */
   readonly checksHost: boolean
+  /** Reads the key stores again. */
+  readonly reload?: () => Promise<TlsIdentity>
 }
 
 const others = ['hostnameVerification', 'clientAuth', 'protocol']
@@ -55,5 +57,6 @@ export async function readTls(
     })
   const wanted = get('clientAuth')?.toLowerCase() ?? 'need'
   const clientAuth = Object.hasOwn(clientAuths, wanted) ? clientAuths[wanted]! : 'required'
-  return { identity, clientAuth, checksHost: get('hostnameVerification') !== 'false' }
+  const reload = async () => (await readTls(disk, file, properties, prefix)).identity
+  return { identity, clientAuth, checksHost: get('hostnameVerification') !== 'false', reload }
 }

@@ -7,4 +7,6 @@ export interface ServerWorld {
   disk: Disk
   network: Network
   log: Log
+  /** Gets the audit log (`audit.enable`). Default: `log`. */
+  auditLog?: Log
 }

@@ -70,6 +70,7 @@ function judged(hashSeed: number) {
   const preparer = new Preparer(tree, sessions, 0n, {
     ...options,
     skipAcl: true,
+    anySaslUser: null,
     hasSasl: false,
     closeSessionLists: true,
     mayBeLocal: () => false,

@@ -159,7 +159,7 @@ test('a server does not start if its settings demand a protection that it lacks'
     [
       section('com.sun.security.auth.module.Krb5LoginModule required;'),
       {},
-      /section Server .* asks for Kerberos/,
+      /section Server .* has no keytab/,
     ],
     [section(`${digest};`), {}, /section Server .* names no user/],
     [section(digest), {}, /jaas\.conf cannot be used/],

@@ -163,8 +163,8 @@ test('directories are found in every encoding of the file, and never confused wi
 
 test('a server does not start without a protection that its settings demand', async () => {
   await assert.rejects(
-    read(['clientPort=2181', 'audit.enable=true']),
-    /zoo.cfg:3: audit.enable=true asks for the audit log, which this server does not support yet/,
+    read(['clientPort=2181', 'audit.impl.class=com.example.Audit']),
+    /zoo.cfg:3: audit.impl.class=com.example.Audit is not one of/,
   )
   assert.deepEqual((await read(['clientPort=2181', 'quorum.auth.enableSasl=false'])).warnings, [])
 })
@@ -174,9 +174,7 @@ test('the warning about a key without effect suggests a similar one', async () =
   assert.equal(warnings.length, 3)
   assert.ok(warnings.some(w => /zoo\.cfg:2: tikTime is unknown .* did you mean tickTime\?/.test(w)))
   assert.ok(
-    warnings.some(w =>
-      /zoo\.cfg:3: syncEnabled has no effect: observers without a log is not supported yet/.test(w),
-    ),
+    warnings.some(w => /zoo\.cfg:3: syncEnabled has no effect: observers always write their log/.test(w)),
   )
 })
 

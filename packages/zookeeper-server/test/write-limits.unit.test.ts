@@ -20,7 +20,14 @@ function server(maxLocalSession = 0n) {
   const tree = new DataTree({ extendedTypes: true, digests: false, hashSeed: 7 })
   const sessions = new SessionTracker({ tickMs: 1000, nowMs: 0 })
   const preparer = new Preparer(tree, sessions, 0n, {
-    ...{ extendedTypes: true, digests: false, skipAcl: true, hasSasl: false, closeSessionLists: true },
+    ...{
+      extendedTypes: true,
+      digests: false,
+      skipAcl: true,
+      anySaslUser: null,
+      hasSasl: false,
+      closeSessionLists: true,
+    },
     ...{ onQuotaExceeded: () => {}, maxTxnBytes: 1_000_000, reconfigure: null },
     mayBeLocal: id => id <= maxLocalSession,
   })

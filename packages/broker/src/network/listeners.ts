@@ -97,38 +97,38 @@ export class Listeners {
     if (!this.#limits.entered(host, listener.name)) return connection.destroy()
     const entrance = this.#broker.security.admit(connection, listener, {
       versions: request => this.#versions(request),
-      onAdmitted: client => {
+      onAdmitted: (client, received) => {
         this.#entering.delete(entrance as Entrance)
-        this.#serve(connection, client)
+        this.#serve(connection, client).take(received)
       },
       onClosed: () => {
         this.#entering.delete(entrance as Entrance)
         this.#limits.left(host, listener.name)
       },
     })
-    if (entrance instanceof Client) return this.#serve(connection, entrance)
+    if (entrance instanceof Client) return void this.#serve(connection, entrance)
     if (entrance !== null) return void this.#entering.add(entrance)
     connection.onClose = () => this.#limits.left(host, listener.name)
     connection.destroy()
   }
 
-  #serve(connection: Connection, client: Client): void {
+  #serve(connection: Connection, client: Client): RequestConnection {
     const counts = this.#broker.metrics.connectionsOf(client.listenerName)
     const isForController = client.listenerName === this.#broker.settings.controlPlaneListener
     counts.opened++
-    this.#connections.add(
-      new RequestConnection(connection, this.#broker, {
-        handlers: this.#handlers,
-        memory: isForController ? this.#controlMemory : this.#memory,
-        responseMemory: this.#responseMemory,
-        client,
-        onClosed: closed => {
-          counts.closed++
-          this.#connections.delete(closed)
-          this.#limits.left(client.host, client.listenerName)
-        },
-      }),
-    )
+    const served = new RequestConnection(connection, this.#broker, {
+      handlers: this.#handlers,
+      memory: isForController ? this.#controlMemory : this.#memory,
+      responseMemory: this.#responseMemory,
+      client,
+      onClosed: closed => {
+        counts.closed++
+        this.#connections.delete(closed)
+        this.#limits.left(client.host, client.listenerName)
+      },
+    })
+    this.#connections.add(served)
+    return served
   }
 
   /** Closes the idlest connection to make room for another broker. */

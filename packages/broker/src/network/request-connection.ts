@@ -115,6 +115,15 @@ export class RequestConnection {
     }
   }
 
+  /** Takes bytes that arrived while the client was being authenticated. */
+  take(bytes: Buffer): void {
+    for (let at = 0; at < bytes.length && !this.#isClosed; ) {
+      const count = bytes.copy(this.#receiver.room(), 0, at)
+      at += count
+      this.#receiver.received(count)
+    }
+  }
+
   get remoteHost(): string {
     return this.#connection.remote.host
   }

@@ -13,6 +13,8 @@ import { background, type Clock, type Connection, type Timer } from '@vivarium/p
 import type { SaslSession } from './sasl-session.ts'
 
 const lengthBytes = 4
+/** The first byte of a GSSAPI token. No API key begins with it. */
+const gssapiTag = 0x60
 /** Time in which a refused client can read the reason. */
 const lingerMs = 1_000
 
@@ -29,9 +31,9 @@ export interface EntranceOptions {
   versions(request: DecodedRequest | UnsupportedVersionError): Buffer[]
   /**
    * Called when the client has logged in. The connection then belongs to the caller. The last response is sent just after this
-   * call.
+   * call. `received` is what a client has sent meanwhile, if its mechanism has no last response.
    */
-  onAdmitted(user: string): void
+  onAdmitted(user: string, received: Buffer): void
   /** Called when the connection is being closed for this reason. */
   onRefused(reason: string): void
   /** Called when the connection has closed before the client had logged in. */
@@ -44,6 +46,7 @@ export interface EntranceOptions {
  *
  *  SaslHandshake v1   SaslAuthenticate requests follow
  *  SaslHandshake v0   bare messages of the mechanism follow, each after its length (clients before Kafka 1.0)
+ *  no handshake       bare messages of GSSAPI (Kafka 0.9, and Sarama)
  */
 export class Entrance {
   readonly #connection: Connection
@@ -105,7 +108,19 @@ export class Entrance {
   }
 
   async #take(frame: Buffer): Promise<void> {
-    if (this.#isBare) return this.#authenticate(frame, ({ authBytes }) => [withLength(authBytes)])
+    const { session } = this.#options
+    if (session.mechanism === null && frame[0] === gssapiTag) {
+      const { errorCode: code, mechanisms } = session.choose('GSSAPI')
+      if (code !== errorCode.NONE)
+        return this.#refuse(
+          `it wants the SASL mechanism GSSAPI, and this listener offers ${mechanisms.join(', ')}`,
+        )
+      this.#isBare = true
+    }
+    // In bare GSSAPI, the client has the last word.
+    const isOver = () => session.mechanism === 'GSSAPI' && session.user !== null
+    if (this.#isBare)
+      return this.#authenticate(frame, ({ authBytes }) => (isOver() ? [] : [withLength(authBytes)]))
     let request: DecodedRequest
     try {
       request = decodeRequest(frame)
@@ -120,7 +135,7 @@ export class Entrance {
     if (api.key === apiVersions.key) return this.#reply(this.#options.versions(request))
     if (api.key === saslHandshake.key) {
       const { mechanism } = request.body as { mechanism: string }
-      const answer = this.#options.session.choose(mechanism)
+      const answer = session.choose(mechanism)
       const response = encodeResponse(saslHandshake, apiVersion, correlationId, answer)
       if (answer.errorCode === errorCode.NONE) {
         this.#isBare = apiVersion === 0
@@ -159,11 +174,13 @@ export class Entrance {
     }
     const { user } = session
     if (user === null) return this.#reply(encode(answer))
-    if (this.#bytes > 0) return this.#refuse('it sent requests before its login was answered')
+    const reply = encode(answer)
+    if (this.#bytes > 0 && reply.length > 0)
+      return this.#refuse('it sent requests before its login was answered')
     this.#isOver = true
     this.#timer.cancel()
-    this.#options.onAdmitted(user)
-    for (const piece of encode(answer)) this.#connection.write(piece)
+    this.#options.onAdmitted(user, Buffer.concat(this.#chunks))
+    for (const piece of reply) this.#connection.write(piece)
   }
 
   #reply(pieces: readonly Buffer[]): void {

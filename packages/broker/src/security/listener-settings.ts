@@ -4,6 +4,7 @@ import type { BrokerSettings } from '../settings.ts'
 
 /** The SASL mechanisms of this broker, and the login module that configures each in JAAS. */
 export const mechanismModules: Readonly<Record<string, string>> = {
+  GSSAPI: 'Krb5LoginModule',
   PLAIN: 'PlainLoginModule',
   'SCRAM-SHA-256': 'ScramLoginModule',
   'SCRAM-SHA-512': 'ScramLoginModule',
@@ -53,7 +54,10 @@ export class ListenerTexts {
       return entries?.find(entry => entry.module === module) ?? null
     }
     const fail = (problem: string): never => {
-      const fix = `write org.apache.kafka.common.security.….${module} required username="…" password="…";`
+      const fix =
+        mechanism === 'GSSAPI'
+          ? `write com.sun.security.auth.module.${module} required useKeyTab=true keyTab="…" principal="…";`
+          : `write org.apache.kafka.common.security.….${module} required username="…" password="…";`
       throw new ConfigError({ key, where: given.where, problem, fix })
     }
     let entry: JaasEntry
@@ -69,11 +73,11 @@ export class ListenerTexts {
   mechanisms(): string[] {
     const found = this.find('sasl.enabled.mechanisms')
     const names = (found?.value ?? 'GSSAPI').split(',').map(name => name.trim())
-    const missing = names.find(name => !(name in mechanismModules))
+    const missing = names.find(name => !Object.hasOwn(mechanismModules, name))
     if (missing === undefined) return names
     throw new ConfigError({
       key: found?.key ?? 'sasl.enabled.mechanisms',
-      value: found?.value ?? 'GSSAPI (the default)',
+      value: found?.value,
       ...(found?.where === undefined ? {} : { where: found.where }),
       problem: `asks for the SASL mechanism ${missing}, which this broker does not support`,
       fix: `use some of ${Object.keys(mechanismModules).join(', ')}`,

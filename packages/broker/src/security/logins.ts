@@ -1,15 +1,11 @@
-import {
-  plainServer,
-  type Sasl,
-  type ScramIdentity,
-  type ScramMechanism,
-  ScramServer,
-} from '@vivarium/kafka-protocol'
-import { type Clock, ConfigError, type Random } from '@vivarium/platform'
+import { plainServer, type ScramIdentity, type ScramMechanism, ScramServer } from '@vivarium/kafka-protocol'
+import { type Clock, ConfigError, type Log, type Random } from '@vivarium/platform'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { BrokerSettings } from '../settings.ts'
+import { ListenerKerberos } from './gssapi.ts'
 import type { ListenerTexts } from './listener-settings.ts'
 import { oauthServer, tokenRules } from './oauth-bearer.ts'
+import type { OwnLogin } from './outgoing.ts'
 import { ownTokens } from './own-tokens.ts'
 import type { NewExchange } from './sasl-session.ts'
 import { decoyCredential, readScramCredential } from './scram-users.ts'
@@ -21,12 +17,15 @@ interface LoginsHost {
   readonly configs: EntityConfigs
   readonly clock: Clock
   readonly random: Random
+  readonly log: Log
 }
 
 /** The SASL mechanisms of each listener, with the users that each knows. */
 export class Logins {
   readonly #broker: LoginsHost
   readonly #tokens: DelegationTokens | null
+  /** By listener. */
+  readonly #kerberos = new Map<string, ListenerKerberos>()
   #decoySecret: Buffer | null = null
 
   constructor(broker: LoginsHost, tokens: DelegationTokens | null) {
@@ -39,7 +38,17 @@ export class Logins {
     return new Map(texts.mechanisms().map(mechanism => [mechanism, this.#exchangeOf(mechanism, texts)]))
   }
 
+  /** Rejects with a KerberosError if a listener cannot use its keytab. */
+  async check(): Promise<void> {
+    for (const kerberos of this.#kerberos.values()) await kerberos.check()
+  }
+
   #exchangeOf(mechanism: string, texts: ListenerTexts): NewExchange {
+    if (mechanism === 'GSSAPI') {
+      const kerberos = new ListenerKerberos(texts, this.#broker.settings, this.#broker.log)
+      this.#kerberos.set(texts.listener, kerberos)
+      return () => kerberos.newExchange()
+    }
     if (mechanism === 'PLAIN') {
       const users = texts.login(mechanism)?.options
       return () => plainServer(user => users?.get(`user_${user}`) ?? null)
@@ -76,7 +85,7 @@ export class Logins {
   }
 
   /** The login of this broker at others, through their listener of the same name. */
-  ownLogin(texts: ListenerTexts): Sasl {
+  ownLogin(texts: ListenerTexts): OwnLogin {
     const { given, file, values } = this.#broker.settings
     const mechanism = values['sasl.mechanism.inter.broker.protocol']
     const offered = texts.mechanisms()
@@ -88,6 +97,7 @@ export class Logins {
         problem: `cannot be used between brokers through the listener ${texts.listener}`,
         fix: `use one of ${offered.join(', ')}, or add it to sasl.enabled.mechanisms`,
       })
+    if (mechanism === 'GSSAPI') return this.#kerberos.get(texts.listener)!.ownLogin
     const options = texts.login(mechanism)?.options
     if (mechanism === 'OAUTHBEARER')
       return { mechanism, token: ownTokens(texts, options, this.#broker.settings) }

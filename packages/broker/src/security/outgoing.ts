@@ -28,9 +28,17 @@ const authenticateVersion = 1
 /** Part of a login's lifetime in which its connection is used. */
 const usableShare = 0.85
 
+/** Sends a message of a SASL mechanism, and resolves to the reply. */
+type Exchange = (message: Buffer) => Promise<Buffer>
+
+/** How this broker authenticates with another one: credentials, or a mechanism that holds its own. */
+export type OwnLogin =
+  | Sasl
+  | { readonly mechanism: 'GSSAPI'; authenticate(exchange: Exchange, broker: Address): Promise<void> }
+
 export interface OutgoingSecurity {
   readonly tls: TlsClient | null
-  readonly sasl: Sasl | null
+  readonly sasl: OwnLogin | null
 }
 
 /** Adds TLS and login to outgoing connections. `security` is asked for each, because certificates can change. */
@@ -54,11 +62,16 @@ export function securedNetwork(network: Network, clock: Clock, security: () => O
 }
 
 /** Resolves with the lifetime of the login in milliseconds; 0 if it does not end. */
-async function logIn(connection: Connection, address: Address, sasl: Sasl): Promise<number> {
+async function logIn(connection: Connection, address: Address, sasl: OwnLogin): Promise<number> {
   const where = formatAddress(address)
   const frames = new FrameDecoder(maxResponseBytes)
   let waiting: { resolve(frame: Buffer): void; reject(error: Error): void } | null = null
-  const fail = (error: Error) => waiting?.reject(error)
+  // The connection may also fail between two requests, while a ticket or token is fetched.
+  let failure: Error | null = null
+  const fail = (error: Error) => {
+    failure ??= error
+    waiting?.reject(error)
+  }
   connection.onData = chunk => {
     try {
       frames.push(chunk, frame => waiting?.resolve(frame))
@@ -73,6 +86,7 @@ async function logIn(connection: Connection, address: Address, sasl: Sasl): Prom
     body: Encodable<Infer<Q>>,
   ): Promise<Infer<R>> => {
     const frame = await new Promise<Buffer>((resolve, reject) => {
+      if (failure !== null) return reject(failure)
       waiting = { resolve, reject }
       connection.write(encodeRequest(api, version, { correlationId: 0, clientId: 'broker' }, body))
     })
@@ -84,13 +98,14 @@ async function logIn(connection: Connection, address: Address, sasl: Sasl): Prom
     const offer = await request(saslHandshake, handshakeVersion, { mechanism })
     if (offer.errorCode !== errorCode.NONE)
       throw new Error(`${where} offers the SASL mechanisms ${offer.mechanisms.join(', ')}, not ${mechanism}`)
-    await saslLogin(sasl, async authBytes => {
+    const exchange: Exchange = async authBytes => {
       const reply = await request(saslAuthenticate, authenticateVersion, { authBytes })
       if (reply.errorCode !== errorCode.NONE)
         throw new Error(`${where} refuses the login of this broker: ${reply.errorMessage}`)
       lifetimeMs = reply.sessionLifetimeMs
       return reply.authBytes
-    })
+    }
+    await (sasl.mechanism === 'GSSAPI' ? sasl.authenticate(exchange, address) : saslLogin(sasl, exchange))
     return lifetimeMs
   } catch (error) {
     connection.destroy()

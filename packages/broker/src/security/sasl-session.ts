@@ -36,6 +36,11 @@ export class SaslSession {
     return this.#user
   }
 
+  /** Null before the handshake. */
+  get mechanism(): string | null {
+    return this.#mechanism
+  }
+
   /** The client has logged in with a delegation token. */
   get isToken(): boolean {
     return this.#isToken

@@ -1,5 +1,4 @@
 import { isDeepStrictEqual } from 'node:util'
-import type { Sasl } from '@vivarium/kafka-protocol'
 import {
   background,
   type Clock,
@@ -28,7 +27,7 @@ import { anonymous, Client } from './client.ts'
 import { Entrance, type EntranceOptions } from './entrance.ts'
 import { ListenerTexts } from './listener-settings.ts'
 import { Logins } from './logins.ts'
-import { securedNetwork } from './outgoing.ts'
+import { type OwnLogin, securedNetwork } from './outgoing.ts'
 import { type PrincipalMapping, parsePrincipalMapping } from './principal-mapping.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { replacementProblem } from './replaced-identity.ts'
@@ -61,8 +60,9 @@ export class Security {
   /** The SASL mechanisms of each listener. */
   readonly #mechanisms = new Map<string, ReadonlyMap<string, NewExchange>>()
   /** The logins of this broker at others, by listener. */
-  readonly #ownLogins = new Map<string, Sasl>()
+  readonly #ownLogins = new Map<string, OwnLogin>()
   readonly #identities = new Map<string, TlsIdentity>()
+  readonly #logins: Logins
   readonly #mapping: PrincipalMapping
   #timer: Timer | null = null
   readonly quotas: Quotas
@@ -80,6 +80,7 @@ export class Security {
     const secret = values['delegation.token.secret.key'] ?? values['delegation.token.master.key']
     this.tokens = secret === null ? null : new DelegationTokens(broker, secret)
     const logins = new Logins(broker, this.tokens)
+    this.#logins = logins
     for (const { name, securityProtocol } of settings.listeners) {
       const texts = new ListenerTexts(name, settings)
       this.#texts.set(name, texts)
@@ -109,9 +110,10 @@ export class Security {
     }
   }
 
-  /** Reads the key stores. Rejects with a ConfigError if one cannot be used. */
+  /** Reads the key stores and keytabs. Rejects if one cannot be used. */
   async start(): Promise<void> {
     this.#warnOfOpenListeners()
+    await this.#logins.check()
     for (const listener of this.#tlsListeners())
       this.#identities.set(listener.name, await this.#read(listener))
   }
@@ -221,7 +223,9 @@ export class Security {
   admit(
     connection: Connection,
     listener: ListenerSettings,
-    options: Pick<EntranceOptions, 'versions' | 'onClosed'> & { onAdmitted(client: Client): void },
+    options: Pick<EntranceOptions, 'versions' | 'onClosed'> & {
+      onAdmitted(client: Client, received: Buffer): void
+    },
   ): Client | Entrance | null {
     const { host } = connection.remote
     const { name, securityProtocol } = listener
@@ -248,7 +252,8 @@ export class Security {
       maxFrameBytes: values['sasl.server.max.receive.size'],
       timeoutMs: loginTimeoutMs,
       refusalDelayMs: values['connection.failed.authentication.delay.ms'],
-      onAdmitted: user => options.onAdmitted(new Client(`User:${user}`, { ...common, login: session })),
+      onAdmitted: (user, received) =>
+        options.onAdmitted(new Client(`User:${user}`, { ...common, login: session }), received),
       onRefused: reason => this.#refused(name, host, reason),
     })
   }

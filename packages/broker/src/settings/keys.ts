@@ -1,4 +1,5 @@
 import type { ConfigValues } from '@vivarium/platform'
+import { parseAuthToLocal } from '@vivarium/platform/internal'
 import { connectionsPerAddress } from './connections-per-address.ts'
 import {
   boolean,
@@ -55,9 +56,13 @@ export const brokerKeys = {
   'vivarium.http.tls': boolean(false, 'Whether those pages are only for clients with TLS and a certificate that ssl.truststore trusts.'),
   'metrics.num.samples': int(2, 'How many times metrics.sample.window.ms an event counts for averages and maxima.', { min: 1 }),
   'metrics.sample.window.ms': long(30000, 'Unit of metrics.num.samples.', { min: 1 }),
-  ...withoutEffect('it is not supported yet', {
+  ...withoutEffect('requests to ZooKeeper are limited by their unsent bytes, not by their number', {
     'zookeeper.max.in.flight.requests': int(10, 'Most unanswered requests to the ZooKeeper servers.', { min: 1 }),
+  }),
+  ...withoutEffect('this broker stores its metadata in ZooKeeper', {
     'zookeeper.metadata.migration.enable': boolean(false, 'Whether to migrate the metadata from ZooKeeper to KRaft.'),
+  }),
+  ...withoutEffect('this broker has no request versions that are still being developed', {
     'unstable.api.versions.enable': boolean(false, 'Whether to offer request versions that are still being developed.'),
   }),
   ...withoutEffect('this broker has neither JMX nor levels of metrics', {
@@ -286,7 +291,7 @@ export const brokerKeys = {
   ...withoutEffect('there is no limit', {
     'group.share.max.groups': int(10, 'KIP-932: most share groups.', { min: 1, max: 100 }),
   }),
-  ...withoutEffect('it is not supported yet', {
+  ...withoutEffect('client metrics (KIP-714) go only to Java plugins, and this broker loads none', {
     'telemetry.max.bytes': int(1048576, 'Largest packet of client metrics (KIP-714).', { min: 1 }),
   }),
 
@@ -356,14 +361,12 @@ export const brokerKeys = {
     'ssl.secure.random.implementation': string(null, 'Java’s random number generator for TLS.'),
     'ssl.protocol': string('TLSv1.3', 'Preferred TLS version.'),
   }),
-  ...withoutEffect('Kerberos is not supported', {
-    'sasl.kerberos.service.name': string(null, 'Kerberos name of the Kafka service.'),
-    'sasl.kerberos.principal.to.local.rules': list(['DEFAULT'], 'Rules that shorten a Kerberos principal to a user name.'),
-    'sasl.kerberos.kinit.cmd': string('/usr/bin/kinit', 'Path of the kinit command.'),
-    'sasl.kerberos.min.time.before.relogin': long(60000, 'Shortest time between two Kerberos logins.'),
-    'sasl.kerberos.ticket.renew.jitter': double(0.05, 'Random part of the time at which a Kerberos ticket is renewed.'),
-    'sasl.kerberos.ticket.renew.window.factor': double(0.8, 'Share of a Kerberos ticket’s lifetime after which it is renewed.'),
-  }),
+  'sasl.kerberos.service.name': string(null, 'First component of the brokers’ Kerberos principals; default: serviceName in the JAAS entry, or else that of this broker’s principal.', { ...livePerBroker }),
+  'sasl.kerberos.principal.to.local.rules': checked(list(['DEFAULT'], 'Rules that turn a Kerberos principal into a user name. DEFAULT takes the first component of principals in the default realm.', { ...livePerBroker }), rules => parseAuthToLocal(rules.join(' ')) && null),
+  'sasl.kerberos.kinit.cmd': string('/usr/bin/kinit', 'Command that renews this broker’s Kerberos ticket, if it comes from a ticket cache.', { ...livePerBroker }),
+  'sasl.kerberos.min.time.before.relogin': long(60000, 'Shortest time between two Kerberos tickets, unless the first would expire meanwhile.', { ...livePerBroker }),
+  'sasl.kerberos.ticket.renew.jitter': double(0.05, 'Largest random addition to sasl.kerberos.ticket.renew.window.factor.', { ...livePerBroker }),
+  'sasl.kerberos.ticket.renew.window.factor': double(0.8, 'Share of a Kerberos ticket’s lifetime after which it is renewed.', { ...livePerBroker }),
   'sasl.oauthbearer.clock.skew.seconds': int(30, 'Tolerated difference between the clocks of the OAuth provider and this broker.'),
   'sasl.oauthbearer.expected.audience': list([], 'An OAuth token must be issued for one of these audiences.'),
   'sasl.oauthbearer.expected.issuer': string(null, 'An OAuth token must have this issuer.'),

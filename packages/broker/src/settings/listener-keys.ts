@@ -24,7 +24,6 @@ export interface ListenerKey {
   readonly listener: string
   readonly key: string
   readonly declaration: ConfigKey<unknown>
-  readonly isKeyStore: boolean
 }
 
 /** Null if a running broker cannot change the setting for one listener (KIP-226). */
@@ -33,9 +32,10 @@ export function liveListenerKey(name: string): ListenerKey | null {
   const dot = name.indexOf('.', prefix.length)
   const key = name.slice(dot + 1)
   const isKeyStore = keyStoreKeys.includes(key)
-  if (dot < 0 || !(isKeyStore || limitKeys.includes(key))) return null
+  const isKerberos = key.startsWith('sasl.kerberos.') && Object.hasOwn(brokerKeys, key)
+  if (dot < 0 || !(isKeyStore || isKerberos || limitKeys.includes(key))) return null
   const declaration = (brokerKeys as Readonly<Record<string, ConfigKey<unknown>>>)[key]!
-  return { listener: name.slice(prefix.length, dot), key, declaration, isKeyStore }
+  return { listener: name.slice(prefix.length, dot), key, declaration }
 }
 
 /** The setting that one for a single listener, or for one of its SASL mechanisms, replaces; null if there is none. */

@@ -177,7 +177,7 @@ function liveValueProblem(
     return `${name} can change only for one listener at a time: use listener.name.<listener>.${name}`
   if (key === undefined || !isLive(name))
     return `${name} cannot change while a broker runs: set it in server.properties and restart the broker`
-  if (isShared && (own?.isKeyStore === true || (own === null && key.dynamic === 'per-broker')))
+  if (isShared && key.dynamic === 'per-broker')
     return `${name} can change only for one broker at a time: name its id`
   if (own !== null && !listeners.some(one => one.name.toLowerCase() === own.listener))
     return `${name} is for a listener that this broker does not have`

@@ -4,31 +4,32 @@ const javaClass = 'names a Java class that decides who may connect, and this bro
 const oauth = 'org.apache.kafka.common.security.oauthbearer'
 
 /** Protective settings that this broker does not support, with the values that demand no protection, and the problem. */
-const protections: Readonly<Record<string, readonly [harmless: readonly string[], problem: string]>> = {
-  'authorizer.class.name': [
-    ['', 'kafka.security.authorizer.AclAuthorizer', 'kafka.security.auth.SimpleAclAuthorizer'],
-    'names a Java class that decides who may do what, and this broker loads none',
-  ],
-  'zookeeper.ssl.crl.enable': [['false'], 'asks for revocation lists, which this broker does not read'],
-  'zookeeper.ssl.ocsp.enable': [['false'], 'asks for a check of revocations, which this broker lacks'],
-  'principal.builder.class': [
-    ['', 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'],
-    javaClass,
-  ],
-  'sasl.server.callback.handler.class': [
-    [
-      '',
-      `${oauth}.OAuthBearerValidatorCallbackHandler`,
-      `${oauth}.secured.OAuthBearerValidatorCallbackHandler`,
+export const protections: Readonly<Record<string, readonly [harmless: readonly string[], problem: string]>> =
+  {
+    'authorizer.class.name': [
+      ['', 'kafka.security.authorizer.AclAuthorizer', 'kafka.security.auth.SimpleAclAuthorizer'],
+      'names a Java class that decides who may do what, and this broker loads none',
     ],
-    javaClass,
-  ],
-  'sasl.login.callback.handler.class': [
-    ['', `${oauth}.OAuthBearerLoginCallbackHandler`, `${oauth}.secured.OAuthBearerLoginCallbackHandler`],
-    'names a Java class that provides the login of this broker, and this broker loads none',
-  ],
-  'ssl.engine.factory.class': [[''], javaClass],
-}
+    'zookeeper.ssl.crl.enable': [['false'], 'asks for revocation lists, which this broker does not read'],
+    'zookeeper.ssl.ocsp.enable': [['false'], 'asks for a check of revocations, which this broker lacks'],
+    'principal.builder.class': [
+      ['', 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'],
+      javaClass,
+    ],
+    'sasl.server.callback.handler.class': [
+      [
+        '',
+        `${oauth}.OAuthBearerValidatorCallbackHandler`,
+        `${oauth}.secured.OAuthBearerValidatorCallbackHandler`,
+      ],
+      javaClass,
+    ],
+    'sasl.login.callback.handler.class': [
+      ['', `${oauth}.OAuthBearerLoginCallbackHandler`, `${oauth}.secured.OAuthBearerLoginCallbackHandler`],
+      'names a Java class that provides the login of this broker, and this broker loads none',
+    ],
+    'ssl.engine.factory.class': [[''], javaClass],
+  }
 
 /** Refuses to run with less protection than the operator asked for. */
 export function refuseMissingProtection(properties: ReadonlyMap<string, Property>): void {

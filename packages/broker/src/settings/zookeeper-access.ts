@@ -16,7 +16,8 @@ export async function readZooKeeperAccess(
   const declared = [...properties].filter(([key]) => Object.hasOwn(brokerKeys, key))
   const access = await readAccess(new Map([...flags, ...declared]), readFile)
   const setAcl = properties.get('zookeeper.set.acl')
-  const isKnown = access.sasl !== null || typeof (await access.tls?.())?.key === 'string'
+  const isKnown =
+    access.sasl !== null || access.kerberos !== undefined || typeof (await access.tls?.())?.key === 'string'
   if (setAcl?.value.trim().toLowerCase() !== 'true' || isKnown) return access
   throw new ConfigError({
     key: 'zookeeper.set.acl',

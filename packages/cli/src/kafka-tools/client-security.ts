@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises'
 import type { ClusterOptions } from '@vivarium/kafka-client'
-import type { Sasl } from '@vivarium/kafka-protocol'
 import {
   ConfigError,
   type JaasEntry,
@@ -9,6 +8,12 @@ import {
   readLoginFile,
   readTlsIdentity,
 } from '@vivarium/platform'
+import {
+  kafkaKerberosKeys,
+  kerberosModule,
+  readKafkaKerberos,
+  readKerberosOptions,
+} from '@vivarium/platform/internal'
 import { contextOptions } from '@vivarium/platform/node'
 import { ToolError } from '../tool/tool.ts'
 
@@ -19,6 +24,7 @@ export const securityKeys: readonly string[] = [
   'security.protocol',
   'sasl.mechanism',
   'sasl.jaas.config',
+  ...Object.keys(kafkaKerberosKeys),
   'ssl.keystore.location',
   'ssl.keystore.password',
   'ssl.keystore.type',
@@ -34,7 +40,7 @@ export const securityKeys: readonly string[] = [
   'ssl.endpoint.identification.algorithm',
 ]
 
-const mechanisms = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
+const mechanisms = ['GSSAPI', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 
 /** Reads the security settings for connections to brokers: TLS and the login. */
 export async function clientSecurity(properties: ReadonlyMap<string, string>): Promise<ClientSecurity> {
@@ -63,16 +69,36 @@ async function tlsOptions(properties: ReadonlyMap<string, string>): Promise<Clie
   }
 }
 
-async function login(properties: ReadonlyMap<string, string>): Promise<Sasl> {
+async function login(properties: ReadonlyMap<string, string>): Promise<ClientSecurity['sasl']> {
   const mechanism = properties.get('sasl.mechanism') ?? 'GSSAPI'
   if (!mechanisms.includes(mechanism))
     throw new ToolError(`sasl.mechanism=${mechanism} is not supported: use ${mechanisms.join(', ')}`)
-  const { options } = loginOf(properties) ?? (await loginInEnvironment())
+  const entry = loginOf(properties) ?? (await loginInEnvironment(mechanism))
+  if (mechanism === 'GSSAPI') return kerberosLogin(entry, properties)
+  const { options } = entry
   const [username, password] = [options.get('username'), options.get('password')]
   if (username === undefined || password === undefined)
     throw new ToolError('the login lacks username="…" and password="…"')
   const isToken = options.get('tokenauth') === 'true'
   return { mechanism: mechanism as 'PLAIN', username, password, ...(isToken && { isToken }) }
+}
+
+function kerberosLogin(entry: JaasEntry, properties: ReadonlyMap<string, string>): ClientSecurity['sasl'] {
+  if (entry.module !== kerberosModule)
+    throw new ToolError(
+      `sasl.mechanism is GSSAPI, the default, but the JAAS entry names ${entry.module}: set sasl.mechanism, or use ${kerberosModule}`,
+    )
+  try {
+    const source = { key: properties.has('sasl.jaas.config') ? 'sasl.jaas.config' : 'section KafkaClient' }
+    const credentials = readKerberosOptions(entry, jvmFlags(), source)
+    return { mechanism: 'GSSAPI', ...credentials, ...readKafkaKerberos(key => properties.get(key)) }
+  } catch (error) {
+    throw error instanceof ConfigError ? new ToolError(error.message) : error
+  }
+}
+
+function jvmFlags() {
+  return readJvmFlags(process.env, ['KAFKA_OPTS']).properties
 }
 
 function loginOf(properties: ReadonlyMap<string, string>): JaasEntry | null {
@@ -85,11 +111,11 @@ function loginOf(properties: ReadonlyMap<string, string>): JaasEntry | null {
 }
 
 /** Finds the login in the JAAS file that KAFKA_OPTS names, as Apache's tools do. */
-async function loginInEnvironment(): Promise<JaasEntry> {
-  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS'])
+async function loginInEnvironment(mechanism: string): Promise<JaasEntry> {
   try {
-    const entries = (await readLoginFile(properties, path => readFile(path))).get('KafkaClient') ?? []
-    const entry = entries.find(({ module }) => module !== 'Krb5LoginModule')
+    const entries = (await readLoginFile(jvmFlags(), path => readFile(path))).get('KafkaClient') ?? []
+    const entry =
+      entries.find(({ module }) => (module === kerberosModule) === (mechanism === 'GSSAPI')) ?? entries[0]
     if (entry !== undefined) return entry
   } catch (error) {
     throw error instanceof ConfigError ? new ToolError(error.message) : error

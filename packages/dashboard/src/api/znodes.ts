@@ -1,3 +1,4 @@
+import type { AuditRecord } from '@vivarium/monitor'
 import { z } from 'zod'
 import type { Content } from './messages.ts'
 
@@ -37,6 +38,19 @@ export interface ZnodeView {
   acl: ZnodeAcl[] | null
   /** The first 1000 children in alphabetical order. */
   children: ZnodeChild[]
+}
+
+/** An event of ZooKeeper's audit log. */
+export type ZnodeChange = Pick<
+  AuditRecord,
+  'ts' | 'user' | 'operation' | 'result' | 'server' | 'ip' | 'session' | 'acl'
+>
+
+export interface ZnodeChanges {
+  /** Whether the monitor publishes an audit log at all. */
+  isAudited: boolean
+  /** Newest first. */
+  changes: ZnodeChange[]
 }
 
 /** One line of an export: a znode with its data, as text if it is UTF-8. */
@@ -84,5 +98,10 @@ export const znodeImport = z.strictObject({
   replaces: z.boolean().default(false),
   /** Only counts the znodes that would be written. */
   isPreview: z.boolean().default(false),
+})
+export const znodeChangesQuery = z.object({
+  path,
+  /** The znode's `modifiedMs`, which finds its last change even if that was long ago. */
+  modifiedMs: z.coerce.number().int().min(0).optional(),
 })
 export const znodeSearch = z.object({ path, text: z.string().min(1).max(200) })

@@ -32,6 +32,7 @@ import type { Subjects } from './schemas/subjects.ts'
 import type { Silences } from './silences.ts'
 import type { Streams } from './streams.ts'
 import type { Topics } from './topics.ts'
+import type { ZnodeAudit } from './znode-audit.ts'
 import type { Znodes } from './znodes.ts'
 
 /** The services that answer the API's requests. */
@@ -43,6 +44,7 @@ export interface Services {
   streams: Streams
   subjects: Subjects
   znodes: Znodes
+  znodeAudit: ZnodeAudit
   logs: LogKinds
   past: Past
   moves: Moves
@@ -66,7 +68,7 @@ export function createApi(services: Services) {
     .route('/lag', lagRoutes(services.groups))
     .route('/streams', streamsRoutes(services.streams))
     .route('/schemas', schemaRoutes(services.subjects))
-    .route('/znodes', znodeRoutes(services.znodes))
+    .route('/znodes', znodeRoutes(services.znodes, services.znodeAudit))
     .route('/logs', logRoutes(services.logs, services.past))
     .route('/access', accessRoutes(services.access))
     .route('/brokers', brokerRoutes(services.brokers))

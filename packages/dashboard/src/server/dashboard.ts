@@ -47,6 +47,7 @@ import { Streams } from './streams.ts'
 import { Topics } from './topics.ts'
 import { WebFiles } from './web-files.ts'
 import { WebServer } from './web-server.ts'
+import { ZnodeAudit } from './znode-audit.ts'
 import { Znodes } from './znodes.ts'
 
 const webRoot = new URL('../../dist/web', import.meta.url)
@@ -94,9 +95,11 @@ export class Dashboard {
       production,
       otherClusters,
     }))
+    const { kerberos, ...security } = config.client ?? {}
     this.#cluster = new Cluster({
       bootstrapServers: config.bootstrapServers,
-      ...config.client,
+      ...security,
+      ...(kerberos !== undefined && { sasl: { mechanism: 'GSSAPI', ...kerberos } }),
       clientId: 'vivarium-dashboard',
       connectTimeoutMs: 2_000,
       requestTimeoutMs: 10_000,
@@ -180,6 +183,7 @@ export class Dashboard {
         () => new ZooKeeper({ ...session, network, clock, random, log: this.#log }),
         this.#log,
       ),
+      znodeAudit: new ZnodeAudit(this.#cluster),
       silences: new Silences(this.#cluster),
       logs: this.#logs,
       past: new Past(this.#cluster),

@@ -18,7 +18,7 @@ export interface SaslMechanism {
   ): Promise<void>
 }
 
-const builtIn = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER']
+const builtIn = ['PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512', 'OAUTHBEARER', 'GSSAPI']
 const tokenTimeoutMs = 30_000
 
 export function checkSasl(sasl: Sasl | SaslMechanism): void {

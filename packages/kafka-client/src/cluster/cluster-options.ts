@@ -6,6 +6,7 @@ import type { Logger } from '../common/client-log.ts'
 import { KafkaError } from '../common/errors.ts'
 import { type OptionNames, protectionsAskedBy, protectionsOfProtocol } from '../common/options.ts'
 import { checkSasl, type SaslMechanism } from './authentication.ts'
+import { type GssapiSasl, withGssapi } from './gssapi.ts'
 
 export interface ClusterOptions {
   /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
@@ -14,7 +15,7 @@ export interface ClusterOptions {
   /** `true` for TLS with Node's defaults, or the options of `tls.connect`. */
   tls?: TlsOptions | boolean | undefined
   /** Credentials for a built-in mechanism, or a mechanism of your own. */
-  sasl?: Sasl | SaslMechanism | undefined
+  sasl?: Sasl | GssapiSasl | SaslMechanism | undefined
   /** Gets warnings, and rebalances as `info`. By default, warnings go to stderr; `false` drops them. */
   logger?: Logger | false | undefined
   /** Default: 5 seconds. */
@@ -65,7 +66,7 @@ export function checkClusterOptions(options: ClusterOptions): Protections {
     throw new KafkaError(
       `the option logger is ${describe(logger)}; it takes console, a logger such as pino, or false`,
     )
-  if (sasl) checkSasl(sasl)
+  if (sasl) checkSasl(withGssapi(sasl))
   const protections = { tls: Boolean(tls), sasl: Boolean(sasl) }
   for (const [, protocol] of `${options.bootstrapServers}`.matchAll(/(\w+):\/\//g))
     refuseWeaker(`${protocol}:// in bootstrapServers`, protectionsOfProtocol(protocol!), protections)

@@ -15,6 +15,7 @@ import { parseBootstrapServers } from './bootstrap-servers.ts'
 import { type ClusterOptions, checkClusterOptions, clusterOptionNames } from './cluster-options.ts'
 import type { Address, BrokerConnection, VersionRange } from './connection.ts'
 import { ConnectionPool, type Lane } from './connection-pool.ts'
+import { withGssapi } from './gssapi.ts'
 import { checkOptionNames, setInternals } from './internals.ts'
 import { disbeliefMs, KnownTopics, type TopicInfo } from './known-topics.ts'
 import { machine } from './machine.ts'
@@ -81,7 +82,7 @@ export class Cluster implements AsyncDisposable {
       connectTimeoutMs: options.connectTimeoutMs ?? 5_000,
       maxIdleMs: options.connectionsMaxIdleMs ?? 540_000,
       tls: options.tls || undefined,
-      sasl: options.sasl || undefined,
+      sasl: options.sasl ? withGssapi(options.sasl, error => this.#log.warn(error)) : undefined,
       network,
       clock,
     })

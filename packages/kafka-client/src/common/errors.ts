@@ -42,7 +42,7 @@ export class ConnectionError extends KafkaError {
   }
 }
 
-/** No OAuth token could be obtained for a new connection. The provider may only be down for a moment. */
+/** No OAuth token or Kerberos ticket could be obtained for a new connection. Its issuer may only be down for a moment. */
 export class TokenError extends ConnectionError {}
 
 /** Throw it from a handler if no retry can succeed: the record goes to the dead-letter topic at once, or ends the loop. */

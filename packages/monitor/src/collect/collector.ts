@@ -5,6 +5,7 @@ import type { BrokersRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { View } from '../rules/view.ts'
 import type { MonitorWorld } from '../world.ts'
+import { isAuditEntry } from './audit-event.ts'
 import { BrokerScraper } from './broker-scraper.ts'
 import { GroupScraper } from './group-scraper.ts'
 import type { Position } from './log-follower.ts'
@@ -141,9 +142,11 @@ export class Collector {
 
   #watchLog(log: LogWatcher): void {
     const reading = this.#repeat(async startedMs => {
-      const hasGrown = await log.read((record, ageMs) =>
-        this.#emit({ kind: 'log', record, ageMs }, startedMs),
-      )
+      const hasGrown = await log.read((record, ageMs) => {
+        // A refused write is an ERROR in the audit log, but no problem of the server.
+        if (log.source.audit === undefined && !isAuditEntry(record))
+          this.#emit({ kind: 'log', record, ageMs }, startedMs)
+      })
       if (hasGrown) this.#events.logGrew(log.source.name)
       return logsEveryMs
     })

@@ -12,6 +12,15 @@ export interface LogSource {
   name: string
   path: string
   timeZone?: string | undefined
+  /** For an audit log: the name of its server, and whether the file is that server's ordinary log. */
+  audit?: { server: string; isShared: boolean }
+}
+
+/** A log that the monitor reads, with the topic for its entries. */
+export interface PublishedLog extends LogSource {
+  topic: string
+  /** Whether the audit events in this log are published by another source. */
+  skipsAudit?: boolean
 }
 
 export interface ReadEntry {

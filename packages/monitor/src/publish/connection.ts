@@ -40,6 +40,7 @@ export class Connection {
   constructor(
     client: ClusterOptions & { bootstrapServers: readonly string[] },
     world: { clock: Clock; log: Log },
+    hasAudit = false,
   ) {
     this.#cluster = new Cluster({
       ...client,
@@ -47,7 +48,7 @@ export class Connection {
       requestTimeoutMs: 10_000,
       retryForMs: 5_000,
     })
-    this.#topics = new MonitorTopics(this.#cluster, client.bootstrapServers.length)
+    this.#topics = new MonitorTopics(this.#cluster, client.bootstrapServers.length, hasAudit)
     this.#world = world
     this.signal = this.#closing.signal
   }

@@ -1,9 +1,10 @@
 import { type Clock, type Log, sleep } from '@vivarium/platform'
+import { auditRecordOf, isAuditEntry } from '../collect/audit-event.ts'
 import type { LogFiles } from '../collect/log-files.ts'
 import type { Position } from '../collect/log-follower.ts'
-import { isParsed, LogReader, type LogSource, positionOf } from '../collect/log-reader.ts'
+import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/log-reader.ts'
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
-import { type Connection, objectIn } from './connection.ts'
+import { type Connection, type Outgoing, objectIn } from './connection.ts'
 
 /** Records read from the end of each topic at a start, to find out what has been published. */
 const firstTail = 1_000
@@ -18,13 +19,13 @@ const idleMs = 3_000
  * reaches the broker after the next monitor has read the topic.
  */
 export class LogShipper {
-  readonly #source: LogSource & { topic: string }
+  readonly #source: PublishedLog
   readonly #connection: Connection
   readonly #world: { files: LogFiles; clock: Clock; log: Log }
   #wakeUp = new AbortController()
 
   constructor(
-    source: LogSource & { topic: string },
+    source: PublishedLog,
     connection: Connection,
     world: { files: LogFiles; clock: Clock; log: Log },
   ) {
@@ -56,20 +57,28 @@ export class LogShipper {
   }
 
   async #ship(reader: LogReader): Promise<void> {
-    const { name, topic } = this.#source
+    const { name } = this.#source
     while (!this.#connection.signal.aborted) {
       this.#wakeUp = new AbortController()
       // A file that cannot be read is reported by the LogWatcher, and no reason to search the topic again.
       const { entries, isCaughtUp } = await reader.poll().catch(() => ({ entries: [], isCaughtUp: true }))
-      const records = entries.map(({ record }) => ({
-        topic: isParsed(record) ? topic : topics.deadLetters,
-        key: name,
-        value: JSON.stringify(record),
-      }))
+      const records = entries.flatMap(({ record }) => this.#outgoing(record))
       await this.#connection.send(`log ${name}`, records)
       if (isCaughtUp)
         await sleep(this.#world.clock, reader.hasOpenEntry ? quietMs : idleMs, this.#wakeUp.signal)
     }
+  }
+
+  #outgoing(entry: LogRecord | DeadLetter): Outgoing[] {
+    const { name: key, topic, audit, skipsAudit } = this.#source
+    // The source of the ordinary log publishes everything else in a shared file.
+    if (!isParsed(entry))
+      return audit?.isShared ? [] : [{ topic: topics.deadLetters, key, value: JSON.stringify(entry) }]
+    if (audit === undefined)
+      return skipsAudit && isAuditEntry(entry) ? [] : [{ topic, key, value: JSON.stringify(entry) }]
+    if (!isAuditEntry(entry)) return []
+    // With the time of the event, readers can find the change behind a znode's mtime.
+    return [{ topic, key, value: JSON.stringify(auditRecordOf(entry, audit.server)), timestampMs: entry.ts }]
   }
 
   /** The position of the newest published entry, from the ends of the topics. */

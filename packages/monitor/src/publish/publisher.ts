@@ -44,7 +44,8 @@ export class Publisher {
   ) {
     this.#world = world
     this.#events = events
-    const connection = new Connection(clientOptions(config, world, 'vivarium-monitor'), world)
+    const hasAudit = config.servers.some(({ auditFile }) => auditFile !== undefined)
+    const connection = new Connection(clientOptions(config, world, 'vivarium-monitor'), world, hasAudit)
     this.#connection = connection
     this.alerts = new AlertLog(connection, world, unpublished)
     this.#shippers = new Map(

@@ -17,7 +17,7 @@ const keptFor = (days: number) => ({
 /** The active segment is never compacted. */
 const compacted = { 'cleanup.policy': 'compact', 'segment.bytes': String(8 * mebibyte) }
 
-const wanted = new Map<string, Readonly<Record<string, string>>>([
+const always = new Map<string, Readonly<Record<string, string>>>([
   [topics.logs, keptFor(7)],
   [topics.brokerLogs, keptFor(7)],
   [topics.metrics, keptFor(7)],
@@ -33,17 +33,19 @@ const wanted = new Map<string, Readonly<Record<string, string>>>([
 export class MonitorTopics {
   readonly #cluster: Cluster
   readonly #expectedBrokers: number
+  readonly #wanted: typeof always
   #firstSeenMs: number | null = null
 
-  constructor(cluster: Cluster, expectedBrokers: number) {
+  constructor(cluster: Cluster, expectedBrokers: number, hasAudit = false) {
+    this.#wanted = hasAudit ? new Map([...always, [topics.audit, keptFor(30)]]) : always
     this.#cluster = cluster
     this.#expectedBrokers = expectedBrokers
   }
 
   /** Creates those that are missing, with three replicas or as many as there are brokers. Rejects while too few brokers are up. */
   async create(): Promise<void> {
-    const existing = new Set((await this.#cluster.refresh([...wanted.keys()])).map(({ name }) => name))
-    const missing = [...wanted].filter(([name]) => !existing.has(name))
+    const existing = new Set((await this.#cluster.refresh([...this.#wanted.keys()])).map(({ name }) => name))
+    const missing = [...this.#wanted].filter(([name]) => !existing.has(name))
     if (missing.length === 0) return
     const { brokers, clock } = this.#cluster
     this.#firstSeenMs ??= clock.monotonicMs()
@@ -61,11 +63,11 @@ export class MonitorTopics {
     const changed: string[] = []
     const keys = ['cleanup.policy', 'retention.ms', ...Object.keys(sizeLimit)]
     for (const [name, entries] of await new Admin(this.#cluster).describeTopicConfigs(
-      [...wanted.keys()],
+      [...this.#wanted.keys()],
       keys,
     )) {
       const own = new Map(entries.filter(({ isOwn }) => isOwn).map(entry => [entry.name, entry.value]))
-      const configs = wanted.get(name)!
+      const configs = this.#wanted.get(name)!
       const isUntouched =
         !own.has('retention.bytes') &&
         ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])

@@ -1,4 +1,24 @@
 // For Vivarium's own packages: these names may change in any release.
+
+export { KerberosError } from '../kerberos/errors.ts'
+export {
+  isKerberosFlag,
+  kafkaKerberosKeys,
+  kerberosModule,
+  kerberosOptionsProblem,
+  readKafkaKerberos,
+  readKerberosOptions,
+} from '../kerberos/options.ts'
+export { type AuthToLocal, parseAuthToLocal, parsePrincipal } from '../kerberos/principals.ts'
+export { auditLayout } from '../log.ts'
 export { formatProperties } from '../properties.ts'
 export { isLocked } from './file-lock.ts'
+export { kerberosHostName } from './gssapi/host-names.ts'
+export {
+  GssapiClient,
+  type KerberosPeer,
+  KerberosService,
+  maxKerberosTokenBytes,
+} from './gssapi/sasl.ts'
+export { rotatingSink } from './log-sink.ts'
 export { isWindows, retryWhileBusySync } from './windows.ts'

@@ -14,7 +14,24 @@ const maxFileBytes = 10 * 1024 * 1024
  */
 export function fileSink(path: string): (line: string) => void {
   const rotated = path === '-' ? process.env.VIVARIUM_LOG_FILE : undefined
-  const write = rotated ? rotatingWriter(rotated) : writerTo(path === '-' ? 1 : openSync(path, 'a'))
+  const write = rotated ? rotatingWriter(rotated, 2) : writerTo(path === '-' ? 1 : openSync(path, 'a'))
+  return countingDrops(write, () => {})
+}
+
+/** Like `fileSink`, but keeps `olderFiles` rotated files, and calls `onDrop` when lines begin to be dropped. Throws if the file cannot be opened. */
+export function rotatingSink(
+  path: string,
+  olderFiles: number,
+  onDrop: (error: Error) => void,
+): (line: string) => void {
+  closeSync(openSync(path, 'a', 0o640))
+  return countingDrops(rotatingWriter(path, olderFiles, 0o640), onDrop)
+}
+
+function countingDrops(
+  write: (text: string) => void,
+  onDrop: (error: Error) => void,
+): (line: string) => void {
   let dropped = 0
   return line => {
     try {
@@ -23,8 +40,8 @@ export function fileSink(path: string): (line: string) => void {
         dropped = 0
       }
       write(line)
-    } catch {
-      dropped++
+    } catch (error) {
+      if (dropped++ === 0) onDrop(error as Error)
     }
   }
 }
@@ -34,20 +51,19 @@ function writerTo(descriptor: number): (text: string) => void {
 }
 
 /** Rotates by renaming, so that a program that follows the file misses no line. */
-function rotatingWriter(path: string): (text: string) => void {
+function rotatingWriter(path: string, olderFiles: number, mode = 0o666): (text: string) => void {
   let descriptor: number | null = null
   return text => {
-    descriptor ??= openSync(path, 'a')
+    descriptor ??= openSync(path, 'a', mode)
     if (fstatSync(descriptor).size >= maxFileBytes) {
       closeSync(descriptor)
       descriptor = null
-      if (existsSync(`${path}.1`)) {
-        // Windows deletes a file that is still open, for example as standard output, but does not replace it.
-        rmSync(`${path}.2`, { force: true })
-        renameSync(`${path}.1`, `${path}.2`)
-      }
+      // Windows deletes a file that is still open, for example as standard output, but does not replace it.
+      if (existsSync(`${path}.${olderFiles - 1}`)) rmSync(`${path}.${olderFiles}`, { force: true })
+      for (let age = olderFiles - 1; age > 0; age--)
+        if (existsSync(`${path}.${age}`)) renameSync(`${path}.${age}`, `${path}.${age + 1}`)
       renameSync(path, `${path}.1`)
-      descriptor = openSync(path, 'a')
+      descriptor = openSync(path, 'a', mode)
     }
     writeSync(descriptor, text)
   }

@@ -4,8 +4,16 @@ import { type Acl, type Id, openAcl, permission } from '@vivarium/zookeeper-prot
 /** A client with this identity passes every check. */
 export const superScheme = 'super'
 
-/** Whether one of the identities may do one of the things in `permissions`. An empty ACL grants everything. */
-export function isAllowed(acl: readonly Acl[], permissions: number, identities: readonly Id[]): boolean {
+/**
+ * Whether one of the identities may do one of the things in `permissions`. An empty ACL grants everything. An entry
+ * `sasl:<anySaslUser>` applies to every SASL user.
+ */
+export function isAllowed(
+  acl: readonly Acl[],
+  permissions: number,
+  identities: readonly Id[],
+  anySaslUser: string | null,
+): boolean {
   if (acl.length === 0) return true
   for (const entry of acl) {
     if ((entry.perms & permissions) !== 0 && entry.id.scheme === 'world') return true
@@ -13,16 +21,20 @@ export function isAllowed(acl: readonly Acl[], permissions: number, identities: 
   for (const identity of identities) {
     if (identity.scheme === superScheme) return true
     for (const { perms, id } of acl) {
-      if ((perms & permissions) !== 0 && id.scheme === identity.scheme && matches(id, identity)) return true
+      if ((perms & permissions) !== 0 && id.scheme === identity.scheme && matches(id, identity, anySaslUser))
+        return true
     }
   }
   return false
 }
 
-function matches(entry: Id, identity: Id): boolean {
+function matches(entry: Id, identity: Id, anySaslUser: string | null): boolean {
   if (entry.scheme === 'ip') return isInRange(identity.id ?? '', entry.id ?? '')
   // Source: SASLAuthenticationProvider.
-  return entry.id === identity.id || (entry.scheme === 'sasl' && identity.id === 'super')
+  return (
+    entry.id === identity.id ||
+    (entry.scheme === 'sasl' && (identity.id === 'super' || entry.id === anySaslUser))
+  )
 }
 
 /** Whether an address lies in `address` or `address/bits`. */
@@ -100,8 +112,8 @@ function isValid(scheme: string, id: string, identities: readonly Id[], hasSasl:
 }
 
 /** Returns an ACL as a reader without ADMIN sees it: without the hashes of digests. */
-export function maskedAcl(acl: readonly Acl[], identities: readonly Id[]): Acl[] {
-  if (isAllowed(acl, permission.ADMIN, identities)) return acl as Acl[]
+export function maskedAcl(acl: readonly Acl[], identities: readonly Id[], anySaslUser: string | null): Acl[] {
+  if (isAllowed(acl, permission.ADMIN, identities, anySaslUser)) return acl as Acl[]
   return acl.map(entry =>
     entry.id.scheme === 'digest'
       ? { perms: entry.perms, id: { scheme: 'digest', id: `${entry.id.id?.split(':', 1)[0]}:x` } }

@@ -1,5 +1,13 @@
+import { nodeCrypto } from '@vivarium/platform'
 import type { Id } from '@vivarium/zookeeper-protocol'
 import { superScheme } from './acl.ts'
+
+/** The settings of the scheme `digest`. */
+export interface DigestSettings {
+  readonly 'DigestAuthenticationProvider.enabled': boolean
+  readonly 'DigestAuthenticationProvider.superDigest': string | null
+  readonly 'DigestAuthenticationProvider.digestAlg': string | null
+}
 
 /**
  * Returns the identities that a client proves with an auth packet; null if it proves none. The client already has its `ip`
@@ -7,12 +15,15 @@ import { superScheme } from './acl.ts'
  */
 export function identitiesIn(
   { scheme, auth }: { scheme: string | null; auth: Buffer | null },
-  { digestAuth, superDigest }: { digestAuth: boolean; superDigest: string | null },
+  settings: DigestSettings,
 ): Id[] | null {
   if (scheme === 'ip') return []
-  if (scheme !== 'digest' || !digestAuth || auth === null) return null
-  const id = digestIdentity(auth.toString('utf8'))
-  return id === superDigest
+  if (scheme !== 'digest' || !settings['DigestAuthenticationProvider.enabled'] || auth === null) return null
+  const id = digestIdentity(
+    auth.toString('utf8'),
+    hashOf(settings['DigestAuthenticationProvider.digestAlg'])!,
+  )
+  return id === settings['DigestAuthenticationProvider.superDigest']
     ? [
         { scheme, id },
         { scheme: superScheme, id: '' },
@@ -20,10 +31,18 @@ export function identitiesIn(
     : [{ scheme, id }]
 }
 
-/** `user:base64(sha1("user:password"))`, the identity behind a digest password. Source: DigestAuthenticationProvider. */
-function digestIdentity(userAndPassword: string): string {
-  // Loaded with the first password, because loading it at every start would take a tenth of the whole start.
-  const { createHash } = process.getBuiltinModule('node:crypto')
+/** `user:base64(hash("user:password"))`, the identity behind a digest password. Source: DigestAuthenticationProvider. */
+function digestIdentity(userAndPassword: string, hash: string): string {
   const user = userAndPassword.split(':', 1)[0]
-  return `${user}:${createHash('sha1').update(userAndPassword).digest('base64')}`
+  return `${user}:${nodeCrypto().createHash(hash).update(userAndPassword).digest('base64')}`
+}
+
+/** Returns Node's name for one of Java's hash functions; null if there is none. */
+export function hashOf(javaName: string | null): string | null {
+  const name = (javaName ?? 'SHA1')
+    .toLowerCase()
+    .replace('sha-', 'sha')
+    .replace('/', '-')
+    .replace(/^sha$/, 'sha1')
+  return /^(md5|sha1|sha(3-)?(224|256|384|512)|sha512-(224|256))$/.test(name) ? name : null
 }

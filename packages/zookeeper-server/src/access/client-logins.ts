@@ -1,11 +1,16 @@
-import { ConfigError, type ConfigValues, loginFileKey, type Property } from '@vivarium/platform'
-import type { keys } from '../settings-keys.ts'
+import { ConfigError, type KerberosOptions, loginFileKey, type Property } from '@vivarium/platform'
+import { isKerberosFlag } from '@vivarium/platform/internal'
+import type { AccessValues } from './keys.ts'
 import type { LoginFile } from './login-file.ts'
 
 /** The users who may log in with SASL, and whether a client must prove who it is. */
 export interface ClientLogins {
-  /** Passwords by user name; null: SASL is not set up. */
+  /** Passwords by user name; null without DIGEST-MD5. */
   readonly users: ReadonlyMap<string, string> | null
+  /** The keytab that verifies the clients' tickets, with GSSAPI. */
+  readonly kerberos?: KerberosOptions | undefined
+  /** The names of this ensemble, if clients may use the scheme `ensemble`. Without names, they may send any. */
+  readonly ensembleNames?: ReadonlySet<string> | undefined
   /** Whether ACLs may name users who log in with SASL, here or at another member. */
   readonly mayBeInAcls: boolean
   /** Users who may do everything. */
@@ -21,17 +26,16 @@ const provider = /^authProvider\./
 const superUser = /^superUser/
 
 export function isLoginKey(key: string): boolean {
-  return provider.test(key) || superUser.test(key)
+  return provider.test(key) || superUser.test(key) || isKerberosFlag(key)
 }
 
 const providerOf = (name: string) => `org.apache.zookeeper.server.auth.${name}AuthenticationProvider`
-const saslProvider = providerOf('SASL')
 /** Apache's classes for the schemes that this server also has. */
-const providers: ReadonlySet<string> = new Set([saslProvider, ...['X509', 'Digest', 'IP'].map(providerOf)])
+const providers: ReadonlySet<string> = new Set(['SASL', 'X509', 'Digest', 'IP', 'Ensemble'].map(providerOf))
 
 /** Throws a ConfigError if the settings ask for protection that this server cannot give. */
 export function readClientLogins(
-  values: ConfigValues<typeof keys>,
+  values: AccessValues,
   properties: ReadonlyMap<string, Property>,
   loginFile: LoginFile | null,
   hasCertificates: boolean,
@@ -39,23 +43,31 @@ export function readClientLogins(
   refuseOtherProviders(properties)
   const section = values['sasl.serverconfig'] ?? 'Server'
   const isAsked = properties.has('sasl.serverconfig') || loginFile?.has(section) === true
-  const users = loginFile !== null && isAsked ? loginFile.users(section) : null
+  const kerberos = loginFile?.kerberos(section, 'acceptor')
+  const users = loginFile !== null && isAsked && kerberos === undefined ? loginFile.users(section) : null
   if (users !== null && values['fips-mode'])
     throw new ConfigError({
       key: 'fips-mode',
       value: true,
       problem: 'forbids MD5, with which clients log in by SASL',
-      fix: 'set fips-mode=false, or let clients show certificates instead of passwords',
+      fix: 'set fips-mode=false, or use Kerberos or certificates instead of passwords',
     })
+  const hasSasl = users !== null || kerberos !== undefined
+  const hasProvider = (name: string) =>
+    [...properties.values()].some(({ value }) => value === providerOf(name))
+  const ensembleNames = values.ensembleAuthName?.split(',').map(name => name.trim())
   const available = new Set([
     'ip',
     ...(values['DigestAuthenticationProvider.enabled'] ? ['digest'] : []),
-    ...(users === null ? [] : ['sasl']),
+    ...(hasSasl ? ['sasl'] : []),
     ...(hasCertificates ? ['x509'] : []),
   ])
   return {
     users,
-    mayBeInAcls: users !== null || [...properties.values()].some(({ value }) => value === saslProvider),
+    kerberos,
+    ensembleNames:
+      ensembleNames !== undefined || hasProvider('Ensemble') ? new Set(ensembleNames) : undefined,
+    mayBeInAcls: hasSasl || hasProvider('SASL'),
     superUsers: new Set([...properties].filter(([key]) => superUser.test(key)).map(([, { value }]) => value)),
     requiredSchemes: requiredSchemes(values, properties, available),
     mayFail: values.allowSaslFailedClients,
@@ -76,7 +88,7 @@ function refuseOtherProviders(properties: ReadonlyMap<string, Property>): void {
 }
 
 function requiredSchemes(
-  values: ConfigValues<typeof keys>,
+  values: AccessValues,
   properties: ReadonlyMap<string, Property>,
   available: ReadonlySet<string>,
 ): ReadonlySet<string> | null {

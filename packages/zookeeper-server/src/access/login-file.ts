@@ -3,22 +3,30 @@ import {
   ConfigError,
   type Disk,
   type JaasEntry,
+  type KerberosOptions,
   loginFileKey,
   type Property,
   readLoginFile,
 } from '@vivarium/platform'
+import { kerberosModule, readKerberosOptions } from '@vivarium/platform/internal'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
-/** The JAAS file with the users and passwords of a ZooKeeper server, in the format of Apache's. */
+/** The JAAS file with the users and keytabs of a ZooKeeper server, in the format of Apache's. */
 export class LoginFile {
   readonly #path: string
   readonly #where: string
   readonly #sections: ReadonlyMap<string, readonly JaasEntry[]>
+  readonly #properties: ReadonlyMap<string, Property>
 
-  private constructor(path: string, where: string, sections: ReadonlyMap<string, readonly JaasEntry[]>) {
-    this.#path = path
-    this.#where = where
+  private constructor(
+    named: Property,
+    sections: ReadonlyMap<string, readonly JaasEntry[]>,
+    properties: ReadonlyMap<string, Property>,
+  ) {
+    this.#path = resolve(named.value)
+    this.#where = named.where
     this.#sections = sections
+    this.#properties = properties
   }
 
   /** null if no file is named. Rejects with a ConfigError if it cannot be read. */
@@ -26,11 +34,18 @@ export class LoginFile {
     const named = properties.get(loginFileKey)
     if (named === undefined) return null
     const sections = await readLoginFile(properties, path => disk.readFile(path))
-    return new LoginFile(resolve(named.value), named.where, sections)
+    return new LoginFile(named, sections, properties)
   }
 
   has(section: string): boolean {
     return this.#sections.has(section)
+  }
+
+  /** The Kerberos options of a section; undefined if it has none. ZooKeeper ignores the option `serviceName`. */
+  kerberos(section: string, role: 'initiator' | 'acceptor'): KerberosOptions | undefined {
+    const entry = this.#sections.get(section)?.find(({ module }) => module === kerberosModule)
+    const source = { key: `section ${section} of ${this.#path}`, where: this.#where }
+    return entry && { ...readKerberosOptions(entry, this.#properties, source, role), serviceName: undefined }
   }
 
   /** The users of a section, `user_<name>="<password>"`, with their passwords. */
@@ -42,7 +57,7 @@ export class LoginFile {
     return this.#fail(section, 'names no user', 'add user_anna="a password"')
   }
 
-  /** The login of this server itself at others: `username` and `password`. */
+  /** The credentials of this server for others: `username` and `password`. */
   credentials(section: string): Credentials {
     const options = this.#optionsOf(section)
     const [username, password] = [options.get('username'), options.get('password')]
@@ -55,8 +70,8 @@ export class LoginFile {
     const example = 'org.apache.zookeeper.server.auth.DigestLoginModule required …;'
     if (entry === undefined) return this.#fail(section, 'is missing', `add ${section} { ${example} };`)
     if (entry.module === 'DigestLoginModule') return entry.options
-    const problem = `asks for ${entry.module === 'Krb5LoginModule' ? 'Kerberos' : entry.module}, which this server does not support`
-    return this.#fail(section, problem, `use ${example}`)
+    const problem = `asks for ${entry.module}, which this server does not support`
+    return this.#fail(section, problem, `use ${kerberosModule}, or ${example}`)
   }
 
   #fail(section: string, problem: string, fix: string): never {

@@ -1,6 +1,6 @@
-import { ConfigError, type ConfigValues, loginFileKey } from '@vivarium/platform'
+import { ConfigError, type KerberosOptions, loginFileKey } from '@vivarium/platform'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
-import type { keys } from '../settings-keys.ts'
+import type { AccessValues } from './keys.ts'
 import type { LoginFile } from './login-file.ts'
 
 /** How the members of an ensemble log in to each other. */
@@ -11,6 +11,10 @@ export interface MemberLoginSettings {
   readonly own: Credentials | null
   /** Whether a server without login is refused. */
   readonly isRequired: boolean
+  /** The keytab that verifies the tickets of other members. It replaces `users`. */
+  readonly acceptor?: KerberosOptions | undefined
+  /** The Kerberos credentials of this server. They replace `own`. */
+  readonly initiator?: KerberosOptions | undefined
 }
 
 /**
@@ -18,7 +22,7 @@ export interface MemberLoginSettings {
  * `enableSasl`, `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for another order.
  */
 export function readMemberLogins(
-  values: ConfigValues<typeof keys>,
+  values: AccessValues,
   loginFile: LoginFile | null,
 ): MemberLoginSettings | null {
   const steps = [
@@ -41,14 +45,21 @@ export function readMemberLogins(
     throw new ConfigError({
       key: 'quorum.auth.enableSasl',
       value: true,
-      problem: 'needs the users and passwords of the members',
+      problem: 'needs the passwords or keytabs of the members',
       fix: `name a JAAS file with the sections QuorumServer and QuorumLearner in ${loginFileKey}`,
     })
+  const server = values['quorum.auth.server.saslLoginContext']
+  const learner = values['quorum.auth.learnerRequireSasl']
+    ? values['quorum.auth.learner.saslLoginContext']
+    : null
+  const acceptor = loginFile.kerberos(server, 'acceptor')
+  const initiator = learner === null ? undefined : loginFile.kerberos(learner, 'initiator')
+  const renewal = { kinitCommand: values.kinit, minTimeBeforeReloginMs: values['kerberos.minReLoginTimeMs'] }
   return {
-    users: loginFile.users(values['quorum.auth.server.saslLoginContext']),
-    own: values['quorum.auth.learnerRequireSasl']
-      ? loginFile.credentials(values['quorum.auth.learner.saslLoginContext'])
-      : null,
+    users: acceptor === undefined ? loginFile.users(server) : new Map(),
+    own: learner === null || initiator !== undefined ? null : loginFile.credentials(learner),
+    acceptor,
+    initiator: initiator && { ...initiator, ...renewal },
     isRequired: values['quorum.auth.serverRequireSasl'],
   }
 }

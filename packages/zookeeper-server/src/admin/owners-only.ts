@@ -84,7 +84,7 @@ export class OwnersOnly {
   /** Having only one of the five permissions must not be enough (CVE-2025-58457). */
   #ownsEverything(identities: readonly Id[]): boolean {
     const { acl } = this.#server.database.tree.nodes.get('/')!
-    return allPermissions.every(bit => isAllowed(acl, bit, identities))
+    return allPermissions.every(bit => isAllowed(acl, bit, identities, null))
   }
 }
 
@@ -100,12 +100,6 @@ function identitiesOf(
 ): readonly Id[] | null {
   const [, scheme, auth = ''] = /^(\S+)(?:\s+(.*))?$/.exec(authorization ?? '') ?? []
   if (scheme === undefined) return null
-  const proved = identitiesIn(
-    { scheme, auth: Buffer.from(auth) },
-    {
-      digestAuth: values['DigestAuthenticationProvider.enabled'],
-      superDigest: values['DigestAuthenticationProvider.superDigest'],
-    },
-  )
+  const proved = identitiesIn({ scheme, auth: Buffer.from(auth) }, values)
   return proved && [{ scheme: 'ip', id: remoteHost }, ...proved]
 }

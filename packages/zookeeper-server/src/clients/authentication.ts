@@ -1,9 +1,7 @@
 import { MalformedBytesError, type Span } from '@vivarium/bytes'
-import type { Log } from '@vivarium/platform'
+import { background, type Log } from '@vivarium/platform'
 import {
   authPacket,
-  DigestServer,
-  digestServices,
   errorCode,
   getSaslRequest,
   type Id,
@@ -14,6 +12,8 @@ import {
 import { superScheme } from '../access/acl.ts'
 import { identitiesIn } from '../access/authentication.ts'
 import type { ClientLogins } from '../access/client-logins.ts'
+import type { AccessValues } from '../access/keys.ts'
+import type { SaslServer, SaslStep } from '../access/sasl.ts'
 import type { ServerStats } from '../stats.ts'
 import type { ReplyStream } from './reply-stream.ts'
 
@@ -22,14 +22,17 @@ export interface AuthenticationHost {
   readonly stats: ServerStats
   readonly log: Log
   readonly logins: ClientLogins
-  readonly limits: { readonly digestAuth: boolean; readonly superDigest: string | null }
-  /** Random text that nobody can guess. */
-  newNonce(): string
+  readonly access: AccessValues
+  /** Begins a SASL exchange; null if SASL is not set up. */
+  readonly newSaslServer: (() => SaslServer) | null
 }
 
 interface AuthenticatingClient {
   identities: Id[]
   readonly remoteText: string
+  readonly hasSession: boolean
+  /** Called when `isBusy` has become false. */
+  proceed(): void
   closeAfterFlush(): void
 }
 
@@ -38,7 +41,9 @@ export class Authentication {
   readonly #client: AuthenticatingClient
   readonly #host: AuthenticationHost
   readonly #replies: ReplyStream
-  #login: DigestServer | null = null
+  #sasl: SaslServer | null = null
+  /** Whether a token is being verified. Later requests must wait, because they may depend on the outcome. */
+  isBusy = false
   /** Whether the client must authenticate before it may do anything else. */
   isMissing: boolean
 
@@ -57,7 +62,7 @@ export class Authentication {
   /** Handles a request with opcode `auth` or `sasl`. */
   take(code: number, xid: number, body: Span): void {
     try {
-      if (code === opCode.sasl) this.#continueLogin(xid, getSaslRequest.read(body.reader()).token)
+      if (code === opCode.sasl) this.#takeToken(xid, getSaslRequest.read(body.reader()).token)
       else this.#authenticate(xid, authPacket.read(body.reader()))
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
@@ -66,7 +71,9 @@ export class Authentication {
   }
 
   #authenticate(xid: number, packet: { scheme: string | null; auth: Buffer | null }): void {
-    const proved = identitiesIn(packet, this.#host.limits)
+    if (packet.scheme === 'ensemble' && this.#host.logins.ensembleNames !== undefined)
+      return this.#checkEnsemble(xid, packet.auth?.toString() ?? '', this.#host.logins.ensembleNames)
+    const proved = identitiesIn(packet, this.#host.access)
     if (proved === null)
       return this.#refuse(xid, errorCode.AUTHFAILED, `scheme ${JSON.stringify(packet.scheme)}`)
     this.#prove(proved)
@@ -74,19 +81,40 @@ export class Authentication {
     this.#replies.header(xid, 0n, errorCode.OK)
   }
 
-  #continueLogin(xid: number, token: Buffer | null): void {
-    const { users, superUsers, mayFail } = this.#host.logins
-    // A reply without a token tells the client that SASL is not set up here.
-    if (users === null) return this.#answerToken(xid, errorCode.OK, null)
-    this.#login ??= new DigestServer(
-      digestServices.client,
-      this.#host.newNonce(),
-      user => users.get(user) ?? null,
+  /** A client that has reached the wrong ensemble loses only its connection, so that it tries its next server. */
+  #checkEnsemble(xid: number, name: string, names: ReadonlySet<string>): void {
+    const outcome = name === '' || names.size === 0 ? 'skip' : names.has(name) ? 'success' : 'fail'
+    this.#host.stats.ensembleAuth[outcome]++
+    if (outcome !== 'fail') return this.#replies.header(xid, 0n, errorCode.OK)
+    this.#disconnect(
+      `Unexpected ensemble name: ensemble name: ${JSON.stringify(name.slice(0, 200))} client ip: ${this.#client.remoteText}`,
     )
-    const step = this.#login.take(token ?? Buffer.alloc(0))
+  }
+
+  #takeToken(xid: number, token: Buffer | null): void {
+    const { newSaslServer } = this.#host
+    // A reply without a token tells the client that SASL is not set up here.
+    if (newSaslServer === null) return this.#answerToken(xid, errorCode.OK, null)
+    this.#sasl ??= newSaslServer()
+    const step = this.#sasl.take(token ?? Buffer.alloc(0))
+    if (!(step instanceof Promise)) return this.#answerStep(xid, step)
+    this.isBusy = true
+    const answered = step.then(next => {
+      this.isBusy = false
+      if (!this.#client.hasSession) return
+      this.#answerStep(xid, next)
+      this.#client.proceed()
+    })
+    background(answered, error => {
+      throw error
+    })
+  }
+
+  #answerStep(xid: number, step: SaslStep): void {
+    const { superUsers, mayFail } = this.#host.logins
     if ('refused' in step) {
-      if (!mayFail || this.isMissing) return this.#refuseLogin(xid, step.refused)
-      this.#login = null
+      if (!mayFail || this.isMissing) return this.#refuseSasl(xid, step.refused)
+      this.#sasl = null
       this.#host.log.warn(
         `Client ${this.#client.remoteText} failed to SASL authenticate: ${step.refused}. Maintaining client connection despite SASL authentication failure.`,
       )
@@ -96,7 +124,7 @@ export class Authentication {
     if (user !== null) {
       this.#prove([{ scheme: 'sasl', id: user }])
       if (superUsers.has(user)) this.#prove([{ scheme: superScheme, id: '' }])
-      this.#host.log.debug(`Client ${this.#client.remoteText} has logged in as ${user}`)
+      this.#host.log.debug(`Client ${this.#client.remoteText} has authenticated as ${user}`)
     }
     this.#answerToken(xid, errorCode.OK, reply)
   }
@@ -118,16 +146,16 @@ export class Authentication {
 
   #refuse(xid: number, code: number, reason: string): void {
     this.#replies.header(xid, 0n, code)
-    this.#turnAway(`Authentication failed for client ${this.#client.remoteText}: ${reason}`)
+    this.#disconnect(`Authentication failed for client ${this.#client.remoteText}: ${reason}`)
   }
 
-  #refuseLogin(xid: number, reason: string): void {
+  #refuseSasl(xid: number, reason: string): void {
     const code = this.isMissing ? errorCode.SESSIONCLOSEDREQUIRESASLAUTH : errorCode.AUTHFAILED
     this.#answerToken(xid, code, null)
-    this.#turnAway(`Client ${this.#client.remoteText} failed to SASL authenticate: ${reason}`)
+    this.#disconnect(`Client ${this.#client.remoteText} failed to SASL authenticate: ${reason}`)
   }
 
-  #turnAway(message: string): void {
+  #disconnect(message: string): void {
     this.#host.stats.authFailures++
     this.#host.log.warn(message)
     this.#client.closeAfterFlush()

@@ -21,6 +21,7 @@ import type { ServerWorld } from '../world.ts'
 import { ClientConnection, type ConnectionHost, type Role } from './connection.ts'
 import { type Admission, ConnectionThrottle } from './connection-throttle.ts'
 import { LargeRequests } from './large-requests.ts'
+import { clientMechanism } from './mechanisms.ts'
 import { ReplyWriters } from './reply-stream.ts'
 import { RequestThrottle } from './request-throttle.ts'
 import type { PendingOperation } from './requests.ts'
@@ -35,6 +36,8 @@ export class Clients implements ConnectionHost {
   readonly log: Log
   readonly limits: ConnectionHost['limits'] & { outstanding: number }
   readonly logins: ClientLogins
+  readonly access: ConnectionHost['access']
+  readonly newSaslServer: ConnectionHost['newSaslServer']
   readonly largeRequests: LargeRequests
   readonly writers: ReplyWriters = new ReplyWriters()
   readonly answerWord: ConnectionHost['answerWord']
@@ -72,13 +75,14 @@ export class Clients implements ConnectionHost {
     this.#onFailure = onFailure
     const { values } = settings
     this.logins = settings.logins
+    this.access = values
+    this.newSaslServer = clientMechanism(settings, world.random)
     this.limits = {
       maxBuffer: values['jute.maxbuffer'],
       skipAcl: values.skipACL === 'yes',
       maxReplyBytes: values['reply.maxBytes'],
       extensions: values['extensions.enabled'],
-      digestAuth: values['DigestAuthenticationProvider.enabled'],
-      superDigest: values['DigestAuthenticationProvider.superDigest'],
+      anySaslUser: values.letAnySaslUserDoX,
       outstanding: values.globalOutstandingLimit,
     }
     this.largeRequests = new LargeRequests(settings)
@@ -112,10 +116,6 @@ export class Clients implements ConnectionHost {
     role.stop()
     for (const connection of this.connections) connection.closeAfterFlush()
     this.outstanding = 0
-  }
-
-  newNonce(): string {
-    return this.#world.random.bytes(24).toString('base64')
   }
 
   // ---- the port -----------------------------------------------------------------------------------------------------

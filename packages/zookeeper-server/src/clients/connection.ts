@@ -43,14 +43,13 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
   readonly stats: ServerStats
   readonly clock: Clock
   readonly writers: ReplyWriters
-  readonly limits: RequestHost['limits'] &
-    AuthenticationHost['limits'] & {
-      readonly maxBuffer: number
-      /**
-       * Number of requests, of all connections, that may wait for their transaction before the server stops reading from clients.
-       */
-      readonly outstanding: number
-    }
+  readonly limits: RequestHost['limits'] & {
+    readonly maxBuffer: number
+    /**
+     * Number of requests, of all connections, that may wait for their transaction before the server stops reading from clients.
+     */
+    readonly outstanding: number
+  }
   /** Passes the connect request to the role, if the throttle admits another session now. */
   connect(connection: ClientConnection, request: ConnectRequest): void
   submit(connection: ClientConnection, operation: PendingOperation): void
@@ -75,6 +74,7 @@ export class ClientConnection implements Requester {
   readonly #decoder: FrameDecoder
   #state: 'new' | 'connecting' | 'serving' | 'closed' = 'new'
   #firstBytes: Buffer = Buffer.alloc(0)
+  /** Requests that wait for the session, or for a step of the authentication. */
   #early: Span[] = []
   /** Whether the connect request has arrived. Its reply may still be pending. */
   #knowsConnect = false
@@ -222,7 +222,7 @@ export class ClientConnection implements Requester {
     if (this.#state === 'closed') return
     this.received++
     this.#host.stats.packetsReceived++
-    if (this.#state === 'serving') return this.#request(bytes, start, end)
+    if (this.#state === 'serving' && !this.#authentication.isBusy) return this.#request(bytes, start, end)
     if (this.#knowsConnect) {
       this.#early.push(new Span(bytes, start, end))
       if (this.#early.length > maxEarlyFrames) this.close()
@@ -270,9 +270,18 @@ export class ClientConnection implements Requester {
     this.#state = 'serving'
     this.answers.updated(0, opCode.createSession, this.#receivedMs)
     this.#writeConnect(timeoutMs, id, password)
+    this.proceed()
+  }
+
+  /** Handles the requests that had to wait. */
+  proceed(): void {
     const early = this.#early
     this.#early = []
-    for (const { bytes, start, end } of early) if (this.#isServing()) this.#request(bytes, start, end)
+    for (const frame of early) {
+      if (!this.#isServing()) break
+      if (this.#authentication.isBusy) this.#early.push(frame)
+      else this.#request(frame.bytes, frame.start, frame.end)
+    }
     this.resumeIfPossible()
   }
 
@@ -310,8 +319,8 @@ export class ClientConnection implements Requester {
 
   notify(type: number, path: string, zxid: bigint, acl: readonly Acl[] | null): void {
     if (this.#state !== 'serving') return
-    const mayKnow =
-      acl === null || this.#host.limits.skipAcl || isAllowed(acl, permission.READ, this.identities)
+    const { skipAcl, anySaslUser } = this.#host.limits
+    const mayKnow = acl === null || skipAcl || isAllowed(acl, permission.READ, this.identities, anySaslUser)
     if (!mayKnow) return
     this.#replies.event(type, path, zxid)
   }
@@ -331,8 +340,8 @@ export class ClientConnection implements Requester {
 
   #pauseIfNeeded(): void {
     if (this.#isPaused || this.#state === 'closed') return
-    const isWaitingForSession = this.#state === 'connecting' && this.#knowsConnect
-    if (!this.#isCrowded && !isWaitingForSession && this.socket.pendingBytes < maxUnsentBytes) return
+    const isHeld = (this.#state === 'connecting' && this.#knowsConnect) || this.#authentication.isBusy
+    if (!this.#isCrowded && !isHeld && this.socket.pendingBytes < maxUnsentBytes) return
     this.#isPaused = true
     this.socket.pause()
   }
@@ -340,6 +349,7 @@ export class ClientConnection implements Requester {
   resumeIfPossible(): void {
     if (!this.#isPaused || this.#state === 'closed') return
     if (this.#isCrowded || this.socket.pendingBytes >= maxUnsentBytes || this.#state === 'connecting') return
+    if (this.#authentication.isBusy) return
     this.#isPaused = false
     this.socket.resume()
   }

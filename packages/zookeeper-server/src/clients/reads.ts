@@ -31,6 +31,7 @@ export interface ReadContext extends WatchContext {
   readonly sessionId: bigint
   readonly identities: readonly Id[]
   readonly skipAcl: boolean
+  readonly anySaslUser: string | null
   /** Whether to answer operations that Apache's servers do not have. */
   readonly extensions: boolean
   /** Largest position in `out` at which the reply may end. */
@@ -114,7 +115,7 @@ export function answerRead(code: number, reader: ByteReader, context: ReadContex
 }
 
 function mayRead(acl: readonly Acl[], context: ReadContext, permissions: number = permission.READ): boolean {
-  return context.skipAcl || isAllowed(acl, permissions, context.identities)
+  return context.skipAcl || isAllowed(acl, permissions, context.identities, context.anySaslUser)
 }
 
 /**
@@ -209,7 +210,9 @@ function getAcl(path: string, context: ReadContext, out: ByteWriter): number {
   const node = context.tree.named(path)
   if (node === undefined) return errorCode.NONODE
   if (!mayRead(node.acl, context, permission.READ | permission.ADMIN)) return errorCode.NOAUTH
-  const acl = context.skipAcl ? (node.acl as Acl[]) : maskedAcl(node.acl, context.identities)
+  const acl = context.skipAcl
+    ? (node.acl as Acl[])
+    : maskedAcl(node.acl, context.identities, context.anySaslUser)
   getAclResponse.write(out, { acl, stat: node.stat })
   return errorCode.OK
 }

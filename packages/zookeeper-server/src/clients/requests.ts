@@ -39,7 +39,12 @@ export interface RequestHost {
   readonly watches: Watches
   readonly log: Log
   readonly largeRequests: LargeRequests
-  readonly limits: { readonly skipAcl: boolean; readonly maxReplyBytes: number; readonly extensions: boolean }
+  readonly limits: {
+    readonly skipAcl: boolean
+    readonly anySaslUser: string | null
+    readonly maxReplyBytes: number
+    readonly extensions: boolean
+  }
   /** Requests of all connections that wait for their transaction. */
   outstanding: number
   /** Passes a write or sync to the role, now or when fewer are in process. Then `committed`, `settled` or `synced` is called. */
@@ -156,7 +161,7 @@ export class Requests {
     const { identities, sessionId } = this.#client
     if (this.#context === null || this.#context.identities !== identities) {
       const { tree, watches, limits } = this.#host
-      const { skipAcl, extensions } = limits
+      const { skipAcl, anySaslUser, extensions } = limits
       this.#context = {
         tree,
         watches,
@@ -164,6 +169,7 @@ export class Requests {
         sessionId,
         identities,
         skipAcl,
+        anySaslUser,
         extensions,
         end: 0,
       }

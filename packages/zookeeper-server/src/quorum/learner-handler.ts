@@ -187,7 +187,7 @@ export class LearnerHandler {
   async #synchronize(peerLastZxid: bigint, epoch: bigint): Promise<void> {
     // From now on, keep every proposal and commit, to send them after the missing history.
     this.#kept = this.#underWay()
-    const { database, log, logSyncBytes } = this.#context
+    const { database, log, logSyncBytes, settings } = this.#context
     const { committedLog } = database
     const processed = database.tree.lastProcessedZxid
     log
@@ -197,7 +197,10 @@ export class LearnerHandler {
           `minCommittedLog=0x${formatZxid(committedLog[0]?.zxid ?? processed)} lastProcessedZxid=0x${formatZxid(processed)} ` +
           `peerLastZxid=0x${formatZxid(peerLastZxid)}`,
       )
-    let plan = planSync(peerLastZxid, committedLog, processed, logSyncBytes > 0)
+    let plan: SyncPlan =
+      settings.values.forceSnapshotSync === 'true'
+        ? { mode: 'snap' }
+        : planSync(peerLastZxid, committedLog, processed, logSyncBytes > 0)
     if (plan.mode === 'read-log') {
       const txns = await database.readLog(plan.fromZxid, logSyncBytes)
       plan = continuePlan(peerLastZxid, txns === null ? null : txns.filter(txn => txn.zxid <= processed))

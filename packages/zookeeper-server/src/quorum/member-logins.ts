@@ -1,25 +1,12 @@
 import { ByteReader, MalformedBytesError } from '@vivarium/bytes'
-import {
-  type Clock,
-  type Connection,
-  formatAddress,
-  type Log,
-  type Network,
-  type Random,
-} from '@vivarium/platform'
-import {
-  DigestClient,
-  DigestServer,
-  digestServices,
-  encode,
-  quorumAuthPacket,
-} from '@vivarium/zookeeper-protocol'
-import type { MemberLoginSettings } from '../access/member-login-settings.ts'
+import { type Clock, type Connection, formatAddress, type Log, type Network } from '@vivarium/platform'
+import { maxKerberosTokenBytes } from '@vivarium/platform/internal'
+import { encode, quorumAuthPacket } from '@vivarium/zookeeper-protocol'
+import type { MemberMechanisms } from './member-mechanisms.ts'
 
 const magic = 0x5f2435013501edccn
 const status = { inProgress: 0, success: 1, error: -1 }
 const headerBytes = 16
-const maxTokenBytes = 8192
 const loginMs = 5_000
 /** Time for the other side to read why its login was refused. */
 const partingMs = 1_000
@@ -44,58 +31,51 @@ export interface LoginOutcome {
  * election port comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
  */
 export class MemberLogins {
-  readonly #settings: MemberLoginSettings | null
+  readonly #mechanisms: MemberMechanisms | null
   readonly #clock: Clock
-  readonly #random: Random
   readonly #log: Log
   readonly #counts: { success: number; fail: number; skip: number }
   #admittedNow = 0
 
-  /** `settings`: null if members need no login. `counts` counts the results of logins to this server. */
+  /** `mechanisms`: null if members need no login. `counts` counts the results of logins to this server. */
   constructor(
-    settings: MemberLoginSettings | null,
-    world: { clock: Clock; random: Random; log: Log },
+    mechanisms: MemberMechanisms | null,
+    world: { clock: Clock; log: Log },
     counts: { success: number; fail: number; skip: number },
   ) {
-    this.#settings = settings
+    this.#mechanisms = mechanisms
     this.#counts = counts
     this.#clock = world.clock
-    this.#random = world.random
     this.#log = world.log.named('SaslQuorumAuthServer')
   }
 
   get areEnabled(): boolean {
-    return this.#settings !== null
+    return this.#mechanisms !== null
   }
 
   get isRequired(): boolean {
-    return this.#settings?.isRequired ?? false
+    return this.#mechanisms?.isRequired ?? false
   }
 
-  #nonce(): string {
-    return this.#random.bytes(24).toString('base64')
-  }
-
-  /** Logs in to the member at the other end of `connection`. */
-  logIn(connection: Connection, outcome: LoginOutcome): void {
-    const own = this.#settings?.own ?? null
-    if (own === null) return outcome.done(Buffer.alloc(0))
-    const login = new DigestClient(digestServices.quorum, own, this.#nonce())
-    connection.write(loginMessage(status.inProgress, Buffer.alloc(0)))
-    this.#converse(connection, Buffer.alloc(0), outcome, message => {
-      if (message === null)
-        throw new Error(`cannot log in as ${own.username}: the server does not take part in the login`)
-      if (message.status === status.error)
-        throw new Error(`cannot log in as ${own.username}: unknown user or wrong password`)
-      const answer = login.take(message.token)
-      if (answer !== null) connection.write(loginMessage(status.inProgress, answer))
-      return answer === null
-    })
+  /** Logs in to the member at the other end of `connection`. `host` is its name in the server line. */
+  logIn(connection: Connection, host: string, outcome: LoginOutcome): void {
+    const client = this.#mechanisms?.newClient(host) ?? null
+    if (client === null) return outcome.done(Buffer.alloc(0))
+    const send = (token: Buffer) => {
+      connection.write(loginMessage(status.inProgress, token))
+      return false
+    }
+    const take = (message: LoginMessage | null) => {
+      if (message === null || message.status === status.error) throw client.refused(message !== null)
+      const answer = client.take(message.token)
+      return answer === null || whenReady(answer, send)
+    }
+    this.#converse(connection, Buffer.alloc(0), outcome, take, () => whenReady(client.start(), send))
   }
 
   /** Waits for the login of a member that has connected and already sent `received`. */
   admit(connection: Connection, received: Buffer, outcome: LoginOutcome): void {
-    if (this.#settings === null) {
+    if (this.#mechanisms === null) {
       this.#counts.skip++
       return outcome.done(received)
     }
@@ -104,8 +84,8 @@ export class MemberLogins {
       return outcome.failed(new Error('too many servers log in at the same time'))
     }
     this.#admittedNow++
-    const { users, isRequired } = this.#settings
-    const login = new DigestServer(digestServices.quorum, this.#nonce(), user => users.get(user) ?? null)
+    const { isRequired } = this.#mechanisms
+    const server = this.#mechanisms.newServer()
     let hasLoggedIn = false
     const done = (rest: Buffer | null) => {
       this.#admittedNow--
@@ -125,28 +105,32 @@ export class MemberLogins {
         if (isRequired) throw new Error('it does not log in, and quorum.auth.serverRequireSasl=true')
         return true
       }
-      const step = login.take(message.token ?? Buffer.alloc(0))
-      if ('refused' in step) {
-        connection.write(loginMessage(status.error, Buffer.alloc(0)))
-        throw new Error(step.refused)
-      }
-      connection.write(loginMessage(step.user === null ? status.inProgress : status.success, step.reply))
-      hasLoggedIn = step.user !== null
-      return hasLoggedIn
+      return whenReady(server.take(message.token ?? Buffer.alloc(0)), step => {
+        if ('refused' in step) {
+          connection.write(loginMessage(status.error, Buffer.alloc(0)))
+          throw new Error(step.refused)
+        }
+        connection.write(loginMessage(step.user === null ? status.inProgress : status.success, step.reply))
+        hasLoggedIn = step.user !== null
+        return hasLoggedIn
+      })
     })
   }
 
   /**
    * `take` returns whether the login is complete, and throws if it has failed. It gets null if the other side sends something else.
+   * `start` runs before the first message.
    */
   #converse(
     connection: Connection,
     received: Buffer,
     outcome: LoginOutcome,
-    take: (message: LoginMessage | null) => boolean,
+    take: (message: LoginMessage | null) => boolean | Promise<boolean>,
+    start: () => boolean | Promise<boolean> = () => false,
   ): void {
     let bytes = received
     let isOver = false
+    let isBusy = false
     const settle = (tell: () => void) => {
       if (isOver) return
       isOver = true
@@ -162,37 +146,58 @@ export class MemberLogins {
         outcome.failed(error)
       })
     const timer = this.#clock.after(loginMs, () => fail(new Error(`no login within ${loginMs} ms`)))
-    const advance = () => {
+    const run = (step: () => boolean | Promise<boolean>) => {
+      const proceed = (isDone: boolean) => {
+        isBusy = false
+        if (isDone) settle(() => outcome.done(bytes))
+        else advance()
+      }
+      isBusy = true
       try {
-        while (!isOver && bytes.length >= 8) {
-          const next = messageIn(bytes)
-          if (next === 'incomplete') return
-          const isDone = take(next)
-          bytes = next === null ? bytes : bytes.subarray(next.end)
-          if (isDone) settle(() => outcome.done(bytes))
-        }
+        const finished = whenReady(step(), proceed)
+        if (finished instanceof Promise) finished.catch(fail)
       } catch (error) {
         fail(error as Error)
       }
     }
+    const advance = () => {
+      if (isOver || isBusy || bytes.length < 8) return
+      let next: ReturnType<typeof messageIn>
+      try {
+        next = messageIn(bytes)
+      } catch (error) {
+        return fail(error as Error)
+      }
+      if (next === 'incomplete') return
+      const message = next
+      if (message !== null) bytes = bytes.subarray(message.end)
+      run(() => take(message))
+    }
     connection.onData = chunk => {
       bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk])
+      if (isBusy && bytes.length > maxKerberosTokenBytes)
+        fail(new Error('it sends more before its token is answered'))
       advance()
     }
     connection.onClose = () => {
       try {
-        if (bytes.length === 0 && take(null)) settle(() => outcome.done(null))
+        if (bytes.length === 0 && !isBusy && take(null)) settle(() => outcome.done(null))
         else fail(new Error('it closed the connection during the login'))
       } catch (error) {
         fail(error as Error)
       }
     }
-    advance()
+    run(start)
   }
 }
 
+/** Continues in the same turn if the value is no promise. */
+function whenReady<T, R>(value: T | Promise<T>, next: (value: T) => R): R | Promise<R> {
+  return value instanceof Promise ? value.then(next) : next(value)
+}
+
 /** `state`: 0 during the login, 1 after success, −1 after failure. */
-export function loginMessage(state: number, token: Buffer): Buffer {
+export function loginMessage(state: number, token: Buffer | null): Buffer {
   return encode(quorumAuthPacket, { magic, status: state, token })
 }
 
@@ -201,7 +206,7 @@ function messageIn(bytes: Buffer): (LoginMessage & { end: number }) | 'incomplet
   if (bytes.readBigUInt64BE(0) !== magic) return null
   if (bytes.length < headerBytes) return 'incomplete'
   const length = bytes.readInt32BE(12)
-  if (length > maxTokenBytes) throw new MalformedBytesError(`a login message of ${length} bytes`)
+  if (length > maxKerberosTokenBytes) throw new MalformedBytesError(`a login message of ${length} bytes`)
   const end = headerBytes + Math.max(0, length)
   if (bytes.length < end) return 'incomplete'
   const { status: state, token } = quorumAuthPacket.read(new ByteReader(bytes, 0, end))
@@ -230,7 +235,7 @@ export function withMemberLogins(network: Network, logins: MemberLogins): Networ
       const connection = await network.connect(address, options)
       // The connecting member must send first, so no bytes can follow the login.
       await new Promise<void>((resolve, reject) =>
-        logins.logIn(connection, { done: () => resolve(), failed: reject }),
+        logins.logIn(connection, address.host, { done: () => resolve(), failed: reject }),
       )
       return connection
     },

@@ -37,6 +37,7 @@ import { Leading, noProposals, type ProposalSizes } from './leading.ts'
 import { mastersUnder } from './masters.ts'
 import { type MemberContext, memberLimits } from './member.ts'
 import { MemberLogins, withMemberLogins } from './member-logins.ts'
+import { MemberMechanisms } from './member-mechanisms.ts'
 import type { LogRequest } from './repair/log-transfer.ts'
 import { repairFromPeers } from './repair/repair-from-peers.ts'
 
@@ -102,7 +103,10 @@ export class QuorumPeer implements Voter {
     this.#onFailure = onFailure
     this.#clock = world.clock
     this.#log = world.log.named('QuorumPeer')
-    this.#logins = new MemberLogins(settings.memberLogins, world, role.stats.memberLogins)
+    const hosts = () => [...this.#places().all.values()].flat().map(({ host }) => host)
+    const mechanisms =
+      settings.memberLogins && new MemberMechanisms(settings.memberLogins, settings.values, world, hosts)
+    this.#logins = new MemberLogins(mechanisms, world, role.stats.ensembleAuth)
     const { sid, members, lastSeen, files } = settings.quorum!
     this.#myId = sid
     this.membership = new Membership(members, lastSeen, files, onFailure)

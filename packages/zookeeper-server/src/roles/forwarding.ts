@@ -53,7 +53,7 @@ export class Forwarding extends Serving {
   /** Applies a committed transaction, and answers the client if it is connected here. */
   commit(zxid: bigint, entry: Buffer, decoded: Entry = decodeEntry(entry)): void {
     const { header, txn } = decoded
-    const applied = this.context.database.apply(decoded, entry)
+    const applied = this.apply(decoded, entry)
     if (txn.type === 'createSession') return this.sessionSettled(header.clientId, true, null)
     this.#senderOf(header)?.requests.committed(header.cxid, header.type, applied, zxid)
     if (header.type !== opCode.closeSession) return

@@ -10,6 +10,7 @@ import {
 import { ClientConnection } from '../clients/connection.ts'
 import type { PendingOperation } from '../clients/requests.ts'
 import { type Session, SessionTracker } from '../sessions/session-tracker.ts'
+import { extendedTypesOf } from '../tree/ephemeral-owner.ts'
 import { type Prepared, Preparer } from '../writes/preparer.ts'
 import type { WriteRequest } from '../writes/write-request.ts'
 import { outlivedZnodes } from './container-znodes.ts'
@@ -52,9 +53,10 @@ export class Ordering extends Serving {
     for (const [id, timeoutMs] of database.sessions) this.tracker.add(id, timeoutMs, nowMs)
     database.tree.dropEphemeralsWithout(database.sessions, database.tree.lastProcessedZxid)
     this.#preparer = new Preparer(database.tree, this.tracker, startZxid, {
-      extendedTypes: values.extendedTypesEnabled,
+      extendedTypes: extendedTypesOf(values),
       digests: values['digest.enabled'],
       skipAcl: values.skipACL === 'yes',
+      anySaslUser: values.letAnySaslUserDoX,
       hasSasl: context.settings.logins.mayBeInAcls,
       maxTxnBytes: values['jute.maxbuffer'],
       closeSessionLists: values['closeSessionTxn.enabled'],
@@ -110,7 +112,7 @@ export class Ordering extends Serving {
       'transactions are committed in the order in which they were proposed',
     )
     const { header, txn, entry, owner } = prepared
-    const applied = this.context.database.apply(prepared, entry)
+    const applied = this.apply(prepared, entry)
     this.#preparer.applied(zxid)
     if (txn.type === 'createSession') {
       const { clientId: id } = header

@@ -4,11 +4,14 @@ import {
   type ConnectRequest,
   createSessionTxn,
   encode,
+  errorCode,
   formatZxid,
   opCode,
   sessionPassword,
   type TxnHeader,
 } from '@vivarium/zookeeper-protocol'
+import type { AuditLog } from '../audit/audit-log.ts'
+import { AuditedWrites } from '../audit/audited-writes.ts'
 import type { ClientConnection, Role } from '../clients/connection.ts'
 import type { PendingOperation } from '../clients/requests.ts'
 import { asksForNewSession, grantedTimeoutMs, hasSeenMore } from '../sessions/admission.ts'
@@ -16,6 +19,9 @@ import { isPasswordOf, type Session, SessionIds, type SessionTracker } from '../
 import type { ServerSettings } from '../settings.ts'
 import type { ServerStats } from '../stats.ts'
 import type { Database } from '../storage/database.ts'
+import type { Applied } from '../tree/data-tree.ts'
+import type { Entry } from '../tree/txn.ts'
+import { isForbidden } from '../writes/eager-check.ts'
 import type { WriteRequest } from '../writes/write-request.ts'
 import { LocalSessions } from './local-sessions.ts'
 
@@ -27,6 +33,8 @@ export interface RoleContext {
   readonly stats: ServerStats
   readonly clock: Clock
   readonly log: Log
+  /** Null without `audit.enable`. */
+  readonly audit: AuditLog | null
 }
 
 /**
@@ -45,6 +53,8 @@ export abstract class Serving implements Role {
   readonly #awaiting = new Map<bigint, { connection: ClientConnection; timeoutMs: number }>()
   protected readonly local: LocalSessions | null
   readonly #ids: SessionIds
+  readonly #audited: AuditedWrites | null
+  readonly #checksEagerly: boolean
 
   constructor(context: RoleContext, startZxid: bigint, hasLocalSessions: boolean) {
     this.context = context
@@ -53,6 +63,8 @@ export abstract class Serving implements Role {
     // The new epoch has begun, even without a transaction. Clients of other members may already have seen its zxid.
     if (startZxid > database.tree.lastProcessedZxid) database.tree.lastProcessedZxid = startZxid
     this.#ids = new SessionIds(context.myId, BigInt(Math.floor(clock.wallMs())))
+    this.#audited = context.audit && new AuditedWrites(context.audit)
+    this.#checksEagerly = settings.values.enableEagerACLCheck === 'true' && settings.values.skipACL === 'no'
     this.local = hasLocalSessions
       ? new LocalSessions(clock, settings, {
           expired: id => this.connections.get(id)?.close(),
@@ -63,6 +75,7 @@ export abstract class Serving implements Role {
 
   stop(): void {
     this.local?.stop()
+    this.#audited?.stop()
     for (const timer of this.timers) timer.cancel()
   }
 
@@ -155,7 +168,34 @@ export abstract class Serving implements Role {
   // ---- requests -----------------------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
-    if (!this.local?.settle(connection, operation)) this.order(operation)
+    if (this.#checksEagerly && this.#isForbidden(connection, operation)) {
+      this.#audited?.refused(operation)
+      return connection.requests.settled(operation, errorCode.NOAUTH)
+    }
+    if (this.local?.settle(connection, operation)) return
+    this.#audited?.submitted(operation)
+    this.order(operation)
+  }
+
+  /** Decides only about a client's oldest request, because an earlier write may change the ACL. */
+  #isForbidden({ requests }: ClientConnection, operation: PendingOperation): boolean {
+    const { database, settings } = this.context
+    return (
+      requests.waitingCount === 1 && isForbidden(database.tree, operation, settings.values.letAnySaslUserDoX)
+    )
+  }
+
+  /** Applies a committed transaction. */
+  protected apply(decoded: Entry, entry: Buffer): Applied {
+    const { database } = this.context
+    if (this.#audited === null) return database.apply(decoded, entry)
+    const { header, txn } = decoded
+    if (txn.type === 'closeSession')
+      this.#audited.sessionClosing(header.clientId, database.tree.ephemeralsOf(header.clientId))
+    const applied = database.apply(decoded, entry)
+    // The transaction that makes a local session global comes before the write that needs it, and has the xid 0.
+    if (txn.type !== 'createSession') this.#audited.committed(header, applied)
+    return applied
   }
 
   abstract sync(connection: ClientConnection, operation: PendingOperation): void

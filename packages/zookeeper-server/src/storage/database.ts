@@ -6,6 +6,7 @@ import type { SnapshotPacking } from '../settings-keys.ts'
 import { msSince, type ServerStats } from '../stats.ts'
 import { type Applied, DataTree } from '../tree/data-tree.ts'
 import { digestVersion, type TreeDigest } from '../tree/digest.ts'
+import { extendedTypesOf } from '../tree/ephemeral-owner.ts'
 import { decodeEntry, type Entry } from '../tree/txn.ts'
 import { Watches } from '../tree/watches.ts'
 import type { ServerWorld } from '../world.ts'
@@ -98,7 +99,7 @@ export class Database {
 
   #newTree(): DataTree {
     return new DataTree({
-      extendedTypes: this.#settings.values.extendedTypesEnabled,
+      extendedTypes: extendedTypesOf(this.#settings.values),
       digests: this.#digests,
       // The seed is never visible outside. The runtime seeds its own hashes with as few bits.
       hashSeed: this.#world.random.below(2 ** 32),
@@ -120,8 +121,11 @@ export class Database {
     return this.#txnLog.syncTimes
   }
 
-  /** Loads the data from disk. Rejects with a DataError if it is invalid. */
-  async open(): Promise<void> {
+  /**
+   * Loads the data from disk. Rejects with a DataError if it is invalid. If there is none, and `mayCreate` is false, stores nothing and
+   * returns false.
+   */
+  async open(mayCreate = true): Promise<boolean> {
     const { disk, clock } = this.#world
     await disk.makeDirectory(this.#folders.snapshots)
     await disk.makeDirectory(this.#folders.logs)
@@ -130,12 +134,14 @@ export class Database {
     this.#damage = null
     const { isEmpty, newestLog } = await this.#recoverOrInspect()
     if (newestLog !== null) await rewriteLog(disk, this.#folders.logs, newestLog)
+    if (isEmpty && !mayCreate) return false
     if (isEmpty) await this.saveSnapshot()
     const tookMs = clock.monotonicMs() - startedMs
     this.#stats.loadMs.add(tookMs)
     this.#log.info(
       `Snapshot loaded in ${Math.round(tookMs)} ms, highest zxid is 0x${formatZxid(this.tree.lastProcessedZxid)}, digest is ${this.tree.digest}`,
     )
+    return true
   }
 
   async #recoverOrInspect(): Promise<Recovered> {

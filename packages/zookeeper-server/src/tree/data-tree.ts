@@ -1,6 +1,6 @@
 import { type Acl, openAcl, parentOf, readAcl, type Stat, type TxnHeader } from '@vivarium/zookeeper-protocol'
 import { DigestSum, digestVersion, nodeDigest, type TreeDigest } from './digest.ts'
-import { containerOwner, ownerKind, ttlOwner } from './ephemeral-owner.ts'
+import { containerOwner, type ExtendedTypes, ownerKind, ttlOwner } from './ephemeral-owner.ts'
 import { Quotas, quotaRoot } from './quotas.ts'
 import { type Txn, unknownCVersion } from './txn.ts'
 import type { Watches } from './watches.ts'
@@ -9,7 +9,7 @@ import { type StoredZnode, ZnodeStore } from './znodes/znode-store.ts'
 
 export interface TreeOptions {
   /** Whether TTL znodes are enabled (`extendedTypesEnabled`). Only then does the owner field distinguish them from ephemerals. */
-  extendedTypes: boolean
+  extendedTypes: ExtendedTypes
   /** Whether to compute a digest of all znodes (`digest.enabled`). */
   digests: boolean
   /** 32 secret bits. */

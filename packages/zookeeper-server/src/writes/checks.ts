@@ -43,7 +43,7 @@ export class Checks {
   }
 
   access(acl: readonly Acl[], needed: number, request: WriteRequest): void {
-    if (!this.#options.skipAcl && !isAllowed(acl, needed, request.identities))
+    if (!this.#options.skipAcl && !isAllowed(acl, needed, request.identities, this.#options.anySaslUser))
       throw new Refusal(errorCode.NOAUTH)
   }
 

@@ -6,7 +6,7 @@ import {
   opCode,
   permission,
 } from '@vivarium/zookeeper-protocol'
-import { containerOwner, maxTtlMs, ownerKind, ttlOwner } from '../tree/ephemeral-owner.ts'
+import { containerOwner, type ExtendedTypes, maxTtlMs, ownerKind, ttlOwner } from '../tree/ephemeral-owner.ts'
 import type { Txn } from '../tree/txn.ts'
 import { checkPath, type WriteContext } from './checks.ts'
 import { Refusal } from './refusal.ts'
@@ -62,7 +62,7 @@ export function create(
   }
 }
 
-function checkMode(code: number, flags: number, ttlMs: bigint, extendedTypes: boolean): void {
+function checkMode(code: number, flags: number, ttlMs: bigint, extendedTypes: ExtendedTypes): void {
   if (!isMode(flags)) throw new Refusal(errorCode.BADARGUMENTS)
   const isTtl = isTtlMode(flags)
   if (isTtl && !extendedTypes) throw new Refusal(errorCode.UNIMPLEMENTED)

@@ -1,5 +1,6 @@
 import type { Span } from '@vivarium/bytes'
 import { type Id, opCode } from '@vivarium/zookeeper-protocol'
+import type { ExtendedTypes } from '../tree/ephemeral-owner.ts'
 
 /** A write that has no zxid yet. */
 export interface WriteRequest {
@@ -21,10 +22,12 @@ export interface PlacedWrite {
 }
 
 export interface WriteOptions {
-  extendedTypes: boolean
+  extendedTypes: ExtendedTypes
   digests: boolean
   /** `skipACL=yes` */
   skipAcl: boolean
+  /** `letAnySaslUserDoX` */
+  anySaslUser: string | null
   /** Whether ACLs may name users who log in with SASL. */
   hasSasl: boolean
   /** `closeSessionTxn.enabled`: whether the transaction lists the removed ephemerals. */

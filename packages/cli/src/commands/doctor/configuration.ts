@@ -5,8 +5,10 @@ import { createServer } from 'node:net'
 import { join } from 'node:path'
 import { ConfigError, parseProperties, readJvmFlags } from '@vivarium/platform'
 import { nodeDisk, ownName } from '@vivarium/platform/node'
+import type { ServerSettings } from '@vivarium/zookeeper-server'
 import { examineDirectory } from './directories.ts'
 import { type Finding, ok, problem } from './finding.ts'
+import { examineKeytab, examineTickets } from './kerberos.ts'
 import { examineRegistration } from './registration.ts'
 
 /** The folders and ports that a configuration file asks for, and the problems found while reading it. */
@@ -53,6 +55,7 @@ export async function examineConfiguration(
 
 async function needsOfBroker(path: string): Promise<Needs> {
   const { readSettings } = await import('@vivarium/broker')
+  const { keytabsOf } = await import('@vivarium/broker/internal')
   const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS'])
   const settings = await readSettings(nodeDisk, path, [], properties, ownName)
   const { values, logDirs, listeners, warnings, zooKeeperAccess } = settings
@@ -78,6 +81,8 @@ async function needsOfBroker(path: string): Promise<Needs> {
   const addresses = listeners.map(
     ({ advertisedHost, advertisedPort }) => `${advertisedHost}:${advertisedPort}`,
   )
+  for (const [listener, options] of keytabsOf(settings))
+    findings.push(await examineKeytab(`${path}: listener ${listener}`, options))
   const connect = values['zookeeper.connect']
   if (connect !== null && settings.embeddedZooKeeper === undefined)
     findings.push(
@@ -93,11 +98,11 @@ async function needsOfBroker(path: string): Promise<Needs> {
 
 async function needsOfServer(path: string): Promise<Needs> {
   const { readSettings } = await import('@vivarium/zookeeper-server')
-  const { warnings, values, dataDir, dataLogDir, client, secureClient, quorum } = await readSettings(
-    nodeDisk,
-    path,
-  )
+  const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS'])
+  const settings = await readSettings(nodeDisk, path, { properties, notes: [] })
+  const { warnings, values, dataDir, dataLogDir, client, secureClient, quorum } = settings
   const findings = await examineMembers(path, values.quorumListenOnAllIPs ? null : quorum)
+  findings.push(...(await examineKerberos(path, settings)))
   if (quorum !== null) findings.push(ok(path, `this is server ${quorum.sid} of an ensemble`))
   return {
     warnings,
@@ -105,6 +110,21 @@ async function needsOfServer(path: string): Promise<Needs> {
     listens: [client, secureClient].filter(address => address !== null),
     findings,
   }
+}
+
+async function examineKerberos(
+  path: string,
+  { logins, memberLogins, quorum, values }: ServerSettings,
+): Promise<Finding[]> {
+  const findings: Finding[] = []
+  const { acceptor, initiator } = memberLogins ?? {}
+  if (logins.kerberos !== undefined) findings.push(await examineKeytab(`${path}: clients`, logins.kerberos))
+  if (acceptor !== undefined) findings.push(await examineKeytab(`${path}: members`, acceptor))
+  if (initiator === undefined || quorum === null) return findings
+  const hosts = quorum.members.peers.flatMap(({ endpoints }) => endpoints.map(({ host }) => host))
+  const serviceName = values['quorum.auth.kerberos.servicePrincipal'] ?? 'zkquorum/localhost'
+  const defaults = { serviceName, canonicalizeHostName: values['kerberos.canonicalizeHostNames'] }
+  return [...findings, ...(await examineTickets(`${path}: members`, initiator, hosts, defaults))]
 }
 
 async function examinePort({ host, port, key }: Needs['listens'][number]): Promise<Finding> {

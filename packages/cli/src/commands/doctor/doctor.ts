@@ -16,6 +16,7 @@ import { examineDirectory } from './directories.ts'
 import { examineClocks, examineEnsemble } from './ensemble.ts'
 import { type Finding, problem, warning } from './finding.ts'
 import { askReplicationFactors, examineInternalTopics } from './internal-topics.ts'
+import { examineZooKeeperTickets } from './kerberos.ts'
 import { examineSchemas } from './missing-schemas.ts'
 import { askRemotePartitions, askRemoteRequests, examineRemoteStorage } from './remote-storage.ts'
 import { examineZnodes } from './session.ts'
@@ -84,7 +85,11 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
   const servers = options.value('bootstrap-server') ?? profile.bootstrapServers ?? null
   let connectText = options.value('zookeeper') ?? profile.zookeeper ?? null
   const access = await zooKeeperAccess(options.value('zk-tls-config-file') ?? profile.zkTlsConfigFile)
-  if (servers === null) return examineEnsemble(await askEnsemble(connectText!, access))
+  if (servers === null)
+    return [
+      ...examineEnsemble(await askEnsemble(connectText!, access)),
+      ...(await examineZooKeeperTickets('ensemble', connectText!, access)),
+    ]
   try {
     const login = options.value('command-config') ?? profile.commandConfig ?? null
     const cluster = await connect(servers, login, io, 5_000)
@@ -107,14 +112,15 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     }
   } catch (error) {
     if (!(error instanceof ToolError)) throw error
+    // Kerberos errors bring their own fix.
+    const [
+      text,
+      fix = 'start them, or correct --bootstrap-server. `vivarium doctor <server.properties>` says why one does not start',
+    ] = error.message.split('. Fix: ')
     findings.push(
       error instanceof TlsNeededError
         ? warning('brokers', 'run, but only tell clients with TLS how they are', 'give --command-config')
-        : problem(
-            'brokers',
-            error.message,
-            'start them, or correct --bootstrap-server. `vivarium doctor <server.properties>` says why one does not start',
-          ),
+        : problem('brokers', text!, fix),
     )
   }
   if (connectText === null) return findings

@@ -1,5 +1,6 @@
 import { type ClientAccess, errorCode, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { type Finding, problem } from './finding.ts'
+import { examineZooKeeperTickets } from './kerberos.ts'
 
 const patienceMs = 4_000
 const refusals: readonly number[] = [errorCode.AUTHFAILED, errorCode.NOAUTH]
@@ -13,6 +14,9 @@ export async function examineZnodes(
   { subject, access }: { subject: string; access: ClientAccess },
   examine: (zk: ZooKeeper) => Promise<Finding[]>,
 ): Promise<Finding[]> {
+  const tickets = await examineZooKeeperTickets(subject, connect, access)
+  const problems = tickets.filter(({ severity }) => severity === 'problem')
+  if (problems.length > 0) return problems
   let zk: ZooKeeper | null = null
   try {
     zk = await ZooKeeper.connect(connect, { withinMs: patienceMs, ...access })

@@ -60,7 +60,7 @@ export class ZooKeeperTopics {
       await zk.close()
       throw new ToolError(`Could not connect to ZooKeeper at ${connect}: ${(error as Error).message}`)
     }
-    return new ZooKeeperTopics(zk, access.sasl !== null)
+    return new ZooKeeperTopics(zk, access.sasl !== null || access.kerberos !== undefined)
   }
 
   close(): Promise<void> {

@@ -1,8 +1,17 @@
 import { Hono } from 'hono'
 import { stream, streamSSE } from 'hono/streaming'
-import { aclEdit, newZnode, znodeEdit, znodeImport, znodePlace, znodeSearch } from '../../api/znodes.ts'
+import {
+  aclEdit,
+  newZnode,
+  znodeChangesQuery,
+  znodeEdit,
+  znodeImport,
+  znodePlace,
+  znodeSearch,
+} from '../../api/znodes.ts'
 import { body, query } from '../http.ts'
 import { may } from '../people/rights.ts'
+import type { ZnodeAudit } from '../znode-audit.ts'
 import type { Znodes } from '../znodes.ts'
 
 const done = { done: true } as const
@@ -10,7 +19,7 @@ const done = { done: true } as const
 const quietly = { isNoted: false }
 
 /** Znodes can hold anything, also the hashes of passwords, so that only administrators see them. */
-export function znodeRoutes(znodes: Znodes) {
+export function znodeRoutes(znodes: Znodes, audit: ZnodeAudit) {
   return new Hono()
     .get('/', may('administer', 'see znode {path}', quietly), query(znodePlace), async c =>
       c.json(await znodes.read(c.req.valid('query').path)),
@@ -52,6 +61,10 @@ export function znodeRoutes(znodes: Znodes) {
     .post('/import', may('administer', 'import znodes'), body(znodeImport), async c => {
       const { znodes: list, ...options } = c.req.valid('json')
       return c.json(await znodes.import(list, options))
+    })
+    .get('/changes', may('administer', 'see znode {path}', quietly), query(znodeChangesQuery), async c => {
+      const { path: where, modifiedMs } = c.req.valid('query')
+      return c.json(await audit.changesOf(where, modifiedMs))
     })
     .get('/watch', may('administer', 'see znode {path}', quietly), query(znodePlace), c =>
       streamSSE(c, async out => {

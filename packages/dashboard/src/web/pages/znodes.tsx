@@ -7,6 +7,7 @@ import { Problem } from '../components/page.tsx'
 import { bytes, count, counted, dateTime } from '../format.ts'
 import { may, nowMs } from '../live.ts'
 import { href, param, setParams } from '../location.ts'
+import { ZnodeChanges } from './znode-changes.tsx'
 import { ChangeAcl, CreateZnode, DeleteZnode, EditZnode, ImportZnodes } from './znode-dialogs.tsx'
 
 const to = (path: string) => href(['zookeeper', 'tree'], path === '/' ? {} : { path })
@@ -209,6 +210,7 @@ function Details({ znode }: { znode: ZnodeView }) {
           </button>
         </div>
       )}
+      <ZnodeChanges znode={znode} />
       <h2>This znode and everything below it</h2>
       <div class="actions">
         <a class="button" href={api.znodes.export.$url({ query: { path } }).href} download>

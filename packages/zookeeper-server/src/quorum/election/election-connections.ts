@@ -24,7 +24,6 @@ import { anonymousObserver, initialMessage, readInitialMessage } from './electio
 import { misleadingName } from './own-name.ts'
 
 const maxMessageBytes = 512 * 1024
-const handshakeMs = 5_000
 /**
  * Shortest time between two reconnections to a server, because two servers that close each other's connections would otherwise do
  * so in a loop.
@@ -54,6 +53,7 @@ export class ElectionConnections {
   readonly #onAllInterfaces: boolean
   readonly #bindTries: number
   readonly #connectTimeoutMs: number
+  readonly #handshakeTimeoutMs: number
   readonly #onMessage: (from: Sid, frame: Buffer) => void
   readonly #recordsFor: (request: LogRequest) => Promise<Buffer>
   readonly #onReach: (sid: Sid, isReachable: boolean) => void
@@ -85,6 +85,8 @@ export class ElectionConnections {
       /** Whether to connect to servers outside the configuration, so that they can learn how to join. */
       mayServersJoin: boolean
       connectTimeoutMs: number
+      /** Timeout for the initial message of a server that has connected. */
+      handshakeTimeoutMs: number
     },
     onMessage: (from: Sid, frame: Buffer) => void,
     /** Returns log records for a member that has lost them. */
@@ -103,6 +105,7 @@ export class ElectionConnections {
     this.#joiners = options.mayServersJoin ? new Map() : null
     this.#bindTries = options.bindTries
     this.#connectTimeoutMs = options.connectTimeoutMs
+    this.#handshakeTimeoutMs = options.handshakeTimeoutMs
     this.#onMessage = onMessage
     this.#recordsFor = recordsFor
     this.#onReach = onReach
@@ -184,9 +187,12 @@ export class ElectionConnections {
         `Cannot open channel to ${to} at election address ${addresses.map(formatAddress).join('|')} (${error.message})`,
       )
     }
-    connectToAny(world, addresses, { timeoutMs: this.#connectTimeoutMs }).then(({ connection }) => {
+    connectToAny(world, addresses, { timeoutMs: this.#connectTimeoutMs }).then(({ connection, address }) => {
       if (!this.#isStopped) connection.write(initialMessage(this.#myId, this.#own))
-      this.#logins.logIn(connection, { done: rest => this.#opened(to, connection, rest), failed })
+      this.#logins.logIn(connection, address.host, {
+        done: rest => this.#opened(to, connection, rest),
+        failed,
+      })
     }, failed)
   }
 
@@ -211,7 +217,7 @@ export class ElectionConnections {
     if (this.#incoming.size >= maxStrangers + this.#addresses.size) return connection.destroy()
     let received = Buffer.alloc(0)
     this.#incoming.add(connection)
-    const timeout = this.#clock.after(handshakeMs, () => connection.destroy())
+    const timeout = this.#clock.after(this.#handshakeTimeoutMs, () => connection.destroy())
     const settle = () => {
       timeout.cancel()
       this.#incoming.delete(connection)

@@ -78,6 +78,7 @@ export class Elections {
         addresses: places.all,
         mayServersJoin,
         connectTimeoutMs: values.cnxTimeout,
+        handshakeTimeoutMs: Math.max(0, Number(values.quorumCnxnTimeoutMs)) || 5_000,
       },
       (from, frame) => this.#receive(from, frame),
       request => voter.recordsFor(request),

@@ -61,7 +61,7 @@ export async function fetchRecords(
   addresses: readonly Address[],
   request: LogRequest,
 ): Promise<Buffer> {
-  const { connection } = await connectToAny(world, addresses, { timeoutMs }).catch(error => {
+  const { connection, address } = await connectToAny(world, addresses, { timeoutMs }).catch(error => {
     throw new LogUnavailable((error as Error).message)
   })
   return new Promise((resolve, reject) => {
@@ -94,6 +94,6 @@ export async function fetchRecords(
     }
     connection.write(encodeLogRequest(request))
     if (!world.logins.isRequired) return listen(null)
-    world.logins.logIn(connection, { done: listen, failed: error => fail(error.message) })
+    world.logins.logIn(connection, address.host, { done: listen, failed: error => fail(error.message) })
   })
 }

@@ -1,0 +1,91 @@
+/** The parts of `primary/instance@REALM`. The instance of a service is its host name. */
+export interface Principal {
+  readonly primary: string
+  readonly instance: string | null
+  readonly realm: string | null
+}
+
+/** Returns null for a name with more than two components, which Apache's servers refuse too. */
+export function parsePrincipal(name: string): Principal | null {
+  const [, primary, instance = null, realm = null] =
+    /^([^/@]*)(?:\/([^/@]*))?(?:@([^/@]*))?$/.exec(name) ?? []
+  return primary === undefined ? null : { primary, instance, realm }
+}
+
+/** Returns the short name of a principal; null if no rule gives one. */
+export type AuthToLocal = (principal: Principal, defaultRealm: string | null) => string | null
+
+const ruleSyntax =
+  /\s*(?:DEFAULT|RULE:\[(\d+):([^\]]*)\](?:\(([^)]*)\))?(?:s\/([^/]*)\/([^/]*)\/(g)?)?\/?([LU])?)\s*/y
+
+/**
+ * Reads `auth_to_local` rules, separated by white space: `DEFAULT`, or `RULE:[components:format](pattern)s/from/to/g`, optionally
+ * followed by `/L` or `/U` for lower or upper case. The first rule that applies decides. Errors continue the sentence "setting …".
+ */
+export function parseAuthToLocal(text: string): AuthToLocal {
+  const rules: AuthToLocal[] = []
+  const scan = new RegExp(ruleSyntax)
+  while (scan.lastIndex < text.length) {
+    const rest = text.slice(scan.lastIndex)
+    const match = scan.exec(text)
+    if (match === null)
+      throw new Error(`has "${rest}" where DEFAULT or RULE:[n:format](pattern)s/from/to/ must be`)
+    rules.push(match[1] === undefined ? defaultRule : ruleOf(match))
+  }
+  return (principal, defaultRealm) => {
+    for (const rule of rules) {
+      const name = rule(principal, defaultRealm)
+      if (name !== null) return /[/@]/.test(name) ? null : name
+    }
+    return null
+  }
+}
+
+const defaultRule: AuthToLocal = ({ primary, realm }, defaultRealm) =>
+  realm === defaultRealm ? primary : null
+
+function ruleOf([
+  text,
+  count,
+  format = '',
+  pattern,
+  from,
+  to = '',
+  global,
+  letters,
+]: RegExpExecArray): AuthToLocal {
+  const invalid = [...format.matchAll(/\$(\d*)/g)].find(
+    ([, index]) => !index || Number(index) > Number(count),
+  )
+  if (invalid !== undefined)
+    throw new Error(`refers to ${invalid[0]} in ${text.trim()}, which has only $0 to $${count}`)
+  const whole = pattern === undefined ? null : javaPattern(`^(?:${pattern})$`, '', text)
+  const replaced = from === undefined ? null : javaPattern(from, global ?? '', text)
+  // In Java, $0 is the whole match, and a backslash escapes the next character.
+  const replacement = to.replace(/\\(.)|\$0/gs, (_, escaped?: string) =>
+    escaped === undefined ? '$&' : escaped.replace('$', '$$$$'),
+  )
+  return ({ primary, instance, realm }) => {
+    const parts = [realm ?? '', primary, ...(instance === null ? [] : [instance])]
+    if (parts.length - 1 !== Number(count)) return null
+    const base = format.replace(/\$(\d+)/g, (_, index: string) => parts[Number(index)]!)
+    if (whole !== null && !whole.test(base)) return null
+    const name = replaced === null ? base : base.replace(replaced, replacement)
+    return letters === 'L' ? name.toLowerCase() : letters === 'U' ? name.toUpperCase() : name
+  }
+}
+
+/** Translates `\Q…\E`, which Cloudera's tools write. Refuses escapes of Java's that JavaScript would silently read as letters. */
+function javaPattern(pattern: string, flags: string, rule: string): RegExp {
+  const source = pattern.replace(/\\Q(.*?)\\E|\\(.)/gs, (found, quoted?: string, escaped?: string) => {
+    if (quoted !== undefined) return quoted.replace(/[^\w]/g, '\\$&')
+    if (/[AGHPQRVXZaehpz]/.test(escaped!))
+      throw new Error(`has ${found} in ${rule.trim()}, which is not supported`)
+    return found
+  })
+  try {
+    return new RegExp(source, flags)
+  } catch (error) {
+    throw new Error(`has an invalid regular expression in ${rule.trim()}: ${(error as Error).message}`)
+  }
+}

@@ -1,0 +1,53 @@
+import { causes, KerberosError } from '../../kerberos/errors.ts'
+import { parsePrincipal } from '../../kerberos/principals.ts'
+import { ownName } from '../own-name.ts'
+import { callGssapi } from './threads.ts'
+
+const hostPlaceholder = '_HOST'
+
+/** Replaces `_HOST` in a principal of this process. */
+export async function withOwnHost(principal: string): Promise<string> {
+  if (parsePrincipal(principal)?.instance !== hostPlaceholder) return principal
+  // A machine whose name does not resolve is still called so.
+  const name = await ownName().catch(() => process.getBuiltinModule('node:os').hostname())
+  return principal.replace(`/${hostPlaceholder}`, () => `/${name.toLowerCase()}`)
+}
+
+/**
+ * Returns the principal of the server at `host`. `service` is its first component, or a principal that may contain `_HOST`. The
+ * library's own rules for host names are bypassed, because the keytabs that people have were made for Java's.
+ */
+export async function servicePrincipal(
+  service: string,
+  host: string,
+  canonicalize: boolean,
+): Promise<string> {
+  const attempt = `Cannot find the principal of ${host}`
+  const parts = parsePrincipal(service)
+  if (parts === null) throw new KerberosError(attempt, causes.unknownService, `${service} is not a principal`)
+  const isOfHost = parts.instance === null || parts.instance === hostPlaceholder
+  const instance = isOfHost ? await kerberosHostName(host, canonicalize) : parts.instance!
+  const realm = parts.realm ?? (await callGssapi('initiate', attempt, 'realmOf', instance))
+  return `${parts.primary}/${instance}${realm === null ? '' : `@${realm}`}`
+}
+
+/** As in Java, the canonical name replaces an address, and a short name that it starts with. Other names only on request. */
+export async function kerberosHostName(host: string, canonicalize: boolean): Promise<string> {
+  const name = host.toLowerCase().replace(/\.$/, '')
+  const canonical = (await canonicalName(name))?.toLowerCase() ?? name
+  const isAddress = process.getBuiltinModule('node:net').isIP(name) !== 0
+  return canonicalize || isAddress || canonical.startsWith(`${name}.`) ? canonical : name
+}
+
+/** The reverse DNS name of the host's address, if it resolves to that address again. */
+async function canonicalName(host: string): Promise<string | null> {
+  const { lookup, lookupService } = process.getBuiltinModule('node:dns/promises')
+  try {
+    const { address } = await lookup(host, { order: 'ipv4first' })
+    const { hostname } = await lookupService(address, 0)
+    return (await lookup(hostname, { all: true })).some(one => one.address === address) ? hostname : null
+  } catch {
+    // The address has no name.
+    return null
+  }
+}

@@ -1,0 +1,76 @@
+import { Fifo } from '@vivarium/platform'
+import { errorCode, formatZxid, type Id, type TxnHeader } from '@vivarium/zookeeper-protocol'
+import { superScheme } from '../access/acl.ts'
+import type { Applied } from '../tree/data-tree.ts'
+import type { WriteRequest } from '../writes/write-request.ts'
+import type { AuditEvent, AuditLog } from './audit-log.ts'
+import { isAudited, performed, requested } from './operations.ts'
+
+/**
+ * Records the writes of one server's clients while it has one role. Only the client's own server knows who has sent a write, so it
+ * remembers that until the commit, even if the client disconnects.
+ */
+export class AuditedWrites {
+  readonly #log: AuditLog
+  /** Writes without an outcome, by session, oldest first. */
+  readonly #pending = new Map<bigint, Fifo<WriteRequest>>()
+
+  constructor(log: AuditLog) {
+    this.#log = log
+  }
+
+  /** Call it before a write is ordered. */
+  submitted(request: WriteRequest): void {
+    if (!isAudited(request.opCode)) return
+    const pending = this.#pending.get(request.sessionId) ?? new Fifo()
+    this.#pending.set(request.sessionId, pending)
+    pending.push(request)
+  }
+
+  /** Call it for a write that is refused without a transaction. */
+  refused(request: WriteRequest): void {
+    this.#write(request, 'failure')
+  }
+
+  /** Call it for every transaction. */
+  committed({ clientId, cxid }: TxnHeader, applied: Applied): void {
+    const pending = this.#pending.get(clientId)
+    if (pending?.peek()?.xid !== cxid) return
+    const request = pending.shift()!
+    if (pending.length === 0) this.#pending.delete(clientId)
+    const hasFailed = [applied, ...(applied.parts ?? [])].some(({ err }) => err !== errorCode.OK)
+    if (hasFailed) return this.#write(request, 'failure')
+    const sender = senderOf(request)
+    for (const operation of performed(request, applied))
+      this.#log.write({ ...sender, ...operation, result: 'success' })
+  }
+
+  /** Call it before the end of a session is applied. Every server records its ephemeral znodes. */
+  sessionClosing(id: bigint, ephemerals: Iterable<string>): void {
+    const common = { session: `0x${formatZxid(id)}`, user: this.#log.serverUser, result: 'success' } as const
+    for (const znode of ephemerals)
+      this.#log.write({ ...common, operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire', znode })
+  }
+
+  /** Call it when the role ends. The next leader may still commit the pending writes. */
+  stop(): void {
+    for (const pending of this.#pending.values())
+      for (const request of pending) this.#write(request, 'invoked')
+    this.#pending.clear()
+  }
+
+  #write(request: WriteRequest, result: AuditEvent['result']): void {
+    this.#log.write({ ...senderOf(request), ...requested(request), result })
+  }
+}
+
+function senderOf({ sessionId, identities }: WriteRequest): Pick<AuditEvent, 'session' | 'user' | 'ip'> {
+  const ip = identities.find(({ scheme }) => scheme === 'ip')?.id ?? ''
+  const users = identities.filter(({ scheme }) => scheme !== superScheme).map(userOf)
+  return { session: `0x${formatZxid(sessionId)}`, user: users.join(','), ip }
+}
+
+/** A digest identity contains the hash of the password. */
+function userOf({ scheme, id }: Id): string {
+  return (scheme === 'digest' ? id?.split(':', 1)[0] : id) ?? ''
+}
