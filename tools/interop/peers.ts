@@ -170,6 +170,28 @@ const sources = {
     },
   },
   kcat: { what: 'kcat (librdkafka)', fetch: () => needPackage('kcat', () => need('kcat')) },
+  kerberos: {
+    what: "MIT Kerberos with its KDC, Cyrus SASL's module for it, and faketime",
+    fetch: async () => {
+      const programs = {
+        'krb5-kdc': 'sbin/krb5kdc',
+        'krb5-admin-server': 'sbin/kadmin.local',
+        'krb5-user': 'bin/kinit',
+        faketime: 'bin/faketime',
+      }
+      for (const [name, path] of Object.entries(programs)) await needPackage(name, () => need(`/usr/${path}`))
+      await needPackage('libsasl2-modules-gssapi-mit', async () => {
+        await run('sh', ['-c', 'ls /usr/lib*/sasl2/libgssapiv2.so || ls /usr/lib/*/sasl2/libgssapiv2.so'])
+      })
+    },
+  },
+  'kazoo-kerberos': {
+    what: 'kazoo with Kerberos',
+    fetch: async (into: string) => {
+      await needPackage('libkrb5-dev', () => need('krb5-config'))
+      await installPython(into, ['kazoo==2.11.0', 'pure-sasl==0.6.2', 'kerberos==1.3.1'])
+    },
+  },
   'c-client': {
     what: "ZooKeeper's C client",
     fetch: (into: string) =>
