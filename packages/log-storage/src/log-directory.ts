@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { background, isDiskError, parseProperties } from '@vivarium/platform'
 import { DirectoryCheckpoints } from './directory-checkpoints.ts'
 import { folderNameFor, parseFolderName } from './folder-names.ts'
+import { FolderSpellings } from './folder-spellings.ts'
 import { PageCache } from './index-file.ts'
 import type { LogContext, LogWorld } from './log-context.ts'
 import { isDeviceError, LogDirectoryError } from './log-error.ts'
@@ -43,13 +44,15 @@ export class LogDirectory {
   #isClosing = false
   #failure: Error | null = null
   readonly #checkpoints: DirectoryCheckpoints
-  /** Logs that are being moved here from another directory. */
+  readonly #spellings: FolderSpellings
+  /** Logs that are being moved here, or away. They belong to another directory, but the checkpoints here describe them. */
   readonly #arriving = new Map<string, PartitionLog>()
 
   private constructor(world: LogWorld, options: LogDirectoryOptions) {
     this.path = options.path
     this.#world = world
     this.#options = options
+    this.#spellings = new FolderSpellings(this.path)
     const logs = { open: this.#partitions, arriving: this.#arriving, damaged: this.#damaged }
     const queue = new WorkQueue(error => this.#fail(error))
     this.#checkpoints = new DirectoryCheckpoints(world.disk, this.path, logs, queue)
@@ -173,6 +176,7 @@ export class LogDirectory {
     const startedMs = clock.monotonicMs()
     const isClean = (await disk.stat(join(this.path, cleanShutdownFile))) !== null
     const waiting = await this.#findLogs()
+    await this.#spellings.read(disk, waiting)
     const count = waiting.length
     const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)))
     await each(waiting, next => this.#openKnown(next.topic, next.partition, known(keyOf(next))))
@@ -272,6 +276,7 @@ export class LogDirectory {
       )
     }
     const known = { isClean: true, recoveryPoint: 0, logStartOffset: 0, highWatermark: 0, cleanedTo: 0 }
+    this.#spellings.claim(topic, partition)
     this.#creating++
     try {
       await this.#checkpoints.forget(keyOf({ topic, partition }))
@@ -317,17 +322,18 @@ export class LogDirectory {
     copy: (
       context: LogContext,
       folder: string,
-      enter: (onEntered?: () => void) => Promise<string>,
+      enter: (onEntered?: () => void | Promise<void>) => Promise<string>,
     ) => Promise<void>,
   ): Promise<void> {
     const { topic, partition } = log
     const { disk } = this.#world
+    this.#spellings.claim(topic, partition)
     const folder = join(this.path, folderNameFor(topic, partition, 'future', uniqueName))
     await disk.makeDirectory(folder)
     const key = keyOf({ topic, partition })
     const home = join(this.path, `${topic}-${partition}`)
     let incomplete: string | null = folder
-    const enter = async (onEntered?: () => void) => {
+    const enter = async (onEntered?: () => void | Promise<void>) => {
       // Store these offsets first, because a crash may follow the rename at once. Without them, deleted records would return, and
       // the gaps of compaction would count as lost writes.
       this.#arriving.set(key, log)
@@ -342,8 +348,14 @@ export class LogDirectory {
       incomplete = null
       this.#arriving.delete(key)
       this.#partitions.set(key, log)
-      onEntered?.()
-      await from.#release(topic, partition, uniqueName)
+      from.#partitions.delete(key)
+      from.#arriving.set(key, log)
+      try {
+        await onEntered?.()
+      } finally {
+        // Only after the log has let go of its old files, because Windows renames no folder with open ones.
+        await from.#release(topic, partition, uniqueName)
+      }
       return home
     }
     try {
@@ -359,7 +371,7 @@ export class LogDirectory {
 
   /** Gives up a log that another directory has taken over. A failure here must not reach that log. */
   async #release(topic: string, partition: number, uniqueName: string): Promise<void> {
-    this.#partitions.delete(keyOf({ topic, partition }))
+    this.#arriving.delete(keyOf({ topic, partition }))
     this.#checkpoints.remove(keyOf({ topic, partition }))
     await this.#removeFolder(topic, partition, uniqueName).catch((error: Error) => {
       if (isDeviceError(error)) this.#fail(error)
@@ -389,6 +401,7 @@ export class LogDirectory {
     const { disk } = this.#world
     const folder = join(this.path, folderNameFor(topic, partition, kind, uniqueName))
     await disk.rename(join(this.path, `${topic}-${partition}`), folder)
+    this.#spellings.release(topic, partition)
     await disk.syncDirectory(this.path)
     return folder
   }

@@ -1,4 +1,4 @@
-import { join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { AppendableLog } from './appendable-log.ts'
 import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction/compaction.ts'
 import { earliestHorizonIn } from './compaction/delete-horizons.ts'
@@ -319,7 +319,7 @@ export class PartitionLog extends AppendableLog {
   async moveTo(
     context: LogContext,
     copy: LogCopy,
-    enter: (onEntered: () => void) => Promise<string>,
+    enter: (onEntered: () => void | Promise<void>) => Promise<string>,
   ): Promise<void> {
     this.#isMoving = true
     try {
@@ -333,16 +333,16 @@ export class PartitionLog extends AppendableLog {
         for (const files of this.files.all()) await files.pin()
         try {
           await this.#completeCopy(copy)
-          this.folder = await enter(() => {
+          await enter(() => {
             this.context = context
+            this.folder = join(dirname(copy.folder), basename(this.folder))
+            return this.files.relocate(context, this.folder, this.catalogue)
           })
         } catch (error) {
           if (this.context === context) throw error
           problem = error
           for (const files of this.files.all()) await files.unpin()
-          return
         }
-        await this.files.relocate(context, this.folder, this.catalogue)
       }, 'being moved')
       if (problem !== null) throw problem
     } finally {

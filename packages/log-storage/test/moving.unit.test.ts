@@ -103,8 +103,9 @@ const idleLogs = {
 }
 
 for (const [kind, { count, deletes, config }] of Object.entries(idleLogs))
-  test(`an idle log ${kind} moves there and back`, async () => {
+  test(`an idle log ${kind} moves there and back, also on Windows`, async () => {
     const machine = new SimulatedDirectory(1)
+    machine.machine.disk.followWindows()
     const offline: LogDirectory[] = []
     const logs = await openTwo(machine, offline, {}, config)
     const log = await filled(machine, logs, count)

@@ -7,6 +7,8 @@
 export interface Disk {
   /** Most files and sockets that this process may have open; undefined if the system does not tell. */
   readonly maxOpenFiles?: number | undefined
+  /** @internal Whether names that differ only in case may be the same. False spares the caller a check. */
+  readonly mayIgnoreCase?: boolean | undefined
   /** Opens a file. 'read' and 'read-write' need an existing one, 'create' a new one, 'append-or-create' accepts both. */
   open(path: string, mode: 'read' | 'read-write' | 'append-or-create' | 'create'): Promise<DiskFile>
   readFile(path: string): Promise<Buffer>

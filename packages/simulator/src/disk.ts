@@ -3,12 +3,17 @@ import { type Disk, type DiskFile, FileLockedError } from '@vivarium/platform'
 import type { Chance } from './chance.ts'
 import { File, Folder, type Node, sectorBytes } from './file-tree.ts'
 import type { ProcessLifetime } from './machine.ts'
+import { WindowsRules } from './windows-rules.ts'
 
 /** The last sectors of a file, which may contain a record that is still being written. Longer than any record. */
 const spareSectors = 4
 
 /** Size that a disk reports. It can hold more. */
 const totalBytes = 2 ** 40
+
+/** As long as the real disk retries a rename that Windows refuses. */
+const busyTimeoutMs = 5_000
+const busyPauseMs = 100
 
 export interface DiskFaults {
   /** Probability that a write or sync fails. */
@@ -44,9 +49,15 @@ export class SimulatedDisk {
   readonly #root = new Folder()
   /** Locked files, and the process that holds each lock. */
   readonly #locks = new Map<string, ProcessLifetime>()
+  #windows: WindowsRules | null = process.env.SIMULATED_DISK === 'windows' ? new WindowsRules() : null
 
   constructor(chance: Chance) {
     this.#chance = chance
+  }
+
+  /** Applies Windows' rules from now on. Call it before a process starts. */
+  followWindows(): void {
+    this.#windows ??= new WindowsRules()
   }
 
   /** Adds a file before the machine starts. */
@@ -121,7 +132,8 @@ export class SimulatedDisk {
     for (const name of path.split('/')) {
       if (name === '' || name === '.') continue
       const last = way.at(-1)
-      const next = last instanceof Folder ? last.names.get(name) : undefined
+      const next =
+        last instanceof Folder ? last.names.get(this.#windows?.spelling(last, name) ?? name) : undefined
       if (next === undefined) return []
       way.push(next)
     }
@@ -168,6 +180,7 @@ export class SimulatedDisk {
   #rename(from: string, to: string): void {
     const node = this.#find(from)
     if (node === null) throw missing(from)
+    this.#checkRename(node, to)
     const [source, target] = [this.#folderOf(from), this.#folderOf(to)]
     const present = target.names.get(basename(to))
     if (present instanceof Folder && present.names.size > 0)
@@ -185,6 +198,24 @@ export class SimulatedDisk {
     }
   }
 
+  #checkRename(node: Node | null, to: string): void {
+    if (this.#windows?.refusesRename(node, this.#find(to)))
+      throw failure('EPERM', `operation not permitted, rename to '${to}'`)
+  }
+
+  #retryWhileBusy(
+    life: ProcessLifetime,
+    operation: () => Promise<void>,
+    leftMs = busyTimeoutMs,
+  ): Promise<void> {
+    if (this.#windows === null || leftMs <= 0) return operation()
+    return operation().catch(async (error: NodeJS.ErrnoException) => {
+      if (error.code !== 'EPERM') throw error
+      await new Promise<void>(resolve => life.after(busyPauseMs, resolve))
+      return this.#retryWhileBusy(life, operation, leftMs - busyPauseMs)
+    })
+  }
+
   #removeTree(path: string): void {
     const node = this.#find(path)
     if (node === null) return
@@ -198,23 +229,27 @@ export class SimulatedDisk {
   accessFor(life: ProcessLifetime): Disk {
     const timed = <T>(operation: () => T): Promise<T> => this.#timed(life, operation)
     return {
+      mayIgnoreCase: this.#windows !== null,
       open: (path, mode) =>
         timed(() => {
           const present = this.#find(path)
           if (mode === 'create' && present !== null) throw failure('EEXIST', `file exists, open '${path}'`)
           if ((mode === 'create' || mode === 'append-or-create') && present === null)
             this.#folderOf(path).change(new Map([[basename(path), new File()]]))
-          return this.#openFile(path, this.#existingFile(path), life)
+          return this.#openFile(path, this.#existingFile(path), life, mode === 'read')
         }),
       readFile: path => timed(() => Buffer.from(this.#existingFile(path).content)),
       replaceFile: (path, content) =>
-        this.#risky(life, path, () => {
-          const file = File.holding(content)
-          if (this.faults.isLying) file.durable = Buffer.alloc(0)
-          this.#folderOf(path).change(new Map([[basename(path), file]]))
-          this.#settleNames(dirname(path))
-        }),
-      rename: (from, to) => timed(() => this.#rename(from, to)),
+        this.#retryWhileBusy(life, () =>
+          this.#risky(life, path, () => {
+            this.#checkRename(null, path)
+            const file = File.holding(content)
+            if (this.faults.isLying) file.durable = Buffer.alloc(0)
+            this.#folderOf(path).change(new Map([[basename(path), file]]))
+            this.#settleNames(dirname(path))
+          }),
+        ),
+      rename: (from, to) => this.#retryWhileBusy(life, () => timed(() => this.#rename(from, to))),
       remove: path =>
         timed(() => {
           if (this.#find(path) instanceof File) this.#folderOf(path).change(new Map([[basename(path), null]]))
@@ -244,7 +279,8 @@ export class SimulatedDisk {
     }
   }
 
-  #openFile(path: string, file: File, life: ProcessLifetime): DiskFile {
+  #openFile(path: string, file: File, life: ProcessLifetime, isReadOnly: boolean): DiskFile {
+    const close = this.#windows?.open(file, life)
     const settle = (writes: Parameters<File['settle']>[0]) => {
       if (!this.faults.isLying) file.settle(writes)
     }
@@ -264,6 +300,9 @@ export class SimulatedDisk {
       },
       read: (into, position) => this.#timed(life, () => file.content.copy(into, 0, position)),
       sync: () => {
+        // Windows flushes a file only through a handle that may write.
+        if (isReadOnly && this.#windows !== null)
+          return Promise.reject(failure('EPERM', `operation not permitted, fdatasync '${path}'`))
         const writes = [...file.dirty]
         return this.#risky(
           life,
@@ -275,7 +314,7 @@ export class SimulatedDisk {
       },
       truncate: sizeBytes => this.#timed(life, () => file.truncate(sizeBytes)),
       size: () => this.#timed(life, () => file.content.length),
-      close: () => this.#timed(life, () => {}),
+      close: () => this.#timed(life, () => close?.()),
     }
   }
 

@@ -217,3 +217,27 @@ test('deleting a folder is durable once its parent is synced', async () => {
     assert.deepEqual(await finished(world, machine.start().disk.list('/d')), [])
   }
 })
+
+test('a disk with Windows’ rules replaces no open file, renames no folder with one, and ignores case', async () => {
+  const world = new World(1)
+  const machine = world.machine('windows')
+  machine.disk.followWindows()
+  machine.disk.install('/a/file', 'old')
+  const { disk } = machine.start()
+  const done = async <T>(operation: Promise<T>) => {
+    const outcome = Promise.allSettled([operation])
+    await world.pass(10_000)
+    await outcome
+    return operation
+  }
+  const file = await done(disk.open('/A/FILE', 'read'))
+  for (const refused of [
+    () => disk.replaceFile('/a/file', 'new'),
+    () => disk.rename('/a', '/b'),
+    () => file.sync(),
+  ])
+    await assert.rejects(done(refused()), { code: 'EPERM' })
+  await done(disk.rename('/a/file', '/a/renamed'))
+  await done(Promise.all([disk.rename('/a', '/b'), file.close()]))
+  assert.equal(machine.disk.textOf('/b/renamed'), 'old')
+})

@@ -118,6 +118,7 @@ export class ProcessLife {
 
   disk(disk: Disk): Disk {
     return {
+      mayIgnoreCase: disk.mayIgnoreCase,
       open: (path, mode) => this.#operation(async () => this.#file(await disk.open(path, mode))),
       readFile: path => this.#operation(() => disk.readFile(path)),
       replaceFile: (path, content, options) =>

@@ -54,6 +54,7 @@ class Workload {
   constructor(seed: number) {
     this.#chance = new Chance(seed)
     this.#machine = new SimulatedDirectory(seed)
+    if (seed % 4 === 3) this.#machine.machine.disk.followWindows()
     this.#isCompacted = this.#chance.happens(0.4)
     this.#machine.mostOpenFiles = this.#chance.pick([1, 3, Number.POSITIVE_INFINITY])
     this.#expected = new ExpectedLog(this.#isCompacted)

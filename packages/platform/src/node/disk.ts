@@ -56,6 +56,8 @@ export const nodeDisk: Disk = {
       return undefined
     }
   },
+  // Also on Linux: containers and WSL mount folders of their hosts.
+  mayIgnoreCase: true,
   open: async (path, mode) => new NodeDiskFile(path, await open(path, flags[mode], 0o644)),
   readFile: path => readFile(path),
   replaceFile: async (path, content, { isSecret = false } = {}) => {
