@@ -1,4 +1,4 @@
-import { basename } from 'node:path'
+import { basename, dirname } from 'node:path'
 import {
   ConfigError,
   type Disk,
@@ -21,7 +21,7 @@ import {
   readListeners,
   withOwnName,
 } from './settings/listeners.ts'
-import { examineLogDirs, findEmbeddedZooKeeper, readLogDirs } from './settings/log-dirs.ts'
+import { examineLogDirs, findEmbeddedZooKeeper, findStandaloneFolder, readLogDirs } from './settings/log-dirs.ts'
 import { refuseMissingProtection } from './settings/protection.ts'
 import { type RemoteStore, readRemoteStore } from './settings/remote-store.ts'
 import { readZooKeeperAccess } from './settings/zookeeper-access.ts'
@@ -55,6 +55,8 @@ export interface BrokerSettings {
   zooKeeperAccess: ClientAccess
   /** The data folder of the ZooKeeper server that a single KRaft node runs in its own process. */
   embeddedZooKeeper?: string
+  /** @internal Whether formatting may make it such a node, although it has `zookeeper.connect`. */
+  mayBeStandalone?: boolean
   /** Where old segments are kept; null if tiered storage is off. */
   remoteStore: RemoteStore | null
   warnings: string[]
@@ -97,7 +99,7 @@ export async function readSettings(
     properties.set(override.slice(0, equals), { value: override.slice(equals + 1), where: '--override' })
   }
   const readFile = (name: string) => disk.readFile(name)
-  const settings = checkSettings(file, properties, await readLoginFile(flags, readFile))
+  const settings = await asFormatted(disk, checkSettings(file, properties, await readLoginFile(flags, readFile)))
   const { given, values, warnings } = settings
   const directories = readLogDirs(file, values, given)
   warnings.push(...(await examineLogDirs(disk, directories, given)))
@@ -109,6 +111,21 @@ export async function readSettings(
     listeners: await withOwnName(settings, ownName),
     zooKeeperAccess: await readZooKeeperAccess(given, flags, readFile),
   }
+}
+
+/** Lets `kafka-storage.sh format --standalone` make a single node of a broker that has `zookeeper.connect`. */
+const standaloneKey = 'vivarium.standalone.enable'
+
+/** One sample configuration serves the quickstarts of both Kafka 3 and Kafka 4. The latter formats the directory first. */
+async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<BrokerSettings> {
+  const { file, values, given, logDirs, loginFile } = settings
+  if (!settings.mayBeStandalone || values['zookeeper.connect'] === embeddedConnect) return settings
+  const folder = await findStandaloneFolder(disk, logDirs)
+  if (folder === null) return settings
+  const { where } = given.get('zookeeper.connect')!
+  const alone = checkSettings(file, new Map(given).set('zookeeper.connect', { value: embeddedConnect, where }), loginFile)
+  alone.warnings.push(`${where}: zookeeper.connect has no effect, because ${dirname(folder)} was formatted with --standalone`)
+  return alone
 }
 
 /** Settings that Kafka's authorizer reads itself. */
@@ -137,7 +154,7 @@ export function checkSettings(
   const properties = withOldNames(withoutKraft(file, written))
   refuseMissingProtection(properties)
   const { values, warnings } = readConfig(brokerKeys, properties, {
-    isKnownOtherwise: key => key.startsWith('listener.name.') || authorizerKeys.has(key),
+    isKnownOtherwise: key => key.startsWith('listener.name.') || authorizerKeys.has(key) || key === standaloneKey,
   })
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)
@@ -167,6 +184,7 @@ export function checkSettings(
     controlPlaneListener: controlPlaneListener(file, values, properties, listeners, interBroker),
     logDirs,
     loginFile,
+    mayBeStandalone: properties.get(standaloneKey)?.value.trim().toLowerCase() === 'true',
     zooKeeperAccess: { sasl: null, tls: null },
     remoteStore: readRemoteStore(file, values, properties),
     warnings,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type ChildProcess, spawn } from 'node:child_process'
+import { type ChildProcess, execSync, spawn } from 'node:child_process'
 import { cpSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
@@ -82,4 +82,25 @@ test('a server and a broker start with config/, create topics through ZooKeeper 
 
   assert.equal(await stop(broker), 0)
   assert.equal(await stop(server), 0)
+})
+
+test('the quickstart of Kafka 4 works line by line', { skip }, async t => {
+  const folder = mkdtempSync(join(tmpdir(), 'vivarium-quickstart-'))
+  t.after(() => rmSync(folder, { recursive: true, force: true }))
+  symlinkSync(join(root, 'bin'), join(folder, 'bin'))
+  cpSync(join(root, 'config'), join(folder, 'config'), { recursive: true })
+  const shell = (line: string, input = '') => execSync(line, { cwd: folder, input, encoding: 'utf8' })
+
+  shell(`KAFKA_CLUSTER_ID="$(bin/kafka-storage.sh random-uuid)"
+    bin/kafka-storage.sh format --standalone -t $KAFKA_CLUSTER_ID -c config/server.properties`)
+  const broker = await start('bin/kafka-server-start.sh config/server.properties', folder, '] started (')
+  t.after(() => broker.kill('SIGKILL'))
+  const topic = '--topic quickstart-events --bootstrap-server localhost:9092'
+  assert.match(shell(`bin/kafka-topics.sh --create ${topic}`), /Created topic quickstart-events/)
+  assert.match(shell(`bin/kafka-topics.sh --describe ${topic}`), /PartitionCount: 1\tReplicationFactor: 1/)
+  const events = 'This is my first event\nThis is my second event\n'
+  shell(`bin/kafka-console-producer.sh ${topic}`, events)
+  const consumer = await start(`bin/kafka-console-consumer.sh ${topic} --from-beginning`, folder, events)
+  await stop(consumer)
+  assert.equal(await stop(broker), 0)
 })

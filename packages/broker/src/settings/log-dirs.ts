@@ -11,6 +11,8 @@ import {
 } from '@vivarium/platform'
 import type { BrokerValues } from './keys.ts'
 
+const embeddedFolder = 'embedded-zookeeper'
+
 type Given = ReadonlyMap<string, Property>
 
 /** The log directories, with the setting that lists them. Throws a ConfigError if there are none. */
@@ -56,6 +58,15 @@ async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySettin
   })
 }
 
+/** Returns the folder of an embedded ZooKeeper server, which `kafka-storage.sh format --standalone` creates; null if there is none. */
+export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[]): Promise<string | null> {
+  for (const folder of logDirs.map(path => join(path, embeddedFolder))) {
+    // A failing disk is reported when the broker opens it.
+    if ((await disk.stat(folder).catch(() => null)) !== null) return folder
+  }
+  return null
+}
+
 /**
  * Returns the data directory of a single node's embedded ZooKeeper server. Rejects if there are partitions but that data is
  * missing.
@@ -64,7 +75,7 @@ export async function findEmbeddedZooKeeper(
   disk: Disk,
   directories: readonly DirectorySetting[],
 ): Promise<string> {
-  const folders = directories.map(({ path }) => join(path, 'embedded-zookeeper'))
+  const folders = directories.map(({ path }) => join(path, embeddedFolder))
   for (const folder of folders) if ((await disk.stat(join(folder, 'version-2'))) !== null) return folder
   for (const { key, path, where } of directories) {
     const names = (await disk.list(path)) ?? []

@@ -15,7 +15,7 @@ const spec = {
     config: { short: 'c', argument: '<file>', about: 'The server.properties of the node.' },
     'cluster-id': { short: 't', argument: '<id>', about: 'The id of the cluster, from random-uuid.' },
     'ignore-formatted': { short: 'g', about: 'Succeed if a directory is formatted already.' },
-    standalone: { short: 's', about: 'Accepted for compatibility: a formatted node is always standalone.' },
+    standalone: { short: 's', about: 'Make a single node, also of the broker in config/server.properties.' },
     'release-version': {
       short: 'r',
       argument: '<version>',
@@ -30,8 +30,8 @@ const spec = {
   },
   examples: [
     'kafka-storage.sh random-uuid',
-    'kafka-storage.sh format --standalone -t "$KAFKA_CLUSTER_ID" -c config/kraft/server.properties',
-    'kafka-storage.sh info -c config/kraft/server.properties',
+    'kafka-storage.sh format --standalone -t "$KAFKA_CLUSTER_ID" -c config/server.properties',
+    'kafka-storage.sh info -c config/server.properties',
   ],
   notes: 'Formatting is optional: it only chooses the cluster id. A broker formats empty directories itself.',
 } as const
@@ -71,8 +71,9 @@ async function format(options: Given<typeof spec>, out: Output): Promise<void> {
     throw new ToolError(
       '--add-scram is not supported. Fix: start the broker, then create the user with kafka-configs.sh --entity-type users',
     )
-  const { embeddedZooKeeper, file, logDirs, values } = await settingsOf(options)
-  if (embeddedZooKeeper === undefined)
+  const { embeddedZooKeeper, file, logDirs, mayBeStandalone, values } = await settingsOf(options)
+  const becomesSingleNode = options.has('standalone') && mayBeStandalone
+  if (embeddedZooKeeper === undefined && !becomesSingleNode)
     return out.result(
       { formatted: [] },
       `${file} needs no formatting: the ZooKeeper ensemble at ${values['zookeeper.connect']} has the cluster id. Start it before the broker.\n`,
@@ -85,6 +86,7 @@ async function format(options: Given<typeof spec>, out: Output): Promise<void> {
   // The cluster keeps its id then, and the broker formats directories that were added.
   if (formatted !== undefined)
     return out.result({ formatted: [] }, 'All of the log directories are already formatted.\n')
+  if (embeddedZooKeeper === undefined) await nodeDisk.makeDirectory(join(logDirs[0]!, 'embedded-zookeeper'))
   for (const path of logDirs) {
     await nodeDisk.makeDirectory(path)
     // Without this marker, the first start would take the directory for that of a crashed machine.
