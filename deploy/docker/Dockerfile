@@ -9,18 +9,16 @@ COPY . .
 RUN npm run build \
  && mkdir /opt/vivarium && cd /opt/vivarium \
  && npm init --yes >/dev/null && npm install --omit=dev --no-audit --no-fund /source/dist/*.tgz @aws-sdk/client-s3@3 \
- && cp /source/deploy/docker/start.mjs . \
+ && cp /source/deploy/docker/start.mjs /source/deploy/docker/layout.sh . \
  && mkdir bin && cp /source/deploy/docker/tool.sh bin/vivarium \
- && for script in $(cd /source/bin && ls kafka-* zk* zookeeper-*); do ln -s vivarium bin/$script && ln -s vivarium bin/${script%.sh}; done
+ && for script in $(cd /source/bin && ls kafka-* zk* zookeeper-* schema-*) zkServer.sh cub; do ln -s vivarium bin/$script && ln -sf vivarium bin/${script%.sh}; done
 
 FROM $BASE
 ENV NODE_ENV=production PATH=/opt/vivarium/bin:$PATH
-# The usual health checks call nc and curl. The folders are where the images of Apache, Bitnami and Confluent have tools and data.
-RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd curl libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/* \
- && mkdir -p /opt/kafka /opt/bitnami/kafka && ln -s /opt/vivarium/bin /opt/kafka/bin && ln -s /opt/vivarium/bin /opt/bitnami/kafka/bin \
- && install -d -o node -g node /var/lib/vivarium /data /datalog /bitnami /bitnami/kafka /bitnami/zookeeper \
-    /var/lib/kafka /var/lib/kafka/data /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log
+# The usual health checks call nc, curl or wget. Kerberos needs the library.
+RUN apt-get update && apt-get install --yes --no-install-recommends netcat-openbsd curl wget libgssapi-krb5-2 && rm -rf /var/lib/apt/lists/*
 COPY --from=build /opt/vivarium /opt/vivarium
+RUN sh /opt/vivarium/layout.sh
 USER node
 VOLUME /var/lib/vivarium
 # 2181: ZooKeeper server, 9092: broker, 8081: schema registry, 8080: dashboard, or the metrics and health of a server

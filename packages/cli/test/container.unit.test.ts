@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import * as broker from '@vivarium/broker'
+import { readJvmFlags } from '@vivarium/platform'
 import { nodeDisk } from '@vivarium/platform/node'
 import * as zookeeper from '@vivarium/zookeeper-server'
 import { planBroker } from '../src/container/broker.ts'
@@ -235,4 +236,49 @@ test('a volume at another image’s path gets the data, unless the image’s own
     textOf(planBroker(containerWith(env, { volumes, files }))),
     /^log.dirs=\/var\/lib\/vivarium\/kafka-logs$/m,
   )
+})
+
+test('a mounted server.properties is read, and variables override it', async t => {
+  const files = {
+    '/mnt/shared/config/server.properties':
+      '\uFEFFzookeeper.connect=zk\r\nnum.partitions=4\r\nbroker.rack=a\\\\b\r\n',
+  }
+  const { values } = await brokerWith(t, { KAFKA_NUM_PARTITIONS: '5' }, { files })
+  assert.deepEqual(
+    [values['zookeeper.connect'], values['num.partitions'], values['broker.rack']],
+    ['zk', 5, 'a\\b'],
+  )
+  await assert.rejects(
+    brokerWith(
+      t,
+      {},
+      { files: { '/bitnami/kafka/config/server.properties': 'zookeeper.connect=zk\nnum.partitions=x' } },
+    ),
+    /\/bitnami\/kafka\/config\/server.properties:2: num.partitions=x/,
+  )
+})
+
+test('a mounted zoo.cfg gives a member of its ensemble', async t => {
+  const files = { '/conf/zoo.cfg': [1, 2, 3].map(id => `server.${id}=zoo${id}:2888:3888;2182\n`).join('') }
+  const file = written(t, planZooKeeper, { ZOO_MY_ID: '2' }, { files })
+  const { quorum, client } = await zookeeper.readSettings(nodeDisk, file)
+  assert.deepEqual([quorum?.sid, quorum?.members.peers.length, client?.port], [2n, 3, 2182])
+})
+
+test('the defaults of the image yield to the flags of the JVM', async t => {
+  const env = { KAFKA_OPTS: '-Dzookeeper.4lw.commands.whitelist=stat' }
+  const flags = readJvmFlags(env, ['KAFKA_OPTS'])
+  const { fourLetterWords } = await zookeeper.readSettings(nodeDisk, written(t, planZooKeeper, env), flags)
+  assert.ok(fourLetterWords?.has('stat'))
+})
+
+test('a broker of Bitnami’s needs no others for its internal topics, and generates its id', async t => {
+  const { values } = await brokerWith(t, { KAFKA_CFG_ZOOKEEPER_CONNECT: 'zk' })
+  assert.deepEqual([values['offsets.topic.replication.factor'], values['broker.id']], [1, -1])
+})
+
+test('the variables of another role are named', () => {
+  assert.deepEqual(planZooKeeper(containerWith({ KAFKA_JMX_PORT: '9101', KAFKA_OPTS: '' })).notes, [
+    'KAFKA_JMX_PORT has no effect on this server',
+  ])
 })

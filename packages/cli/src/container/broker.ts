@@ -5,8 +5,10 @@ import {
   dataFolder,
   dottedKey,
   EnvironmentError,
+  foreignVariables,
   httpPort,
   isOff,
+  mountedConfig,
   ordinalOf,
   type Plan,
   PropertiesFile,
@@ -32,17 +34,27 @@ const secrets: ReadonlyMap<string, string> = new Map([
 /** Where the other images keep their data. */
 const volumes = ['/var/lib/kafka/data', '/bitnami/kafka/data']
 
+/** Where they take a server.properties from. */
+const configFiles = ['/mnt/shared/config', '/bitnami/kafka/config', '/opt/bitnami/kafka/config'].map(folder =>
+  join(folder, 'server.properties'),
+)
+
+/** Bitnami's image begins with Apache's sample configuration, which suits one broker. */
+const oneReplica = {
+  'offsets.topic.replication.factor': 1,
+  'share.coordinator.state.topic.replication.factor': 1,
+  'share.coordinator.state.topic.min.isr': 1,
+  'transaction.state.log.replication.factor': 1,
+  'transaction.state.log.min.isr': 1,
+}
+
 /** The single node that Apache's image runs without any variable. */
 const singleNode = {
   'process.roles': 'broker,controller',
   'node.id': 1,
   'controller.listener.names': 'CONTROLLER',
   'advertised.listeners': 'PLAINTEXT://localhost:9092',
-  'offsets.topic.replication.factor': 1,
-  'share.coordinator.state.topic.replication.factor': 1,
-  'share.coordinator.state.topic.min.isr': 1,
-  'transaction.state.log.replication.factor': 1,
-  'transaction.state.log.min.isr': 1,
+  ...oneReplica,
 }
 
 export interface BrokerPlan extends Plan {
@@ -51,14 +63,20 @@ export interface BrokerPlan extends Plan {
 }
 
 export function planBroker(container: Container): BrokerPlan {
-  const notes: string[] = []
+  const notes = foreignVariables(container, /^ZOO(KEEPER)?_/)
   const variables = variablesIn(container, /^KAFKA_(CFG_)?/).filter(({ name }) => !name.endsWith('_OPTS'))
+  const mounted = mountedConfig(container, configFiles, notes)
+  const isBitnami = Object.keys(container.env).some(name =>
+    /^(KAFKA_CFG_|ALLOW_PLAINTEXT_LISTENER$)/.test(name),
+  )
   const config = new PropertiesFile({
     'vivarium.http.host': '0.0.0.0',
     'vivarium.http.port': httpPort(container),
-    ...(variables.length === 0 && singleNode),
+    ...(mounted.size === 0 && isBitnami && oneReplica),
+    ...(mounted.size === 0 && variables.every(({ rest }) => javaOnly.test(rest)) && singleNode),
   })
   config.setVerbatim('log.dirs', logDirectory(container, notes))
+  for (const [key, { value, where }] of mounted) config.setVerbatim(key, value, where)
   let clusterId = container.env.CLUSTER_ID ?? null
   for (const { name, rest, value } of variables) {
     const secret = secrets.get(rest)
@@ -74,17 +92,20 @@ export function planBroker(container: Container): BrokerPlan {
       const key =
         rest === 'LOG_DIR' && container.env.KAFKA_LOG_DIRS === undefined ? 'log.dirs' : dottedKey(rest)
       const other = config.variableOf(key)
-      if (other !== undefined && config.get(key) !== value)
+      if (other?.startsWith('KAFKA_') && config.get(key) !== value)
         throw new EnvironmentError(`${name} contradicts ${other}. Fix: remove one of them`)
       config.set(key, value, name)
     }
   }
+  const isKraft = config.get('process.roles') !== undefined
   if (config.get('node.id') === undefined && config.get('broker.id') === undefined) {
     // Data from another image has the id that its broker generated.
     const owner = /^broker\.id=(\d+)/m.exec(
       container.read(join(config.get('log.dirs')!.split(',')[0]!, 'meta.properties')) ?? '',
     )?.[1]
-    const isGenerated = Number(owner) > 1000
+    // Bitnami's brokers generate theirs, so that one service can have several.
+    const isGenerated =
+      owner === undefined ? isBitnami && !isKraft && ordinalOf(container) === null : Number(owner) > 1000
     config.set('broker.id', isGenerated ? '-1' : String(ordinalOf(container) ?? owner ?? 0))
   }
   const advertised = config.get('advertised.listeners')
@@ -95,7 +116,6 @@ export function planBroker(container: Container): BrokerPlan {
       config.variableOf('advertised.listeners'),
     )
 
-  const isKraft = config.get('process.roles') !== undefined
   if (!isKraft && config.get('zookeeper.connect') === undefined)
     throw new EnvironmentError(
       'KAFKA_ZOOKEEPER_CONNECT is not set. Fix: name the ensemble, or set KAFKA_PROCESS_ROLES=broker,controller for a single node',

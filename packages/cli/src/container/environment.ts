@@ -1,3 +1,5 @@
+import { type Property, parseProperties } from '@vivarium/platform'
+
 /** Facts about the container from which a server's configuration follows. */
 export interface Container {
   readonly env: Readonly<Record<string, string | undefined>>
@@ -57,6 +59,28 @@ export function variablesIn(
     .sort((a, b) => (a.name < b.name ? -1 : 1))
 }
 
+/** Reads the first of these configuration files that is mounted, and notes that. Returns no entries if there is none. */
+export function mountedConfig(
+  container: Container,
+  paths: readonly string[],
+  notes: string[],
+): Map<string, Property> {
+  const [path, ...others] = paths.filter(one => container.exists(one))
+  if (path === undefined) return new Map()
+  notes.push(
+    `Reading ${path}; variables override its settings`,
+    ...others.map(one => `${one} has no effect beside it`),
+  )
+  return parseProperties(container.read(path)!.replace(/^\uFEFF/, ''), path)
+}
+
+/** Names the variables of another role, which Compose files often share between services. */
+export function foreignVariables(container: Container, prefix: RegExp): string[] {
+  // The servers themselves read and report the flags for the JVM.
+  const foreign = variablesIn(container, prefix).filter(({ name }) => !name.endsWith('_OPTS'))
+  return foreign.map(({ name }) => `${name} has no effect on this server`)
+}
+
 /** LOG_RETENTION_MS stands for log.retention.ms. Two underscores stand for one, and three for a hyphen. */
 export function dottedKey(name: string): string {
   return name.toLowerCase().replace(/_{1,3}/g, ({ length }) => '._-'[length - 1]!)
@@ -81,7 +105,7 @@ export class PropertiesFile {
 
   /** Sets a value that must arrive unchanged, such as a path or a password from a file. */
   setVerbatim(key: string, value: string, variable?: string): void {
-    this.set(key, value.replaceAll('\\', '\\\\'), variable)
+    this.set(key, value.replaceAll('\\', '\\\\').replaceAll('\n', '\\n'), variable)
   }
 
   get(key: string): string | undefined {

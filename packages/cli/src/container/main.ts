@@ -1,7 +1,8 @@
 // The entry point of the container image: writes a server's configuration from the environment, and runs the server in this process.
+// Any other command, such as `bash -c …`, takes the place of this process.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
-import { dirname } from 'node:path'
+import { delimiter, dirname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 import { type Container, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
@@ -25,9 +26,34 @@ const container: Container = {
   read,
 }
 
+/** Runs a command that is not a server, and does not return then. Otherwise returns the role that it names, if any. */
+async function roleOrRun([command, ...args]: string[]): Promise<string | undefined> {
+  if (command === undefined || Object.hasOwn(roles, command)) return command
+  const name = command.replace(/^.*\/|\.sh$/g, '')
+  if (name === 'zkServer' && args.join() === 'start-foreground') return 'zookeeper'
+  if (name === 'zkServer' || name === 'cub') {
+    const { cub, serverStatus } = await import('./health-checks.ts')
+    try {
+      if (name === 'cub') await cub(args)
+      else if (args[0] === 'status') console.log(await serverStatus(container))
+      else throw new Error('Usage: zkServer.sh status | start-foreground')
+    } catch (error) {
+      console.error((error as Error).message)
+      process.exit(1)
+    }
+    process.exit(0)
+  }
+  const folders = command.includes('/') ? ['.'] : (process.env.PATH ?? '').split(delimiter)
+  const program = folders.map(folder => resolve(folder, command)).find(path => existsSync(path))
+  // Unlike execve, env reports a file that cannot be run.
+  return program === undefined
+    ? command
+    : process.execve!('/usr/bin/env', ['env', program, ...args], process.env)
+}
+
 /** Writes the configuration, and returns the arguments of the server. */
 async function prepare(): Promise<[main: string, configFile: string]> {
-  const role = roleOf(process.argv[2], container)
+  const role = roleOf(await roleOrRun(process.argv.slice(2)), container)
   const plan = (await roles[role].load())(container)
   for (const note of plan.notes) console.log(note)
   for (const [path, text] of plan.files) {

@@ -31,6 +31,8 @@ export function roleOf(command: string | undefined, container: Container): Role 
   })
   if (role !== undefined) return role
   const problem =
-    command === undefined ? 'The variables do not say which server to run' : `${command} is not a server`
+    command === undefined
+      ? 'The variables do not say which server to run'
+      : `${command} is neither a server nor a program of this image`
   throw new EnvironmentError(`${problem}. Fix: give the container one of these commands: ${all.join(', ')}`)
 }

@@ -1,12 +1,15 @@
 // Configures a ZooKeeper server from the variables of Docker's official image (ZOO_…), Bitnami's (ZOO_…) and Confluent's (ZOOKEEPER_…).
 import { join } from 'node:path'
+import { readJvmFlags } from '@vivarium/platform'
 import { findSetting } from '@vivarium/zookeeper-server'
 import {
   type Container,
   dataFolder,
   EnvironmentError,
+  foreignVariables,
   httpPort,
   isOff,
+  mountedConfig,
   ordinalOf,
   type Plan,
   PropertiesFile,
@@ -47,9 +50,13 @@ const volumes = [
   { dataDir: '/data', dataLogDir: '/datalog' },
 ]
 
-export function planZooKeeper(container: Container): Plan {
-  const notes: string[] = []
-  const config = new PropertiesFile({
+/** Where they take a zoo.cfg from. */
+const configFiles = ['/conf/zoo.cfg', '/opt/bitnami/zookeeper/conf/zoo.cfg']
+
+/** A file overrides the JVM's flags, so it leaves out the defaults that those set, as in `-Dzookeeper.4lw.commands.whitelist=*`. */
+function defaultsFor(container: Container): Record<string, string | number> {
+  const flags = readJvmFlags(container.env, ['KAFKA_OPTS', 'SERVER_JVMFLAGS', 'JVMFLAGS']).properties
+  const defaults = Object.entries({
     tickTime: 2000,
     initLimit: 10,
     syncLimit: 5,
@@ -57,10 +64,21 @@ export function planZooKeeper(container: Container): Plan {
     '4lw.commands.whitelist': 'mntr,srvr,ruok,conf',
     'admin.serverPort': httpPort(container),
   })
+  return Object.fromEntries(defaults.filter(([key]) => !flags.has(`zookeeper.${key}`)))
+}
+
+export function planZooKeeper(container: Container): Plan {
+  const notes = foreignVariables(container, /^KAFKA_/)
+  const config = new PropertiesFile(defaultsFor(container))
   chooseFolders(container, config, notes)
   const members = new PropertiesFile()
   let id: { name: string; value: string } | undefined
   let servers: string[] = []
+  for (const [key, { value, where }] of mountedConfig(container, configFiles, notes)) {
+    const file = key.startsWith('server.') ? members : config
+    file.setVerbatim(key, value, where)
+    if (file === members) servers.push(value)
+  }
   for (const variable of variablesIn(container, /^ZOO(KEEPER)?_(CFG_(?!EXTRA$))?/)) {
     const { name, rest, value } = variable
     const key = aliases.get(rest) ?? findSetting(rest)
@@ -94,6 +112,7 @@ export function planZooKeeper(container: Container): Plan {
   if (
     config.get('clientPort') === undefined &&
     config.get('secureClientPort') === undefined &&
+    config.get('dynamicConfigFile') === undefined &&
     !servers.some(line => line.includes(';'))
   )
     config.set('clientPort', '2181')

@@ -1,0 +1,117 @@
+// The commands with which Compose files check the other images: `zkServer.sh status` and Confluent's `cub`.
+import { parseArgs } from 'node:util'
+import { parseProperties, sleep } from '@vivarium/platform'
+import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
+import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { serverMode } from '../commands/up/probe.ts'
+import { clientProperties } from '../kafka-tools/client-properties.ts'
+import { clientSecurity } from '../kafka-tools/client-security.ts'
+import { Cluster } from '../kafka-tools/cluster.ts'
+import { zooKeeperAccess } from '../zookeeper-access.ts'
+import { type Container, EnvironmentError } from './environment.ts'
+
+const attemptMs = 5_000
+const backoffMs = 500
+
+/** Returns the lines of `zkServer.sh status` for this container's server. Rejects unless it serves clients. */
+export async function serverStatus(container: Container): Promise<string> {
+  const { files, configFile } = (await import('./zookeeper.ts')).planZooKeeper(container)
+  const settings = parseProperties(files.get(configFile)!, configFile)
+  const id = [...files].find(([path]) => path.endsWith('myid'))![1].trim()
+  const dynamicFile = settings.get('dynamicConfigFile')?.value
+  const members =
+    dynamicFile === undefined ? settings : parseProperties(container.read(dynamicFile) ?? '', dynamicFile)
+  const [, ownHost, ownPort] = /;(?:(.*):)?(\d+)\s*$/.exec(members.get(`server.${id}`)?.value ?? '') ?? []
+  const port = settings.get('clientPort')?.value ?? ownPort
+  if (port === undefined)
+    throw new EnvironmentError(
+      'The server has no client port without TLS. Fix: check it with curl --fail localhost:8080/ready',
+    )
+  const host = (settings.get('clientPortAddress')?.value ?? ownHost ?? 'localhost').replace(
+    '0.0.0.0',
+    'localhost',
+  )
+  const mode = await serverMode({ host, port: Number(port) }, null).catch(() => null)
+  if (mode === null) throw new Error('Error contacting service. It is probably not running.')
+  return `Client port found: ${port}. Client address: ${host}. Client SSL: false.\nMode: ${mode}`
+}
+
+const cubUsage = `Usage: cub zk-ready CONNECT_STRING SECONDS
+       cub kafka-ready (-b BROKERS | -z CONNECT_STRING) [-c CLIENT_PROPERTIES] COUNT SECONDS
+       cub sr-ready HOST PORT SECONDS`
+
+/** Waits until a service is ready. Rejects with the last problem when the time is up. */
+export async function cub(args: readonly string[]): Promise<void> {
+  const { check, seconds } = readCub(args)
+  const deadlineMs = nodeClock.monotonicMs() + seconds * 1000
+  for (;;) {
+    try {
+      return await check()
+    } catch (error) {
+      if (nodeClock.monotonicMs() + backoffMs > deadlineMs)
+        throw new Error(`Not ready after ${seconds} s: ${(error as Error).message}`)
+    }
+    await sleep(nodeClock, backoffMs)
+  }
+}
+
+function readCub(args: readonly string[]): { check(): Promise<void>; seconds: number } {
+  const { positionals, values } = parseArgs({
+    args,
+    allowPositionals: true,
+    options: {
+      bootstrap_broker_list: { type: 'string', short: 'b' },
+      zookeeper_connect: { type: 'string', short: 'z' },
+      config: { type: 'string', short: 'c' },
+    },
+  })
+  const [action, ...words] = positionals
+  const seconds = Number(words.pop())
+  const [first = '', second] = words
+  const { bootstrap_broker_list: brokers, zookeeper_connect: connect, config = null } = values
+  const atLeast = (found: number) => {
+    if (found < Number(first)) throw new Error(`expected ${first} brokers, but found only ${found}`)
+  }
+  if (seconds >= 0) {
+    if (action === 'zk-ready' && words.length === 1)
+      return { seconds, check: () => withSession(first, async () => {}) }
+    if (action === 'sr-ready' && words.length === 2)
+      return { seconds, check: () => askRegistry(`${first}:${second}`) }
+    if (action === 'kafka-ready' && /^\d+$/.test(words.join())) {
+      if (brokers !== undefined)
+        return { seconds, check: async () => atLeast(await countBrokers(brokers, config)) }
+      if (connect !== undefined)
+        return {
+          seconds,
+          check: () =>
+            withSession(connect, async zk => atLeast((await zk.getChildren('/brokers/ids')).children.length)),
+        }
+    }
+  }
+  throw new EnvironmentError(cubUsage)
+}
+
+async function withSession(connect: string, use: (zk: ZooKeeper) => Promise<void>): Promise<void> {
+  const machine = { network: nodeNetwork, clock: nodeClock, random: nodeRandom }
+  const zk = new ZooKeeper({ connect, ...(await zooKeeperAccess()), ...machine })
+  try {
+    await zk.connected(attemptMs)
+    await use(zk)
+  } finally {
+    await zk.close()
+  }
+}
+
+async function countBrokers(bootstrapServers: string, config: string | null): Promise<number> {
+  const security = await clientSecurity(await clientProperties(config))
+  const options = { clientId: 'cub', requestTimeoutMs: attemptMs, totalTimeoutMs: 0, isProbe: true }
+  const cluster = await Cluster.connect(bootstrapServers, { ...options, ...security })
+  await cluster.close()
+  return cluster.firstMetadata.brokers.length
+}
+
+async function askRegistry(address: string): Promise<void> {
+  const response = await fetch(`http://${address}/config`, { signal: AbortSignal.timeout(attemptMs) })
+  if (!(await response.text()).includes('compatibilityLevel'))
+    throw new Error(`${address} answers with status ${response.status}, and not as a schema registry`)
+}
