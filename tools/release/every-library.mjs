@@ -13,7 +13,8 @@ const servers = await startCluster({ brokers: 1 })
 const { bootstrapServers, zookeeperConnect } = servers
 const kafka = new Cluster({ bootstrapServers })
 await createTopics(kafka, [{ name: 'greetings', partitions: 1 }])
-for (const compression of ['snappy', 'lz4', 'zstd'])
+// The arguments may name three other codecs.
+for (const compression of process.argv.length > 2 ? process.argv.slice(2) : ['snappy', 'lz4', 'zstd'])
   await new Producer(kafka, { compression }).send([{ topic: 'greetings', value: 'hello' }])
 let read = 0
 for await (const records of readTopics(kafka, [{ topic: 'greetings', last: 9 }], { untilEnd: true }))
