@@ -21,7 +21,12 @@ import {
   readListeners,
   withOwnName,
 } from './settings/listeners.ts'
-import { examineLogDirs, findEmbeddedZooKeeper, findStandaloneFolder, readLogDirs } from './settings/log-dirs.ts'
+import {
+  examineLogDirs,
+  findEmbeddedZooKeeper,
+  findStandaloneFolder,
+  readLogDirs,
+} from './settings/log-dirs.ts'
 import { refuseMissingProtection } from './settings/protection.ts'
 import { type RemoteStore, readRemoteStore } from './settings/remote-store.ts'
 import { readZooKeeperAccess } from './settings/zookeeper-access.ts'
@@ -99,7 +104,10 @@ export async function readSettings(
     properties.set(override.slice(0, equals), { value: override.slice(equals + 1), where: '--override' })
   }
   const readFile = (name: string) => disk.readFile(name)
-  const settings = await asFormatted(disk, checkSettings(file, properties, await readLoginFile(flags, readFile)))
+  const settings = await asFormatted(
+    disk,
+    checkSettings(file, properties, await readLoginFile(flags, readFile)),
+  )
   const { given, values, warnings } = settings
   const directories = readLogDirs(file, values, given)
   warnings.push(...(await examineLogDirs(disk, directories, given)))
@@ -123,8 +131,14 @@ async function asFormatted(disk: Disk, settings: BrokerSettings): Promise<Broker
   const folder = await findStandaloneFolder(disk, logDirs)
   if (folder === null) return settings
   const { where } = given.get('zookeeper.connect')!
-  const alone = checkSettings(file, new Map(given).set('zookeeper.connect', { value: embeddedConnect, where }), loginFile)
-  alone.warnings.push(`${where}: zookeeper.connect has no effect, because ${dirname(folder)} was formatted with --standalone`)
+  const alone = checkSettings(
+    file,
+    new Map(given).set('zookeeper.connect', { value: embeddedConnect, where }),
+    loginFile,
+  )
+  alone.warnings.push(
+    `${where}: zookeeper.connect has no effect, because ${dirname(folder)} was formatted with --standalone`,
+  )
   return alone
 }
 
@@ -154,7 +168,8 @@ export function checkSettings(
   const properties = withOldNames(withoutKraft(file, written))
   refuseMissingProtection(properties)
   const { values, warnings } = readConfig(brokerKeys, properties, {
-    isKnownOtherwise: key => key.startsWith('listener.name.') || authorizerKeys.has(key) || key === standaloneKey,
+    isKnownOtherwise: key =>
+      key.startsWith('listener.name.') || authorizerKeys.has(key) || key === standaloneKey,
   })
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)

@@ -47,7 +47,8 @@ export async function startEmbeddedZooKeeper(
     `This is a single node: an embedded ZooKeeper server keeps its metadata in ${folder}. It opens no port, and neither does the controller listener`,
   )
 
-  await using zookeeper = new ZooKeeper({ connect: embeddedConnect, ...world })
+  const { clock, random, network } = world
+  await using zookeeper = new ZooKeeper({ connect: embeddedConnect, clock, random, network, log })
   await zookeeper.connected()
   await dropRegistration(zookeeper)
   const { clusterId = null } = (await LogDirectory.readOwner(world, join(folder, '..'))) ?? {}
