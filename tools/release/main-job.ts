@@ -65,7 +65,7 @@ async function untilReady(cluster: ReturnType<typeof spawn>): Promise<void> {
       stream.on('data', (chunk: Buffer) => {
         output += chunk
         if (/Ready after/.test(output)) resolve()
-        if (/Not ready after|not running|ended \(/.test(output)) reject(new Error(output))
+        if (/Not ready after|not running|exited \(/.test(output)) reject(new Error(output))
       })
     cluster.once('error', reject)
     cluster.once('exit', () => reject(new Error(`the cluster ended:\n${output}`)))

@@ -12,7 +12,7 @@ export function shownPath(path: string, { isTty }: CommandIo): string {
 type Row = readonly (string | number)[]
 
 /**
- * Formats a table for people. In a terminal that is too narrow for the borders, it has none; if it is still too wide, the last
+ * Formats a table for human readers. In a terminal that is too narrow for the borders, it has none; if it is still too wide, the last
  * column, which holds the longest texts, moves to separate lines.
  */
 export function peopleTable(headings: readonly string[], rows: readonly Row[], io: CommandIo): string {

@@ -1,6 +1,6 @@
 import type { Address } from '@vivarium/platform'
 
-const patienceMs = 2_000
+const timeoutMs = 2_000
 
 /** Whether a server that did not understand a client expects TLS. It may refuse the handshake, as long as it answers in TLS. */
 export function speaksTls({ host, port }: Address): Promise<boolean> {
@@ -8,7 +8,7 @@ export function speaksTls({ host, port }: Address): Promise<boolean> {
   const { connect } = process.getBuiltinModule('node:tls')
   return new Promise(resolve => {
     // Nothing is sent but the first message of a handshake, so the server's certificate does not matter.
-    const socket = connect({ host, port, rejectUnauthorized: false, timeout: patienceMs })
+    const socket = connect({ host, port, rejectUnauthorized: false, timeout: timeoutMs })
     const end = (isSo: boolean) => {
       resolve(isSo)
       socket.destroy()

@@ -106,7 +106,7 @@ test('random bytes, false lengths and truncated frames on any port do not distur
   await cluster.until('records are still written', () => writer.acknowledged.size > written + 20)
   await writer.stop()
   assert.deepEqual(states, [])
-  assert.doesNotMatch(cluster.output, /ended/)
+  assert.doesNotMatch(cluster.output, /exited/)
   assert.notEqual(await cluster.leader(), null)
   await zookeeper.close()
 })

@@ -66,7 +66,7 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
   const writer = new RecordWriter(cluster.bootstrapServers, 'ledger', written)
   await cluster.until('records are written', () => written.size > 20)
   fill()
-  await cluster.until('a broker has ended', () => /broker-\d ended/.test(cluster.output))
+  await cluster.until('a broker has exited', () => /broker-\d exited/.test(cluster.output))
   await cluster.until('the reason is told', () =>
     /Nothing can be written to .*its disk is full/.test(cluster.output),
   )

@@ -62,7 +62,7 @@ test('one process is restarted gracefully, also after somebody has stopped it', 
   const restarted = await runCommand('restart', ['broker-0', ...data])
   assert.equal(restarted.exitCode, 0, restarted.stderr)
   const [, pid] = /^broker-0 runs again \(process (\d+)\)\.\n$/.exec(restarted.stdout) ?? []
-  assert.match(output(), /broker-0 ended \(exit code 0\); restarting it now/)
+  assert.match(output(), /broker-0 exited \(exit code 0\); restarting it now/)
   process.kill(Number(pid), 'SIGTERM')
   await says('not restarting it. To start it: ')
   assert.ok(output().includes(`vivarium restart broker-0 ${data.join(' ')}.`))
@@ -88,7 +88,7 @@ test('if two starts use the same data at once, one runs and the other reports it
   await running.says('Ready after')
   running.child.kill('SIGINT')
   assert.equal((await running.ended)[0], 0)
-  assert.doesNotMatch(running.output(), /ended \(/)
+  assert.doesNotMatch(running.output(), /exited \(/)
 })
 
 test('a start does without its schema registry if another program has the port, unless it was chosen', async t => {

@@ -86,7 +86,7 @@ test('the killed server is restarted, and the alert resolves everywhere', async 
       return newest.size > 0 && [...newest.values()].every(state => state !== 'firing')
     }),
   ])
-  assert.ok(cluster.bootstrapServers.every((_, id) => !cluster.output.includes(`broker-${id} ended`)))
+  assert.ok(cluster.bootstrapServers.every((_, id) => !cluster.output.includes(`broker-${id} exited`)))
 })
 
 test('after an ordinary restart, killing a leader raises an alert in the topic, at the webhook, on the page', async () => {

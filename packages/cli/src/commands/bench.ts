@@ -15,12 +15,12 @@ const spec = {
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    seconds: { argument: '<count>', about: 'Length of each of the two writing parts.', default: '4' },
+    seconds: { argument: '<count>', about: 'Duration of each of the two write phases.', default: '4' },
     'record-size': { argument: '<bytes>', about: 'Size of a record.', default: '1000' },
     partitions: { argument: '<count>', about: 'Partitions of the topic.', default: '6' },
     'replication-factor': {
       argument: '<count>',
-      about: 'Replicas of each.',
+      about: 'Replication factor of the topic.',
       default: 'as the brokers have it',
     },
   },

@@ -37,7 +37,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     alerts: entry('Send a test alert to each receiver.', () => import('./alerts.ts')),
     rules: entry('Try alert rules on what was recorded.', () => import('./rules.ts')),
-    people: entry('Say who may log in to the dashboard.', () => import('./people.ts')),
+    people: entry('Manage the users of the dashboard.', () => import('./people.ts')),
   },
   'Any cluster': {
     top: entry('Watch a cluster live: brokers, topics by rate, groups by lag.', () => import('./top/top.ts')),
@@ -98,7 +98,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       ['queues'],
     ),
     'kafka-configs': entry(
-      'Describe and alter settings of topics and brokers.',
+      'Describe and alter the configuration of topics and brokers.',
       () => import('./kafka-configs/kafka-configs.ts'),
       ['configs'],
     ),
@@ -112,7 +112,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       () => import('./kafka-delete-records.ts'),
     ),
     'kafka-reassign-partitions': entry(
-      'Move partitions to other brokers or log directories.',
+      'Reassign partitions to other brokers or log directories.',
       () => import('./kafka-reassign-partitions/kafka-reassign-partitions.ts'),
     ),
     'kafka-leader-election': entry(
@@ -123,9 +123,9 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Print log directories and the sizes of partitions.',
       () => import('./kafka-log-dirs.ts'),
     ),
-    'kafka-acls': entry('Say who may do what.', () => import('./kafka-acls/kafka-acls.ts'), ['acls']),
+    'kafka-acls': entry('List, add and remove ACLs.', () => import('./kafka-acls/kafka-acls.ts'), ['acls']),
     'kafka-delegation-tokens': entry(
-      'Manage tokens with which jobs log in as their users.',
+      'Manage delegation tokens, with which jobs authenticate as their users.',
       () => import('./kafka-delegation-tokens.ts'),
     ),
     'kafka-transactions': entry(
@@ -140,7 +140,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       ['api-versions'],
     ),
     'kafka-streams-application-reset': entry(
-      'Let a stopped stream application begin anew.',
+      'Reset a stopped stream application.',
       () => import('./kafka-streams-application-reset.ts'),
     ),
     'kafka-features': entry('Print the feature levels of a cluster.', () => import('./kafka-features.ts')),

@@ -7,7 +7,7 @@ import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-delegation-tokens',
-  about: 'Create, renew, end and list tokens with which jobs log in as their users.',
+  about: 'Create, renew, expire and list delegation tokens.',
   options: {
     ...clusterOptions,
     create: { about: 'Create a token.' },
@@ -19,13 +19,17 @@ const spec = {
       about: 'Owner of the new token, or of the tokens to list.',
       isRepeatable: true,
     },
-    'renewer-principal': { argument: '<User:name>', about: 'Who else may renew it.', isRepeatable: true },
+    'renewer-principal': {
+      argument: '<User:name>',
+      about: 'Another principal that may renew it.',
+      isRepeatable: true,
+    },
     'max-life-time-period': {
       argument: '<ms>',
       about: 'Longest life of the new token; -1: as the brokers say.',
     },
     'renew-time-period': { argument: '<ms>', about: 'New life of the token; -1: as the brokers say.' },
-    'expiry-time-period': { argument: '<ms>', about: 'Time until the token ends; -1: now.' },
+    'expiry-time-period': { argument: '<ms>', about: 'Time until the token expires; -1: now.' },
     hmac: { argument: '<text>', about: 'The secret of the token to renew or end.' },
   },
   examples: [
@@ -33,7 +37,7 @@ const spec = {
     'kafka-delegation-tokens.sh --bootstrap-server 127.0.0.1:9092 --command-config anna.properties --describe',
     'kafka-delegation-tokens.sh --bootstrap-server 127.0.0.1:9092 --command-config anna.properties --expire --expiry-time-period -1 --hmac …',
   ],
-  notes: 'Tokens can only be used by clients that have logged in, so --command-config is needed.',
+  notes: 'Only authenticated clients can manage tokens, so --command-config is needed.',
 } as const
 
 type Given = Options<keyof typeof spec.options>

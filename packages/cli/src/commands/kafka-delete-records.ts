@@ -39,9 +39,9 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     out.text('Executing records delete operation\n')
     const results = await deleteBefore(cluster, targets)
     out.text('Records delete operation completed:\n')
-    for (const { lowWatermark, code, ...place } of results) {
+    for (const { lowWatermark, code, ...tp } of results) {
       const outcome = code === errorCode.NONE ? `low_watermark: ${lowWatermark}` : `error: ${javaError(code)}`
-      out.result({ ...place, lowWatermark, error: code }, `partition: ${partitionName(place)}\t${outcome}\n`)
+      out.result({ ...tp, lowWatermark, error: code }, `partition: ${partitionName(tp)}\t${outcome}\n`)
     }
     return 0
   })
@@ -73,7 +73,7 @@ async function deleteBefore(cluster: Cluster, targets: readonly Target[]): Promi
     const done = targets.filter(target => !codes.has(partitionName(target)))
     starts = await cluster.use(client => offsetsOf(client, done, 'earliest'))
   }
-  const startOf = new Map(starts.map(place => [partitionName(place), place.offset]))
+  const startOf = new Map(starts.map(tp => [partitionName(tp), tp.offset]))
   return targets.map(({ topic, partition }) => {
     const name = partitionName({ topic, partition })
     const code = codes.get(name) ?? errorCode.NONE

@@ -19,7 +19,7 @@ const spec = {
   notes: 'A missing topic is created with one partition.',
 } as const
 
-const patienceMs = 60_000
+const timeoutMs = 60_000
 const reportEvery = 1_000
 
 /** Apache's kafka-e2e-latency. */
@@ -37,15 +37,15 @@ export const run = tool(spec, async (options, io, out) => {
   await forUser(new Admin(cluster).createTopics([{ name: topic!, partitions: 1 }]))
   const producer = new Producer(cluster, { acks: acks === '1' ? 1 : 'all' })
   const reader = new PartitionReader(cluster, { maxWaitMs: 500 })
-  for (const place of await forUser(offsetsOf(cluster, [{ topic: topic!, partition: 0 }], 'latest')))
-    reader.add(place, place.offset)
+  for (const tp of await forUser(offsetsOf(cluster, [{ topic: topic!, partition: 0 }], 'latest')))
+    reader.add(tp, tp.offset)
   const latencies = new Latencies()
   const value = Buffer.from(Array.from({ length: size }, () => 65 + Math.floor(Math.random() * 26)))
   for (let i = 0; i < count; i++) {
     const sentMs = performance.now()
     producer.add(topic!, 0, null, value, Date.now())
-    const [fetched] = await forUser(reader.poll(patienceMs))
-    if (fetched === undefined) throw new ToolError(`The record did not arrive within ${patienceMs / 1000} s`)
+    const [fetched] = await forUser(reader.poll(timeoutMs))
+    if (fetched === undefined) throw new ToolError(`The record did not arrive within ${timeoutMs / 1000} s`)
     const ms = performance.now() - sentMs
     latencies.add(ms)
     if (i % reportEvery === 0) out.text(`${i}\t${ms}\n`)

@@ -75,11 +75,11 @@ export const run = tool<Name>(spec, async (options, io, out) => {
     if (partitions.length === 0)
       throw new ToolError('Could not match any topic-partitions with the specified filters')
     const offsets = await offsetsAt(cluster, partitions, time)
-    for (const place of partitions) {
-      const offset = offsets.get(partitionName(place))!
+    for (const tp of partitions) {
+      const offset = offsets.get(partitionName(tp))!
       out.result(
-        { ...place, offset: offset < 0 ? null : offset },
-        `${place.topic}:${place.partition}:${offset < 0 ? '' : offset}\n`,
+        { ...tp, offset: offset < 0 ? null : offset },
+        `${tp.topic}:${tp.partition}:${offset < 0 ? '' : offset}\n`,
       )
     }
     return 0
@@ -97,21 +97,21 @@ function timeOf(text: string): number {
 }
 
 /** Reads rules such as `orders:0,orders:2-4,:7`: a topic pattern and a partition or range. Either may be missing. */
-function partitionFilter(list: string | null, numbers: string | null): (place: TopicPartition) => boolean {
+function partitionFilter(list: string | null, numbers: string | null): (tp: TopicPartition) => boolean {
   if (list === null && numbers === null) return () => true
   const rules =
     list === null
       ? numbers!.split(',').map(number => partitionRule(`:${number.trim()}`))
       : list.split(',').map(partitionRule)
-  return place => rules.some(rule => rule(place))
+  return tp => rules.some(rule => rule(tp))
 }
 
-function partitionRule(text: string): (place: TopicPartition) => boolean {
+function partitionRule(text: string): (tp: TopicPartition) => boolean {
   const [, topic, , first, range, last] = /^([^:]*)(:(\d{0,9})(-(\d{0,9}))?)?$/.exec(text.trim()) ?? []
   if (topic === undefined)
     throw new UsageError(`Invalid rule: ${text}; it takes topic:partition or topic:from-to`)
   const isTopic = topicFilter(topic === '' ? null : topic, false)
   const from = first ? Number(first) : 0
   const to = range === undefined ? (first ? from + 1 : Infinity) : last ? Number(last) : Infinity
-  return place => isTopic(place.topic) && place.partition >= from && place.partition < to
+  return tp => isTopic(tp.topic) && tp.partition >= from && tp.partition < to
 }

@@ -48,8 +48,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     )
     const succeeded = results.filter(({ error }) => error === null)
     const unneeded = results.filter(({ error }) => error?.code === errorCodes.ELECTION_NOT_NEEDED)
-    const failed = results.flatMap(({ error, ...place }) =>
-      error === null || error.code === errorCodes.ELECTION_NOT_NEEDED ? [] : [{ place, error }],
+    const failed = results.flatMap(({ error, ...tp }) =>
+      error === null || error.code === errorCodes.ELECTION_NOT_NEEDED ? [] : [{ tp, error }],
     )
     if (succeeded.length > 0)
       out.result(
@@ -61,10 +61,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
         { alreadyElected: unneeded.map(partitionName) },
         `Valid replica already elected for partitions ${names(unneeded)}\n`,
       )
-    for (const { place, error } of failed)
+    for (const { tp, error } of failed)
       out.result(
-        { failed: partitionName(place), error: error.code },
-        `Error completing leader election (${type}) for partition: ${partitionName(place)}: ${javaError(error.code, error.detail)}\n`,
+        { failed: partitionName(tp), error: error.code },
+        `Error completing leader election (${type}) for partition: ${partitionName(tp)}: ${javaError(error.code, error.detail)}\n`,
       )
     if (failed.length > 0) throw new ToolError(`${failed.length} replica(s) could not be elected`)
     return 0

@@ -58,8 +58,8 @@ async function directoriesOf(cluster: Cluster, broker: number, topics: ReadonlyS
   return directories.map(({ path, error, replicas }) => ({
     partitions: replicas
       .filter(({ topic }) => topics.size === 0 || topics.has(topic))
-      .map(({ sizeBytes, offsetLag, isFuture, ...place }) => ({
-        partition: partitionName(place),
+      .map(({ sizeBytes, offsetLag, isFuture, ...tp }) => ({
+        partition: partitionName(tp),
         size: sizeBytes,
         offsetLag,
         isFuture,

@@ -13,8 +13,7 @@ const { 'to-current': _, ...targets } = resetOptions
 
 const spec = {
   name: 'kafka-streams-application-reset',
-  about:
-    'Let a stopped stream application begin anew: reset its input offsets, and delete its internal topics.',
+  about: 'Reset a stopped stream application: rewind its input offsets, and delete its internal topics.',
   options: {
     'application-id': { argument: '<id>', about: 'The application.' },
     'bootstrap-server': clusterOptions['bootstrap-server'],
@@ -94,14 +93,14 @@ async function resetInput(
     out.text(
       `Following input topics are not found, skipping them\n${missing.map(name => `Topic: ${name}\n`).join('')}`,
     )
-  const places = await partitionsOf(cluster, [...existing])
+  const topicPartitions = await partitionsOf(cluster, [...existing])
   const committed = await committedOffsets(cluster, application)
-  const offsets = await resetOffsets(cluster, places, committed, resetTargetOf(options), message =>
+  const offsets = await resetOffsets(cluster, topicPartitions, committed, resetTargetOf(options), message =>
     out.text(`${message}\n`),
   )
   out.text(`Following input topics offsets will be reset to (for consumer group ${application})\n`)
-  for (const place of offsets)
-    out.result(place, `Topic: ${place.topic} Partition: ${place.partition} Offset: ${place.offset}\n`)
+  for (const tp of offsets)
+    out.result(tp, `Topic: ${tp.topic} Partition: ${tp.partition} Offset: ${tp.offset}\n`)
   if (!options.has('dry-run') && offsets.length > 0) await setOffsets(cluster, application, offsets)
   out.text('Done.\n')
   return missing.length === 0

@@ -8,7 +8,7 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium maintenance',
-  about: 'Say that you work on a server or broker: what follows from that wakes nobody.',
+  about: 'Start a maintenance window for a server or broker, which silences the alerts that the work causes.',
   words: '<process>',
   defaultCluster: 'local',
   misuseExitCode: 2,
@@ -16,7 +16,7 @@ const spec = {
     ...clusterOptions,
     minutes: { argument: '<count>', about: 'How long the work takes.', default: '30' },
     note: { argument: '<text>', about: 'Shown on the Alerts page.' },
-    done: { about: 'The work is done before its time.' },
+    done: { about: 'End the maintenance window early.' },
   },
   examples: [
     'vivarium maintenance broker-1 --minutes 10 --note "new disk"',

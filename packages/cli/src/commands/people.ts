@@ -13,7 +13,7 @@ import { dataDirectoryOf, dataOption } from './up/running-cluster.ts'
 
 const spec = {
   name: 'vivarium people',
-  about: 'Say who may log in to the dashboard, and what each may do there.',
+  about: 'Manage the users of the dashboard and their roles.',
   words: '[add|remove <name>]',
   runsBare: true,
   misuseExitCode: 2,
@@ -24,7 +24,7 @@ const spec = {
     topics: { argument: '<pattern,…>', about: 'Only these topics, for example shop-*.' },
     groups: { argument: '<pattern,…>', about: 'Only these consumer groups.' },
     'sees-masked': { about: 'Shows masked fields, too.' },
-    'no-password': { about: 'For somebody whom a proxy logs in.' },
+    'no-password': { about: 'For a user whom a proxy authenticates.' },
   },
   examples: [
     'vivarium people add anna --role administer',
@@ -40,7 +40,7 @@ interface People {
   people: Record<string, { role: string; password?: string; topics?: string[]; groups?: string[] }>
 }
 
-/** Lists, adds and removes the people of a dashboard. */
+/** Lists, adds and removes the users of a dashboard. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [action, name, ...more] = options.words
   const path = resolve(options.filled('file') ?? peopleFile({ dataDirectory: dataDirectoryOf(options) }))

@@ -45,7 +45,7 @@ function running(): { pid: number; line: string }[] {
           .trim()
         return [{ pid: Number(name), line }]
       } catch {
-        // It has ended meanwhile.
+        // It has exited meanwhile.
         return []
       }
     })

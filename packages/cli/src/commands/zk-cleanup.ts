@@ -52,6 +52,6 @@ async function directoriesOf(words: readonly string[], config: string | null): P
 function existing(directory: string): string {
   const folder = versionFolder(directory)
   if (!existsSync(folder))
-    throw new ToolError(`${directory} is no data directory of ZooKeeper: it has no folder version-2`)
+    throw new ToolError(`${directory} is not a ZooKeeper data directory: it has no folder version-2`)
   return folder
 }

@@ -31,7 +31,7 @@ export interface ClusterOptions extends ClientSecurity {
   isProbe?: boolean
 }
 
-const pauseBetweenTriesMs = 200
+const retryBackoffMs = 200
 const maxBootstrapServers = 100
 
 /** A broker could not be reached, or closed the connection before it responded. */
@@ -160,7 +160,7 @@ export class Cluster {
     return { id, host, port }
   }
 
-  /** Repeats `attempt` while it fails with a temporary error and time is left. */
+  /** Retries `attempt` while it fails with a retriable error and time is left. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
     const deadlineMs = performance.now() + this.options.totalTimeoutMs
     for (;;) {
@@ -169,9 +169,9 @@ export class Cluster {
       } catch (error) {
         const isRetriable =
           (error instanceof ServerError && error.isRetriable) || error instanceof ConnectionError
-        if (!isRetriable || performance.now() + pauseBetweenTriesMs > deadlineMs) throw error
+        if (!isRetriable || performance.now() + retryBackoffMs > deadlineMs) throw error
       }
-      await sleep(pauseBetweenTriesMs)
+      await sleep(retryBackoffMs)
     }
   }
 
@@ -203,7 +203,7 @@ export async function forUser<T>(request: Promise<T>): Promise<T> {
     throw error.isRetriable ? new ConnectionError(error.message) : new ToolError(error.message)
   }
 }
-/** Parses `host:port,…`, with IPv6 addresses in brackets. People also write semicolons. Throws a ToolError. */
+/** Parses `host:port,…`, with IPv6 addresses in brackets. Users also write semicolons. Throws a ToolError. */
 export function parseAddresses(text: string): Address[] {
   const entries = text
     .split(/[,;]/)

@@ -74,8 +74,8 @@ export interface CommittedOffset extends TopicPartition {
 
 /** Returns the committed offsets of a group, by topic and partition. */
 export async function committedOffsets(cluster: Cluster, id: string): Promise<CommittedOffset[]> {
-  const places = await cluster.admin(admin => admin.listConsumerGroupOffsets(id))
-  return places
+  const topicPartitions = await cluster.admin(admin => admin.listConsumerGroupOffsets(id))
+  return topicPartitions
     .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
     .sort(byTopicAndPartition)
 }
@@ -98,7 +98,7 @@ export async function deleteOffsets(
     if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
     for (const refusal of error.refusals) codes.set(partitionName(refusal), refusal.error.code)
   }
-  return partitions.map(place => ({ ...place, code: codes.get(partitionName(place)) ?? 0 }))
+  return partitions.map(tp => ({ ...tp, code: codes.get(partitionName(tp)) ?? 0 }))
 }
 
 /** Deletes a group. Returns the error, or null. */

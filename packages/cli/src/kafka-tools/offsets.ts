@@ -2,7 +2,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from './cluster.ts'
 import { ServerError } from './server-error.ts'
 
-// Places in a log, by Kafka's numbers: options take these, too.
+// Kafka's special timestamps for positions in a log. Options take these, too.
 export const latest = -1
 export const earliest = -2
 export const maxTimestamp = -3
@@ -56,9 +56,9 @@ export async function offsetsAt(
   partitions: readonly TopicPartition[],
   timestamp: number,
 ): Promise<Map<string, number>> {
-  const offsets = new Map(partitions.map(place => [partitionName(place), -1]))
+  const offsets = new Map(partitions.map(tp => [partitionName(tp), -1]))
   if (partitions.length === 0) return offsets
-  for (const { offset, ...place } of await cluster.admin(admin => admin.listOffsets(partitions, timestamp)))
-    offsets.set(partitionName(place), offset)
+  for (const { offset, ...tp } of await cluster.admin(admin => admin.listOffsets(partitions, timestamp)))
+    offsets.set(partitionName(tp), offset)
   return offsets
 }

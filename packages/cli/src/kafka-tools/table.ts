@@ -1,8 +1,8 @@
 import type { Output } from '../tool/output.ts'
 
-/** Returns the width of a column with these values, at least `least`. */
-export function columnWidth(least: number, values: Iterable<string>): number {
-  let width = least
+/** Returns the width of a column with these values, at least `min`. */
+export function columnWidth(min: number, values: Iterable<string>): number {
+  let width = min
   for (const value of values) width = Math.max(width, value.length)
   return width
 }

@@ -43,7 +43,7 @@ export async function describeTopics(
   const configs = await cluster.admin(admin => admin.describeTopicConfigs(names))
   const moves = await reassignments(cluster, names).catch((error: unknown) => {
     if (needsController || !(error instanceof ToolError)) throw error
-    return noMoves
+    return noReassignments
   })
   const described = wanted.map(topic => ({
     name: topic.name!,
@@ -76,12 +76,12 @@ export async function describeTopics(
 }
 
 /** Running reassignments by `topic partition`. */
-type Moves = ReadonlyMap<string, OngoingReassignment>
-const noMoves: Moves = new Map()
+type Reassignments = ReadonlyMap<string, OngoingReassignment>
+const noReassignments: Reassignments = new Map()
 
-/** Returns no moves if the brokers do not support the request, or do not allow this user to see them. */
-async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Moves> {
-  if (names.length === 0) return noMoves
+/** Returns no reassignments if the brokers do not support the request, or do not allow this user to see them. */
+async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Reassignments> {
+  if (names.length === 0) return noReassignments
   try {
     const moves = await cluster.admin(admin => admin.listPartitionReassignments())
     return new Map(moves.map(move => [`${move.topic} ${move.partition}`, move]))
@@ -90,7 +90,7 @@ async function reassignments(cluster: Cluster, names: readonly string[]): Promis
       errorCode.CLUSTER_AUTHORIZATION_FAILED,
       errorCode.UNSUPPORTED_VERSION,
     ]
-    if (error instanceof ServerError && mayNotAsk.includes(error.code)) return noMoves
+    if (error instanceof ServerError && mayNotAsk.includes(error.code)) return noReassignments
     throw error
   }
 }

@@ -17,7 +17,7 @@ interface ClusterProcess {
 export interface ClusterFile {
   supervisorPid: number
   startedAt: string
-  /** Whether its ports need TLS and a login (`--secure`). */
+  /** Whether its ports need TLS and authentication (`--secure`). */
   isProtected: boolean
   /** Progress of stopping the cluster. */
   stopping?: string | undefined
@@ -66,7 +66,7 @@ export class ClusterRecord {
 export function readClusterFile(dataDirectory: string): ClusterFile | null {
   const cluster = lastCluster(dataDirectory)
   if (cluster === null || !isSupervisor(dataDirectory, cluster.supervisorPid)) return null
-  // On a full disk the entry is old, and a process may have ended since.
+  // On a full disk the entry is old, and a process may have exited since.
   const processes = cluster.processes.map(p => ({
     ...p,
     pid: p.pid !== null && exists(p.pid) ? p.pid : null,
@@ -82,7 +82,7 @@ export function processesLeftBehind(dataDirectory: string): string[] {
   return cluster.processes.filter(({ pid }) => pid !== null && isOurs(pid)).map(({ name }) => name)
 }
 
-/** The entry in the directory, even if its supervisor has ended; null if there is no readable entry. */
+/** The entry in the directory, even if its supervisor has exited; null if there is no readable entry. */
 function lastCluster(dataDirectory: string): ClusterFile | null {
   let text: string
   try {

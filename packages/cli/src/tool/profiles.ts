@@ -46,7 +46,7 @@ export function readProfiles(): Record<string, Profile> {
     // The message below contains the remedy.
   }
   throw new UsageError(
-    `${file} is not a JSON object. Fix: correct it, or remove it and add the clusters anew`,
+    `${file} is not a JSON object. Fix: correct it, or remove it and add the clusters again`,
   )
 }
 

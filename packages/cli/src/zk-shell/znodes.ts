@@ -138,13 +138,15 @@ const removeAll: ShellCommand = {
   minWords: 1,
   takesPath: true,
   async run({ values, words }, { zk }) {
-    const atOnce = numberOf(values.get('b') ?? String(batchSize), '-b')
-    if (atOnce < 1) throw new UsageError('-b takes a number from 1')
+    const concurrency = numberOf(values.get('b') ?? String(batchSize), '-b')
+    if (concurrency < 1) throw new UsageError('-b takes a number from 1')
     // The list has parents before their children, but children must be deleted first.
     const paths = (await subtree(zk, words[0]!)).reverse()
     let failedCount = 0
-    for (let at = 0; at < paths.length; at += atOnce) {
-      const outcomes = await Promise.allSettled(paths.slice(at, at + atOnce).map(path => zk.delete(path)))
+    for (let at = 0; at < paths.length; at += concurrency) {
+      const outcomes = await Promise.allSettled(
+        paths.slice(at, at + concurrency).map(path => zk.delete(path)),
+      )
       failedCount += outcomes.filter(o => o.status === 'rejected' && !isMissing(o.reason)).length
     }
     if (failedCount > 0) throw new ShellError('Failed to delete some node(s) in the subtree!')

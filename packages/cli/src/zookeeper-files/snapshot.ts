@@ -21,7 +21,7 @@ export async function readSnapshot(path: string): Promise<Snapshot> {
   await using stream = ByteStream.open(path)
   try {
     const head = await stream.take(16)
-    if (head.toString('latin1', 0, 4) !== 'ZKSN') throw new ToolError(`${path} is no snapshot of ZooKeeper`)
+    if (head.toString('latin1', 0, 4) !== 'ZKSN') throw new ToolError(`${path} is not a ZooKeeper snapshot`)
     const sessions = new Map<bigint, number>()
     for (let left = await stream.int(); left > 0; left--)
       sessions.set(await stream.long(), await stream.int())

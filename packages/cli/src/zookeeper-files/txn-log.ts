@@ -36,7 +36,7 @@ export async function openTxnLog(path: string): Promise<TxnLog> {
     throw new ToolError(`Cannot read ${path}: ${(error as Error).message}`)
   }
   if (head.toString('latin1', 0, 4) !== magic)
-    throw new ToolError(`Invalid magic number for ${path}: it is no transaction log of ZooKeeper`)
+    throw new ToolError(`Invalid magic number for ${path}: it is not a ZooKeeper transaction log`)
   return {
     databaseId: head.readBigInt64BE(8),
     version: head.readInt32BE(4),

@@ -9,7 +9,7 @@ import { localCluster, optionsOf, type Profile, profileNamed, readProfiles } fro
 import type { ValueKind } from './candidates.ts'
 
 /** The user waits for completions, so a cluster that does not respond soon is ignored. */
-const patienceMs = 1_500
+const timeoutMs = 1_500
 
 /** Looks up names for the command line in `words`. These words also name the cluster. */
 export async function namesOf(kind: ValueKind, words: readonly string[]): Promise<string[]> {
@@ -24,7 +24,7 @@ export async function namesOf(kind: ValueKind, words: readonly string[]): Promis
   if (servers === undefined) return []
   await using cluster = new Cluster({
     bootstrapServers: servers,
-    requestTimeoutMs: patienceMs,
+    requestTimeoutMs: timeoutMs,
     retryForMs: 0,
     ...(await clientSecurity(await clientProperties(commandConfig))),
   })
@@ -68,7 +68,7 @@ export async function zkWords(words: readonly string[]): Promise<string[]> {
   try {
     if (command.length > 1) {
       shell.connect()
-      await shell.connected(patienceMs)
+      await shell.connected(timeoutMs)
     }
     const [found] = await shell.complete(command.join(' '))
     return found.map(word => word.trim())

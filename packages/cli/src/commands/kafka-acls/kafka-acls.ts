@@ -17,7 +17,7 @@ const repeated = { isRepeatable: true } as const
 
 const spec = {
   name: 'kafka-acls',
-  about: 'Say who may do what: list, add and remove ACLs.',
+  about: 'List, add and remove ACLs.',
   plainWords: { actions: ['list', 'add', 'remove'] },
   options: {
     ...clusterOptions,
@@ -32,14 +32,14 @@ const spec = {
     'user-principal': { argument: '<user>', about: 'A user for whom others create tokens.', ...repeated },
     'resource-pattern-type': {
       argument: '<literal|prefixed|match|any>',
-      about: 'Whether the names are whole or only beginnings.',
+      about: 'Whether the names are literal or prefixes.',
       default: 'literal',
     },
-    'allow-principal': { argument: '<User:name>', about: 'Who may.', ...repeated },
-    'deny-principal': { argument: '<User:name>', about: 'Who may not.', ...repeated },
-    'allow-host': { argument: '<address>', about: 'From where they may; default: everywhere.', ...repeated },
-    'deny-host': { argument: '<address>', about: 'From where they may not.', ...repeated },
-    operation: { argument: '<operation>', about: 'What they may do.', default: 'All', ...repeated },
+    'allow-principal': { argument: '<User:name>', about: 'Principal to allow.', ...repeated },
+    'deny-principal': { argument: '<User:name>', about: 'Principal to deny.', ...repeated },
+    'allow-host': { argument: '<address>', about: 'Host to allow; default: any.', ...repeated },
+    'deny-host': { argument: '<address>', about: 'Host to deny.', ...repeated },
+    operation: { argument: '<operation>', about: 'Operation to allow or deny.', default: 'All', ...repeated },
     principal: { argument: '<User:name>', about: 'List only ACLs of these principals.', ...repeated },
     producer: { about: 'All that a producer needs for --topic.' },
     consumer: { about: 'All that a consumer needs for --topic and --group.' },

@@ -79,7 +79,7 @@ const consumerProperties = [
 ]
 const formatterClass = /(^|[.$])DefaultMessageFormatter$/
 /** Records of --last are held in memory. */
-const mostLast = 100_000
+const maxLast = 100_000
 
 /** The options of a run: the records to read, and how to print them. */
 export interface Settings {
@@ -204,7 +204,7 @@ function newestOf(options: Given): Pick<Settings, 'last' | 'sinceMs'> {
     throw new UsageError(`Options ${own} and ${other} cannot be specified together.`)
   const since = options.value('since')
   return {
-    last: options.integer('last', { min: 1, max: mostLast }),
+    last: options.integer('last', { min: 1, max: maxLast }),
     sinceMs: since === null ? null : timeOfSince(since, Date.now()),
   }
 }

@@ -52,7 +52,7 @@ const spec = {
       about: 'How often to retry.',
       default: '100',
     },
-    'retry-backoff-ms': { argument: '<ms>', about: 'Pause before a retry.', default: '100' },
+    'retry-backoff-ms': { argument: '<ms>', about: 'Backoff before a retry.', default: '100' },
     'request-timeout-ms': {
       argument: '<ms>',
       about: 'How long to wait for a broker’s response.',
@@ -60,7 +60,7 @@ const spec = {
     },
     'metadata-expiry-ms': {
       argument: '<ms>',
-      about: 'How often to look up partition leaders.',
+      about: 'How often to refresh metadata.',
       default: '1000',
     },
     'max-block-ms': { argument: '<ms>', about: 'Accepted for compatibility.' },
@@ -86,7 +86,7 @@ type Given = Options<Name | CommonOption>
 type Compression = (typeof compressionTypes)[number]
 const readerClass = /(^|[.$])(LineMessageReader|LineReader)$/
 
-/** Apache's kafka-console-producer. Ends with 1 if a record was not acknowledged. */
+/** Apache's kafka-console-producer. Exits with 1 if a record was not acknowledged. */
 export const run = tool<Name>(spec, async (options, io) => {
   const servers = options.value('bootstrap-server') ?? options.value('broker-list')
   if (servers === null) throw new UsageError('Missing required argument "[bootstrap-server]"')

@@ -227,8 +227,8 @@ const handlers: Record<
       const given = fromFile?.get(group) ?? []
       const partitions = fromFile === null ? await scopeOf(cluster, options, committed) : given
       const target: ResetTarget = fromFile === null ? resetTargetOf(options) : { to: 'given', offsets: given }
-      const places = partitions.map(({ topic, partition }) => ({ topic, partition }))
-      const offsets = await resetOffsets(cluster, places, committed, target, message =>
+      const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }))
+      const offsets = await resetOffsets(cluster, topicPartitions, committed, target, message =>
         io.stderr.write(`${message}\n`),
       )
       if (options.has('execute') && offsets.length > 0) await setOffsets(cluster, group, offsets)

@@ -24,7 +24,7 @@ async function readIndex(file: string): Promise<{ bytes: Buffer; baseOffset: num
 export function baseOffsetOf(file: string): number {
   const name = basename(file).split('.')[0]!
   if (!/^\d{1,20}$/.test(name))
-    throw new ToolError(`${file} is no file of a log segment: its name must be an offset`)
+    throw new ToolError(`${file} is not a file of a log segment: its name must be an offset`)
   return Number(name)
 }
 
@@ -116,7 +116,7 @@ function isEmpty(bytes: Buffer, file: string, out: Output): boolean {
 function checkSize(bytes: Buffer, entryBytes: number, file: string): void {
   if (bytes.length % entryBytes !== 0)
     throw new ToolError(
-      `${file} is corrupt: its size of ${bytes.length} bytes is no multiple of ${entryBytes}. Fix: delete it, and the broker builds it anew`,
+      `${file} is corrupt: its size of ${bytes.length} bytes is not a multiple of ${entryBytes}. Fix: delete it, and the broker rebuilds it`,
     )
 }
 

@@ -109,7 +109,7 @@ async function dump(
       break
     default:
       throw new ToolError(
-        `${file} is no file of a partition: these end with .log, .index, .timeindex, .txnindex or .snapshot`,
+        `${file} is not a file of a partition: these end with .log, .index, .timeindex, .txnindex or .snapshot`,
       )
   }
 }

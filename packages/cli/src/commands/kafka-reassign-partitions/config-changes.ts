@@ -3,7 +3,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { ServerError } from '../../kafka-tools/server-error.ts'
 
-/** Changes settings. A value of null deletes one. It does not wait for the brokers: partitions often move because one is slow. */
+/** Changes settings. A value of null deletes one. It does not wait for the brokers: partitions are often reassigned because one is slow. */
 export function changeConfigs(
   cluster: Cluster,
   owner: ConfigResource,

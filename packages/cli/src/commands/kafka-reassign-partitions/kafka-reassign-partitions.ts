@@ -8,7 +8,7 @@ import type { Output } from '../../tool/output.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import { moveDirectories, verifyDirectories } from './directories.ts'
 import { directoryMoves, formatPlan, type Placement, readPlan, readTopicsToMove } from './plan.ts'
-import { placementsOf, runningMoves, submit } from './requests.ts'
+import { placementsOf, ongoingReassignments, submit } from './requests.ts'
 import {
   clearBrokerThrottles,
   clearTopicThrottles,
@@ -19,11 +19,11 @@ import {
 
 const spec = {
   name: 'kafka-reassign-partitions',
-  about: 'Move partitions to other brokers or log directories.',
+  about: 'Reassign partitions to other brokers or log directories.',
   options: {
     ...clusterOptions,
     generate: { about: 'Propose how to spread topics over brokers. Changes nothing.' },
-    execute: { about: 'Start to move partitions as a file says.' },
+    execute: { about: 'Start the reassignments in a file.' },
     verify: { about: 'Say how far a reassignment is. Removes its throttles when it is complete.' },
     cancel: { about: 'Stop a running reassignment and go back to the replicas before it.' },
     list: { about: 'List all running reassignments.' },
@@ -142,7 +142,7 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
     .flatMap(({ replicas }) => replicas)
     .filter(id => !brokers.some(({ nodeId }) => nodeId === id))
   if (unknown.length > 0) throw new ToolError(`Unknown broker id ${unknown[0]}`)
-  if (!options.has('additional') && (await runningMoves(cluster)).length > 0)
+  if (!options.has('additional') && (await ongoingReassignments(cluster)).length > 0)
     throw new ToolError(
       'Cannot execute because there is an existing partition assignment.  Use --additional to override this and create a new partition assignment in addition to the existing one. The --additional flag can also be used to change the throttle by resubmitting the current reassignment.',
     )
@@ -195,7 +195,7 @@ async function movesOf(cluster: Cluster, plan: readonly Placement[]): Promise<Mo
 }
 
 async function list(cluster: Cluster, _: Options, out: Output): Promise<number> {
-  const moves = await runningMoves(cluster)
+  const moves = await ongoingReassignments(cluster)
   out.text(moves.length === 0 ? 'No partition reassignments found.\n' : 'Current partition reassignments:\n')
   for (const move of moves) {
     const { replicas, adding, removing } = move
@@ -219,7 +219,7 @@ async function verify(cluster: Cluster, options: Options, out: Output): Promise<
       ),
     ),
   )
-  const moving = new Map((await runningMoves(cluster)).map(move => [partitionName(move), move]))
+  const moving = new Map((await ongoingReassignments(cluster)).map(move => [partitionName(move), move]))
   out.text('Status of partition reassignment:\n')
   for (const placement of [...plan].sort(byTopicAndPartition)) {
     const name = partitionName(placement)
@@ -247,7 +247,7 @@ async function verify(cluster: Cluster, options: Options, out: Output): Promise<
 
 async function cancel(cluster: Cluster, options: Options, out: Output): Promise<number> {
   const plan = await readPlan(options.required('reassignment-json-file'))
-  const moving = new Set((await runningMoves(cluster)).map(partitionName))
+  const moving = new Set((await ongoingReassignments(cluster)).map(partitionName))
   const cancelled = plan.filter(placement => moving.has(partitionName(placement)))
   if (cancelled.length > 0)
     await submit(

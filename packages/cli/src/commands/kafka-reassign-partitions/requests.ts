@@ -36,6 +36,6 @@ export async function submit(cluster: Cluster, partitions: readonly PartitionRea
 }
 
 /** Lists all running reassignments of the cluster. */
-export async function runningMoves(cluster: Cluster): Promise<OngoingReassignment[]> {
+export async function ongoingReassignments(cluster: Cluster): Promise<OngoingReassignment[]> {
   return (await cluster.admin(admin => admin.listPartitionReassignments())).sort(byTopicAndPartition)
 }

@@ -74,7 +74,7 @@ async function partitionsToCompare(
   time: number,
 ): Promise<ReplicatedPartition[]> {
   const { topics } = await cluster.metadata(null)
-  const places = topics
+  const topicPartitions = topics
     .filter(({ name }) => isWanted(name!))
     .flatMap(({ name, partitions }) =>
       partitions.map(({ partitionIndex, replicaNodes }) => ({
@@ -83,13 +83,13 @@ async function partitionsToCompare(
         replicas: replicaNodes,
       })),
     )
-  if (places.length === 0)
+  if (topicPartitions.length === 0)
     throw new ToolError('No topics found. --topics-include is a regular expression for whole names')
-  const first = await offsetsAt(cluster, places, time === latest ? latest : time)
-  const start = await offsetsAt(cluster, places, earliest)
-  return places.map(place => {
-    const name = partitionName(place)
-    return { ...place, offset: Math.max(first.get(name)!, start.get(name)!) }
+  const first = await offsetsAt(cluster, topicPartitions, time === latest ? latest : time)
+  const start = await offsetsAt(cluster, topicPartitions, earliest)
+  return topicPartitions.map(tp => {
+    const name = partitionName(tp)
+    return { ...tp, offset: Math.max(first.get(name)!, start.get(name)!) }
   })
 }
 

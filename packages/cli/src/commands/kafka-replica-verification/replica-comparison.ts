@@ -29,31 +29,31 @@ interface Stored {
 export async function compareReplicas(cluster: Cluster, partitions: ReplicatedPartition[], maxBytes: number) {
   const differences: Difference[] = []
   let slowest = { ...partitions[0]!, lag: -1 }
-  for (const place of partitions) {
-    const stored = await Promise.all(place.replicas.map(broker => read(cluster, broker, place, maxBytes)))
+  for (const tp of partitions) {
+    const stored = await Promise.all(tp.replicas.map(broker => read(cluster, broker, tp, maxBytes)))
     const end = Math.max(...stored.map(({ highWatermark }) => highWatermark))
     for (
-      let batch = stored[0]?.checksums.get(place.offset);
+      let batch = stored[0]?.checksums.get(tp.offset);
       batch !== undefined;
-      batch = stored[0]!.checksums.get(place.offset)
+      batch = stored[0]!.checksums.get(tp.offset)
     ) {
       const others = stored
         .slice(1)
-        .map(({ broker, checksums }) => ({ broker, found: checksums.get(place.offset) }))
+        .map(({ broker, checksums }) => ({ broker, found: checksums.get(tp.offset) }))
       // A replica that does not have this batch yet is compared the next time.
       if (others.some(({ found }) => found === undefined)) break
       for (const { broker, found } of others)
         if (found!.crc !== batch.crc || found!.nextOffset !== batch.nextOffset)
           differences.push({
-            topic: place.topic,
-            partition: place.partition,
-            offset: place.offset,
-            text: `partition ${partitionName(place)} has different records at offset ${place.offset}: replica ${stored[0]!.broker} has checksum ${batch.crc}, replica ${broker} has ${found!.crc}`,
+            topic: tp.topic,
+            partition: tp.partition,
+            offset: tp.offset,
+            text: `partition ${partitionName(tp)} has different records at offset ${tp.offset}: replica ${stored[0]!.broker} has checksum ${batch.crc}, replica ${broker} has ${found!.crc}`,
           })
-      place.offset = batch.nextOffset
+      tp.offset = batch.nextOffset
     }
-    const lag = Math.max(0, end - place.offset)
-    if (lag > slowest.lag) slowest = { ...place, lag }
+    const lag = Math.max(0, end - tp.offset)
+    if (lag > slowest.lag) slowest = { ...tp, lag }
   }
   return { differences, slowest }
 }

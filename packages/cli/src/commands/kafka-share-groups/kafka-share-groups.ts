@@ -180,8 +180,8 @@ const handlers: Record<
     const partitions = options.has('topic')
       ? await namedPartitions(cluster, options.values('topic'))
       : await cluster.admin(admin => admin.listShareGroupOffsets(id))
-    const places = partitions.map(({ topic, partition }) => ({ topic, partition }))
-    const offsets = await resetOffsets(cluster, places, [], resetTargetOf(options), message =>
+    const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }))
+    const offsets = await resetOffsets(cluster, topicPartitions, [], resetTargetOf(options), message =>
       io.stderr.write(`${message}\n`),
     )
     if (options.has('execute') && offsets.length > 0)

@@ -40,8 +40,8 @@ export function printStates(
   out: Output,
 ): void {
   const { groupId, state, epoch, assignmentEpoch, members } = group
-  const place = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
-  const widths = [columnWidth(15, [groupId]), columnWidth(25, [place]), 15, ...(isVerbose ? [12, 17] : []), 0]
+  const tp = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
+  const widths = [columnWidth(15, [groupId]), columnWidth(25, [tp]), 15, ...(isVerbose ? [12, 17] : []), 0]
   const epochs = (...cells: (string | number)[]) => (isVerbose ? cells : [])
   const titles = [
     'GROUP',
@@ -53,7 +53,7 @@ export function printStates(
   out.text(`\n${row(widths, titles)}`)
   out.result(
     { group: groupId, coordinator, state, epoch, assignmentEpoch, members: members.length },
-    row(widths, [groupId, place, state, ...epochs(epoch, assignmentEpoch), members.length]),
+    row(widths, [groupId, tp, state, ...epochs(epoch, assignmentEpoch), members.length]),
   )
   out.text('\n')
 }

@@ -50,7 +50,7 @@ const spec = {
       argument: '<1:2,2:3,…>',
       about: 'Brokers of each partition, instead of the two counts above.',
     },
-    config: { argument: '<key=value>', isRepeatable: true, about: 'A setting of the topic.' },
+    config: { argument: '<key=value>', isRepeatable: true, about: 'A topic configuration override.' },
     'delete-config': {
       argument: '<key>',
       isRepeatable: true,
@@ -60,7 +60,7 @@ const spec = {
     'if-not-exists': { about: 'Do nothing if the topic exists.' },
     'exclude-internal': { about: 'Leave out the cluster’s internal topics.' },
     internal: { about: 'Include __… and _schemas, which `vivarium topics list` leaves out.' },
-    'topics-with-overrides': { about: 'Describe only topics with settings of their own.' },
+    'topics-with-overrides': { about: 'Describe only topics with configuration overrides.' },
     'under-replicated-partitions': { about: 'Describe only partitions with replicas that are not in sync.' },
     'unavailable-partitions': { about: 'Describe only partitions whose leader is not available.' },
     'under-min-isr-partitions': { about: 'Describe only partitions below min.insync.replicas.' },

@@ -68,7 +68,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
 
 function checkOptions(action: string, options: Options): void {
   if (action === 'describe') options.required('transactional-id')
-  if (action === 'describe-producers' || action === 'abort') placeOf(options)
+  if (action === 'describe-producers' || action === 'abort') topicPartitionOf(options)
   if (action === 'find-hanging') {
     if (!options.has('topic') && !options.has('broker-id'))
       throw new UsageError(
@@ -87,7 +87,7 @@ function checkOptions(action: string, options: Options): void {
   }
 }
 
-function placeOf(options: Options): TopicPartition {
+function topicPartitionOf(options: Options): TopicPartition {
   options.required('partition')
   return { topic: options.required('topic'), partition: options.integer('partition', { min: 0 })! }
 }
@@ -176,8 +176,8 @@ function dataOf({ openSince, lastTimestampMs, ...producer }: ProducerInfo) {
 
 async function listProducers(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const broker = options.integer('broker-id', { min: 0 })
-  const place = placeOf(options)
-  const producers = await cluster.admin(admin => admin.describeProducers([place], { broker }))
+  const tp = topicPartitionOf(options)
+  const producers = await cluster.admin(admin => admin.describeProducers([tp], { broker }))
   tabTable(
     out,
     [
@@ -252,25 +252,25 @@ async function searched(
 ): Promise<TopicPartition[]> {
   if (topic !== null && broker === null) {
     const all = await partitionsOf(cluster, [topic])
-    return partition === null ? all : all.filter(place => place.partition === partition)
+    return partition === null ? all : all.filter(tp => tp.partition === partition)
   }
   const { topics } = await cluster.metadata(topic === null ? null : [topic])
   return topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ replicaNodes }) => replicaNodes.includes(broker!))
       .map(({ partitionIndex }) => ({ topic: name!, partition: partitionIndex }))
-      .filter(place => partition === null || place.partition === partition),
+      .filter(tp => partition === null || tp.partition === partition),
   )
 }
 
 async function abort(cluster: Cluster, options: Options, out: Output): Promise<void> {
-  const place = placeOf(options)
-  const producer = await producerToAbort(cluster, place, options)
-  await cluster.admin(admin => admin.abortTransaction(place, producer))
-  out.result({ ...place, ...producer }, '')
+  const tp = topicPartitionOf(options)
+  const producer = await producerToAbort(cluster, tp, options)
+  await cluster.admin(admin => admin.abortTransaction(tp, producer))
+  out.result({ ...tp, ...producer }, '')
 }
 
-async function producerToAbort(cluster: Cluster, place: TopicPartition, options: Options) {
+async function producerToAbort(cluster: Cluster, tp: TopicPartition, options: Options) {
   const startOffset = options.integer('start-offset', largest)
   if (startOffset === null)
     return {
@@ -278,11 +278,11 @@ async function producerToAbort(cluster: Cluster, place: TopicPartition, options:
       producerEpoch: options.integer('producer-epoch', { min: 0, max: 32_767 })!,
       coordinatorEpoch: options.integer('coordinator-epoch', { min: 0 })!,
     }
-  const producers = await cluster.admin(admin => admin.describeProducers([place]))
+  const producers = await cluster.admin(admin => admin.describeProducers([tp]))
   const found = producers.find(({ openSince }) => openSince === startOffset)
   if (found === undefined)
     throw new ToolError(
-      `Could not find any open transactions starting at offset ${startOffset} on partition ${place.topic}-${place.partition}`,
+      `Could not find any open transactions starting at offset ${startOffset} on partition ${tp.topic}-${tp.partition}`,
     )
   const { producerId, producerEpoch, coordinatorEpoch } = found
   // −1: no coordinator has written a marker for this producer yet.

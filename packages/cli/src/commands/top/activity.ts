@@ -37,9 +37,9 @@ export interface Activity {
 
 export function activityBetween(before: Sample, now: Sample): Activity {
   const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1000)
-  const endBefore = new Map(before.partitions.map(place => [nameOf(place), place.end]))
-  const rateOf = (place: Sample['partitions'][number]) =>
-    Math.max(0, place.end - (endBefore.get(nameOf(place)) ?? place.end)) / seconds
+  const endBefore = new Map(before.partitions.map(tp => [nameOf(tp), tp.end]))
+  const rateOf = (tp: Sample['partitions'][number]) =>
+    Math.max(0, tp.end - (endBefore.get(nameOf(tp)) ?? tp.end)) / seconds
   const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0)
   const topics = [...Map.groupBy(now.partitions, ({ topic }) => topic)].map(([name, list]) => ({
     name,
@@ -69,19 +69,17 @@ export function activityBetween(before: Sample, now: Sample): Activity {
 }
 
 function groupsIn(before: Sample, now: Sample, seconds: number): Activity['groups'] {
-  const ends = new Map(now.partitions.map(place => [nameOf(place), place.end]))
+  const ends = new Map(now.partitions.map(tp => [nameOf(tp), tp.end]))
   const committedBefore = new Map(
-    before.groups.flatMap(({ id, committed }) =>
-      committed.map(place => [`${id} ${nameOf(place)}`, place.offset]),
-    ),
+    before.groups.flatMap(({ id, committed }) => committed.map(tp => [`${id} ${nameOf(tp)}`, tp.offset])),
   )
   return now.groups
     .map(({ id, committed }) => {
       let lag = 0
       let read = 0
-      for (const place of committed) {
-        lag += Math.max(0, (ends.get(nameOf(place)) ?? place.offset) - place.offset)
-        read += Math.max(0, place.offset - (committedBefore.get(`${id} ${nameOf(place)}`) ?? place.offset))
+      for (const tp of committed) {
+        lag += Math.max(0, (ends.get(nameOf(tp)) ?? tp.offset) - tp.offset)
+        read += Math.max(0, tp.offset - (committedBefore.get(`${id} ${nameOf(tp)}`) ?? tp.offset))
       }
       return { id, topics: new Set(committed.map(({ topic }) => topic)).size, lag, rate: read / seconds }
     })

@@ -3,7 +3,7 @@ import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { formatAddress } from '@vivarium/platform'
 import type { Sample } from './activity.ts'
 
-/** Asks the brokers for the ends of all partitions and the offsets of all groups. */
+/** Asks the brokers for the log end offsets of all partitions and the committed offsets of all groups. */
 export async function takeSample(cluster: Cluster): Promise<Sample> {
   const topics = await cluster.refresh(null)
   const { clusterId, controllerId, brokers } = cluster
@@ -31,9 +31,9 @@ export async function takeSample(cluster: Cluster): Promise<Sample> {
     clusterId: clusterId ?? '',
     controller: controllerId,
     brokers: [...brokers].map(([id, address]) => ({ id, address: formatAddress(address) })),
-    partitions: partitions.map(place => ({
-      ...place,
-      end: endOf.get(`${place.topic} ${place.partition}`) ?? 0,
+    partitions: partitions.map(tp => ({
+      ...tp,
+      end: endOf.get(`${tp.topic} ${tp.partition}`) ?? 0,
     })),
     groups,
   }

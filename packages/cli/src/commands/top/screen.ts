@@ -6,7 +6,7 @@ interface Column<Row> {
   cell: (row: Row) => string
 }
 
-/** Lines of the page that are not rows of its tables. */
+/** Lines of the screen that are not rows of its tables. */
 const fixedLines = 9
 
 /** Formats an activity as lines of at most `columns` characters that fit into `rows` lines. */

@@ -18,7 +18,7 @@ const spec = {
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    interval: { argument: '<seconds>', about: 'Time between two looks.', default: '2' },
+    interval: { argument: '<seconds>', about: 'Time between two samples.', default: '2' },
     once: {
       about: 'Print the figures of one interval and end. The default if the output is not a terminal.',
     },
@@ -108,7 +108,7 @@ async function watch(
       else out.event(activity, `${lines.join('\n')}\n`)
     } catch (error) {
       if (!isLive || !(error instanceof KafkaError)) throw error
-      // The cluster may recover. The last figures stay on the page.
+      // The cluster may recover. The last figures stay on the screen.
       io.stdout.write(`${toTop}${clock()}  ${error.message.slice(0, sizeOf(io).columns - 12)}${clearLine}`)
     }
   } while (!isOnce)

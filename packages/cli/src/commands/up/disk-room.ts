@@ -10,7 +10,7 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
   EROFS: ['its disk is mounted read-only', 'mount it for writing'],
   EACCES: [
     'this user may not write there',
-    'give this user the right to do so, or name another folder with --data',
+    'give this user write permission, or name another folder with --data',
   ],
   EEXIST: ['it is a file', 'name a folder'],
   ENOTDIR: ['it lies below a file', 'name a folder'],

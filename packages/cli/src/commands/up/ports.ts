@@ -29,7 +29,7 @@ export async function portProblem(
     case 'EADDRNOTAVAIL':
       return `--host ${host} is not an address of this machine. Fix: leave the option out, or name an address of this machine`
     case 'EACCES':
-      return `${process}: port ${port} needs more rights than this user has (option ${shown(first)}). Fix: choose a port above 1023`
+      return `${process}: port ${port} needs privileges that this user lacks (option ${shown(first)}). Fix: choose a port above 1023`
     case 'EADDRINUSE': {
       const options = new Set(failing.map(({ option }) => option))
       const others = await freePorts(

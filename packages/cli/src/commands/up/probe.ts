@@ -113,7 +113,7 @@ export async function stoppingProgress(
     const { status, text } = await ask(pages, '/ready', tls)
     return status === 503 ? (JSON.parse(text) as { reasons: string[] }).reasons.join(' ') : null
   } catch {
-    // The process has ended meanwhile, or is too busy to answer.
+    // The process has exited meanwhile, or is too busy to answer.
     return null
   }
 }

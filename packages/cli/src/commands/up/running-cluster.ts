@@ -54,7 +54,7 @@ export function signal(pid: number, name: NodeJS.Signals): void {
     process.kill(pid, name)
   } catch (error) {
     const { code } = error as NodeJS.ErrnoException
-    // ESRCH: the process has already ended.
+    // ESRCH: the process has already exited.
     if (code === 'ESRCH') return
     if (code !== 'EPERM') throw error
     throw new ToolError(`Process ${pid} belongs to another user. Fix: run this command as that user`, 3)

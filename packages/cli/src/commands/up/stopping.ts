@@ -10,7 +10,7 @@ export interface StopOptions {
   onProgress(process: PlannedProcess, progress: string): void
 }
 
-/** How a process ended after it was asked to stop. */
+/** How a process exited after it was asked to stop. */
 export interface Stopped {
   name: string
   role: PlannedProcess['role']
@@ -20,7 +20,7 @@ export interface Stopped {
 }
 
 const askEveryMs = 500
-/** A process that ends sooner is not worth a message. */
+/** A process that exits sooner is not worth a message. */
 const quietMs = 2_000
 const reportEveryMs = 10_000
 

@@ -6,10 +6,10 @@ import { serverArguments } from '../../programs.ts'
 import type { PlannedProcess } from './plan/planned.ts'
 import { type StopOptions, type Stopped, stopProcess } from './stopping.ts'
 
-/** Called when processes start and end. */
+/** Called when processes start and exit. */
 export interface SupervisorEvents {
   started(process: PlannedProcess, pid: number): void
-  /** `restartInMs` is null if the process ended normally and is not restarted. */
+  /** `restartInMs` is null if the process exited normally and is not restarted. */
   exited(process: PlannedProcess, how: string, restartInMs: number | null): void
 }
 
@@ -29,13 +29,13 @@ interface Child {
   /** Number of crashes without a minute of running in between. */
   crashes: number
   restart: NodeJS.Timeout | null
-  /** Whether it starts again at once when it has ended. */
+  /** Whether it starts again at once when it has exited. */
   isRestarting: boolean
 }
 
 /**
- * Starts the processes of a cluster and restarts those that crash. The pause before a restart begins at `restartDelayMs` and
- * doubles with each crash, up to 30 s. A process that ends normally is restarted only on request.
+ * Starts the processes of a cluster and restarts those that crash. The backoff before a restart begins at `restartDelayMs` and
+ * doubles with each crash, up to 30 s. A process that exits normally is restarted only on request.
  */
 export class Supervisor {
   readonly #children: Child[]
@@ -103,25 +103,25 @@ export class Supervisor {
       child.handle = spawnServer(planned)
     } catch (error) {
       // For example because the log file now belongs to another user, or the system cannot start more processes.
-      return this.#ended(child, (error as Error).message, true)
+      return this.#exited(child, (error as Error).message, true)
     }
     const { handle } = child
     this.#events.started(planned, handle.pid ?? 0)
     handle.once('exit', (code, signal) => {
       if (child.handle === null) return
-      this.#ended(child, signal ?? `exit code ${code}`, code !== 0 && signal !== 'SIGTERM')
+      this.#exited(child, signal ?? `exit code ${code}`, code !== 0 && signal !== 'SIGTERM')
     })
     handle.once('error', error => {
-      if (child.handle !== null) this.#ended(child, error.message, true)
+      if (child.handle !== null) this.#exited(child, error.message, true)
     })
   }
 
-  #ended(child: Child, how: string, isCrash: boolean): void {
+  #exited(child: Child, how: string, isCrash: boolean): void {
     child.handle = null
     if (this.#isStopping) return
     if (performance.now() - child.startedAtMs > 60_000) child.crashes = 0
-    const pauseMs = isCrash ? restartDelay(this.#options.restartDelayMs, child.crashes++) : null
-    const delayMs = child.isRestarting ? 0 : pauseMs
+    const backoffMs = isCrash ? restartDelay(this.#options.restartDelayMs, child.crashes++) : null
+    const delayMs = child.isRestarting ? 0 : backoffMs
     child.isRestarting = false
     if (delayMs !== null) child.restart = setTimeout(() => this.#restart(child), delayMs)
     this.#events.exited(child.planned, how, delayMs)
@@ -159,7 +159,7 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
   }
 }
 
-/** Each crash in a row doubles the pause, up to half a minute or, if that is longer, the first pause. */
+/** Each crash in a row doubles the backoff, up to half a minute or, if that is longer, the first one. */
 export function restartDelay(firstMs: number, crashesBefore: number): number {
   return backoff({ initialMs: firstMs, maxMs: Math.max(firstMs, longestDelayMs) }, crashesBefore)
 }

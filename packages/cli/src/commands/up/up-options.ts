@@ -42,7 +42,7 @@ export const upSpec = {
     },
     'restart-delay': {
       argument: '<seconds>',
-      about: 'Pause before a crashed process is restarted.',
+      about: 'Delay before a crashed process is restarted.',
       default: '5',
     },
     'ready-timeout': {
@@ -61,7 +61,7 @@ export const upSpec = {
     'Without --config, a clone uses its config/, and any other installation ./vivarium-config/ if that exists.',
 } as const
 
-/** The choices of the command line. Protection and people are stored in the data directory instead. */
+/** The choices of the command line. Protection and users are stored in the data directory instead. */
 interface GivenUpOptions {
   options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames'>
   /** The folder of `--config`, or null. */

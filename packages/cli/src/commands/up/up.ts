@@ -79,7 +79,7 @@ async function supervise(
   io: CommandIo,
   out: Output,
 ): Promise<number> {
-  // The cluster must keep running when its output goes to a file on a full disk, or to a program that has ended.
+  // The cluster must keep running when its output goes to a file on a full disk, or to a program that has exited.
   for (const stream of [io.stdout, io.stderr]) stream.removeAllListeners('error').on('error', () => {})
   const say = (text: string) => io.stderr.write(`${text}\n`)
   const paint = (style: 'red' | 'green' | 'yellow' | 'bold' | 'dim', text: string) =>
@@ -124,7 +124,7 @@ async function supervise(
         say(
           paint(
             restartInMs === null ? 'yellow' : 'red',
-            `${clockTime()} ${p.name} ended (${how}); ${next}. Its log: ${p.logFile}`,
+            `${clockTime()} ${p.name} exited (${how}); ${next}. Its log: ${p.logFile}`,
           ),
         )
         const reason = ready.has(p.name) ? null : lastError(p.logFile)

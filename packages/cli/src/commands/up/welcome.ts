@@ -24,7 +24,7 @@ export function addressTable(
 /** Returns advice if the dashboard's page was never built; null if it was. */
 export function missingPage(page: string): string | null {
   if (existsSync(page)) return null
-  return `The page of the dashboard is not built, so browsers see nothing. Fix: ${typed.setup}, also while the cluster runs.`
+  return `The dashboard is not built, so browsers see nothing. Fix: ${typed.setup}, also while the cluster runs.`
 }
 
 /** Suggests first steps with a cluster that has just started. */

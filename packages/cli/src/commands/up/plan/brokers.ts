@@ -14,7 +14,7 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
   const { host, protection } = options
   const processes: PlannedProcess[] = []
   const files = new Map<string, string>()
-  const copies = String(Math.min(3, options.brokers))
+  const replicas = String(Math.min(3, options.brokers))
   const minInSync = options.brokers >= 3 ? '2' : '1'
   for (let id = 0; id < options.brokers; id++) {
     const name = `broker-${id}`
@@ -30,9 +30,9 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
       'vivarium.http.host': host,
       'vivarium.http.port': String(metricsPort),
       'zookeeper.connect': zookeeperConnect,
-      'default.replication.factor': copies,
-      'offsets.topic.replication.factor': copies,
-      'transaction.state.log.replication.factor': copies,
+      'default.replication.factor': replicas,
+      'offsets.topic.replication.factor': replicas,
+      'transaction.state.log.replication.factor': replicas,
       'transaction.state.log.min.isr': minInSync,
       'min.insync.replicas': minInSync,
     }

@@ -21,7 +21,7 @@ export interface UpOptions {
   withRegistry: boolean
   /** Whether the dashboard refuses changes. */
   readOnly: boolean
-  /** Whether people log in to the dashboard with their names. */
+  /** Whether users log in to the dashboard with their names. */
   asksForNames: boolean
   /** TLS, users and ACLs; null for a cluster without access control. */
   protection: StoredProtection | null
