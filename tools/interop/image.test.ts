@@ -20,7 +20,7 @@ describe('the container image', { skip: without('buildah') }, () => {
     folder = mkdtempSync(join(tmpdir(), 'image-'))
     image = await Image.build(folder)
   })
-  after(() => process.env.KEEP || rmSync(folder, { recursive: true, force: true }))
+  after(() => rmSync(folder, { recursive: true, force: true }))
 
   test('a ZooKeeper server, a broker and a registry pass the usual health checks, and stop gracefully', async t => {
     const [client, kafka, registry, ...pages] = (await freePorts(5)).map(String) as [

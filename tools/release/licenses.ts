@@ -4,7 +4,9 @@ import { join } from 'node:path'
 /** Writes the licences of the packages that were included in ours, as they ask for. `files` are modules from `node_modules`. */
 export function writeLicenses(files: readonly string[], into: string): void {
   const folders = new Set(
-    files.flatMap(file => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file)?.[0] ?? []),
+    files.flatMap(
+      file => /^.*\/node_modules\/(?:@[^/]+\/)?[^/]+/.exec(file.replaceAll('\\', '/'))?.[0] ?? [],
+    ),
   )
   const texts = [...folders].sort().map(folder => {
     const { name, version, license } = JSON.parse(readFileSync(join(folder, 'package.json'), 'utf8'))

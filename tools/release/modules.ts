@@ -1,5 +1,5 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
-import { dirname, join } from 'node:path'
+import { dirname, join, posix } from 'node:path'
 import { rolldown } from 'rolldown'
 import { type Manifest, type Published, root, scope, threadFiles } from './published.ts'
 
@@ -71,12 +71,15 @@ function isOutside(
 
 /** The place of a module. npm leaves out every folder named `node_modules`. */
 function placeOf(name: string): string {
-  return name.replace(/^(?:packages\/)?([^/]+)\/src\//, '$1/dist/').replaceAll('node_modules', 'vendor')
+  return name
+    .replaceAll('\\', '/')
+    .replace(/^(?:packages\/)?([^/]+)\/src\//, '$1/dist/')
+    .replaceAll('node_modules', 'vendor')
 }
 
 /** `./dist/bin.js` is compiled from `src/bin.ts`. */
 export function sourceOf(folder: string, compiled: string): string {
-  return join('packages', folder, compiled.replace(/^(\.\/)?dist\//, 'src/').replace(/\.js$/, '.ts'))
+  return posix.join('packages', folder, compiled.replace(/^(\.\/)?dist\//, 'src/').replace(/\.js$/, '.ts'))
 }
 
 /** The place of a module that was compiled from a source of this clone, without its extension. */

@@ -1,6 +1,6 @@
 // Builds the package `vivarium`, which holds all programs and libraries: `node tools/release/package.ts FOLDER`.
 import { cpSync, existsSync, mkdirSync, rmSync } from 'node:fs'
-import { join, relative, resolve } from 'node:path'
+import { join, posix, resolve } from 'node:path'
 import { addCommonJs } from './commonjs.ts'
 import { writeLicenses } from './licenses.ts'
 import { writeEntry, writeModules } from './modules.ts'
@@ -21,7 +21,7 @@ export async function buildPackage(into: string, types: Types): Promise<void> {
     for (const { name, source, hasTypes } of entries) {
       // A library is of no use to a program that cannot compile against it.
       if (hasTypes && types.foreign(source).some(one => !(one in known))) continue
-      const file = relative('vivarium', importName(folder, name))
+      const file = posix.relative('vivarium', importName(folder, name))
       writeEntry(into, file, source, hasTypes)
       if (!hasTypes) continue
       types.copy(source, into)

@@ -1,5 +1,5 @@
 import { existsSync, globSync, readdirSync, readFileSync } from 'node:fs'
-import { dirname, join, resolve } from 'node:path'
+import { dirname, join, posix, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
 
 export const root = fileURLToPath(new URL('../..', import.meta.url))
@@ -66,7 +66,13 @@ function entriesOf(folder: string, { exports = {} }: Manifest): Entry[] {
   return Object.entries(exports).flatMap(([name, target]) =>
     typeof target === 'string'
       ? []
-      : [{ name, source: join('packages', folder, target.source), hasTypes: target.types !== undefined }],
+      : [
+          {
+            name,
+            source: posix.join('packages', folder, target.source),
+            hasTypes: target.types !== undefined,
+          },
+        ],
   )
 }
 
@@ -86,7 +92,7 @@ export function withImported(folder: string, all: readonly Published[]): Publish
 
 /** The name under which programs import an entry of a package: `vivarium/kafka/avro` for `./avro` of `kafka-client`. */
 export function importName(folder: string, entry: string): string {
-  return join('vivarium', folder.replace(/-client$/, ''), entry)
+  return posix.join('vivarium', folder.replace(/-client$/, ''), entry)
 }
 
 /** Files that a program runs in other threads. They are named after that. */

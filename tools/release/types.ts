@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
-import { dirname, join, relative } from 'node:path'
+import { dirname, join, posix, relative } from 'node:path'
 import { moduleOf } from './modules.ts'
 import { type Published, root, scope } from './published.ts'
 
@@ -53,7 +53,7 @@ export class Types {
       const own = text.replace(specifier, (all, begin, name) => {
         const target = this.resolve(path, name)
         if (target === null) return all
-        const way = relative(dirname(place), join(into, moduleOf(target)))
+        const way = relative(dirname(place), join(into, moduleOf(target))).replaceAll('\\', '/')
         return `${begin}${way.startsWith('.') ? way : `./${way}`}.js`
       })
       writeFileSync(place, own)
@@ -84,7 +84,7 @@ export class Types {
 
   /** The source that an import means; null if it belongs to another project. */
   resolve(importer: string, name: string): string | null {
-    if (name.startsWith('.')) return join(dirname(importer), name)
+    if (name.startsWith('.')) return posix.join(posix.dirname(importer), name)
     if (!name.startsWith(scope)) return null
     const [folder, ...rest] = name.slice(scope.length).split('/')
     const wanted = ['.', ...rest].join('/')
