@@ -23,6 +23,8 @@ import type { Broker, BrokerWorld } from './broker.ts'
 import { BrokerChannels } from './cluster/broker-channels.ts'
 import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
+import { CrashDetector } from './failover/crash-detector.ts'
+import { Refutation } from './failover/refutation.ts'
 import { GroupCoordinator } from './groups/coordinator.ts'
 import { Sharing } from './groups/share/delivery/sharing.ts'
 import { ShareStateCoordinator } from './groups/share/state/coordinator.ts'
@@ -96,6 +98,8 @@ export class KafkaBroker implements Broker {
   readonly controller: Controller
   readonly #openStore: (remote: RemoteStore) => Promise<ObjectStore>
   readonly #listeners: Listeners
+  readonly #crashDetector: CrashDetector
+  readonly #refutation: Refutation
   readonly #directories: readonly DirectorySetting[]
   readonly #locks: FileLock[] = []
   #registration: BrokerRegistration | null = null
@@ -158,6 +162,8 @@ export class KafkaBroker implements Broker {
     this.transactions = new TransactionCoordinator(this)
     this.verification = new TransactionVerification(this, id => this.transactions.partitionFor(id))
     this.controller = new Controller(this)
+    this.#crashDetector = new CrashDetector(this)
+    this.#refutation = new Refutation(this, () => this.#registration!.registerAgain())
     this.#listeners = new Listeners(this, this.handlers)
   }
 
@@ -302,6 +308,8 @@ export class KafkaBroker implements Broker {
   }
 
   async #takeRoles(): Promise<void> {
+    this.#refutation.start()
+    this.#crashDetector.start()
     await this.controller.start()
     this.tiered?.start()
     this.#isStarted = true
@@ -378,6 +386,8 @@ export class KafkaBroker implements Broker {
   }
 
   async #closeParts(): Promise<void> {
+    this.#refutation.stop()
+    this.#crashDetector.stop()
     this.earlyRequests.stop()
     this.security.stop()
     await this.#listeners.stop()

@@ -30,6 +30,8 @@ export class SimulatedNetwork {
   readonly #ends = new Set<End>()
   /** Blocked directions, as `from>to`. */
   readonly #blocked = new Set<string>()
+  /** Directions in which a firewall rejects connections, as `from>to`. */
+  readonly #rejected = new Set<string>()
   /** Hosts without power. They do not even refuse connections. */
   readonly #dark = new Set<string>()
   /** Additional addresses, and the hosts to which they belong. */
@@ -55,8 +57,16 @@ export class SimulatedNetwork {
     this.#blocked.add(`${from}>${to}`)
   }
 
-  /** Removes all blocks, and delivers the waiting data. */
+  /** Refuses connections from one host to another until `heal`, and resets the open ones, as a rejecting firewall does. */
+  reject(from: string, to: string): void {
+    this.#rejected.add(`${from}>${to}`)
+    for (const end of [...this.#ends])
+      if (end.isOutgoing && end.local.host === from && end.remote.host === to) end.break(reset())
+  }
+
+  /** Removes all blocks and rejections, and delivers the waiting data. */
   heal(): void {
+    this.#rejected.clear()
     this.#blocked.clear()
     for (const end of this.#ends) end.release()
   }
@@ -161,7 +171,7 @@ export class SimulatedNetwork {
         if (this.isBlocked(host, to.host) || this.isBlocked(to.host, host) || this.isWithoutPower(to.host))
           return
         const listener = this.#listeners.get(`${to.host}:${to.port}`)
-        if (listener === undefined || listener.life.isOver) {
+        if (listener === undefined || listener.life.isOver || this.#rejected.has(`${host}>${to.host}`)) {
           life.after(back, () => {
             if (isSettled) return
             cancelTimeout()
@@ -186,6 +196,7 @@ export class SimulatedNetwork {
   #pair(from: Address, fromLife: ProcessLifetime, to: Address, toLife: ProcessLifetime): [End, End] {
     const near = new End(this, this.#chance, this.#timeline, from, to, fromLife)
     const far = new End(this, this.#chance, this.#timeline, to, from, toLife)
+    near.isOutgoing = true
     near.peer = far
     far.peer = near
     this.#ends.add(near).add(far)
@@ -208,6 +219,8 @@ class End implements Connection {
   onClose: (error: Error | null) => void = () => {}
   onDrain: () => void = () => {}
   peer!: End
+  /** Whether this side has opened the connection. */
+  isOutgoing = false
   breaksAtNextWrite = false
   readonly #network: SimulatedNetwork
   readonly #chance: Chance

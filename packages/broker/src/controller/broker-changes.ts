@@ -1,22 +1,30 @@
+import { readSuspicion, suspicionPath } from '../metadata/suspicion-znode.ts'
 import { paths, readBroker } from '../metadata/zookeeper-layout.ts'
 import { ControlBatch } from './control-batch.ts'
-import { type ControlledPartition, type ControllerContext, liveBroker } from './controller-context.ts'
+import {
+  type ControlledPartition,
+  type ControllerContext,
+  type LiveBroker,
+  liveBroker,
+} from './controller-context.ts'
 import { children, type Deciding, read } from './effects.ts'
 import { bringAllOnline } from './partition-states.ts'
 import { resumeReassignments } from './reassignment.ts'
 import { moveReplicas, noteLosses, type Replica } from './replica-states.ts'
 import { retryDeletions } from './topic-deletion.ts'
 
-/** Handles brokers that have registered, disappeared, or restarted so fast that only their registration's epoch has changed. */
+/** Handles brokers that have registered, disappeared, been fenced, or restarted so fast that only their epoch has changed. */
 export function* brokersChanged(context: ControllerContext): Deciding<void> {
+  const fencedBefore = [...context.fenced.keys()]
   const registered = yield* readBrokers(context)
+  const expired = fencedBefore.filter(id => !context.fenced.has(id) && !registered.has(id))
   const gone = [...context.brokers.keys()].filter(id => !registered.has(id))
   const fresh = [...registered.values()].filter(({ id }) => !context.brokers.has(id))
   const bounced = [...registered.values()].filter(({ id, epoch }) => {
     const known = context.brokers.get(id)
     return known !== undefined && known.epoch < epoch
   })
-  if (gone.length + fresh.length + bounced.length === 0) return
+  if (gone.length + fresh.length + bounced.length === 0) return yield* electWithout(context, expired)
   context.note(
     `Newly added brokers: ${fresh.map(({ id }) => id).join(',')}, deleted brokers: ${gone.join(',')}, bounced brokers: ${bounced.map(({ id }) => id).join(',')}, all live brokers: ${[...registered.keys()].join(',')}`,
   )
@@ -39,16 +47,22 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
   }
 }
 
-/** Reads and watches the registrations of all brokers. Logs and skips invalid ones. */
-export function* readBrokers(
-  context: ControllerContext,
-): Deciding<Map<number, ReturnType<typeof liveBroker>>> {
+/** Holds the elections that had to wait until the sessions of these fenced brokers expired. */
+function* electWithout(context: ControllerContext, expired: readonly number[]): Deciding<void> {
+  if (expired.length === 0) return
+  const batch = new ControlBatch(context)
+  yield* bringAllOnline(context, batch)
+  yield* batch.flush()
+}
+
+/** Reads and watches the registrations of all brokers. Logs and skips invalid ones, and leaves out fenced ones. */
+export function* readBrokers(context: ControllerContext): Deciding<Map<number, LiveBroker>> {
   const ids = (yield* children(paths.brokerIds, true))
     .filter(name => /^\d+$/.test(name))
     .map(Number)
     .sort((a, b) => a - b)
   const znodes = yield* read(ids.map(paths.broker), true)
-  const brokers = new Map<number, ReturnType<typeof liveBroker>>()
+  const brokers = new Map<number, LiveBroker>()
   for (const [at, id] of ids.entries()) {
     const znode = znodes[at]
     if (znode === null || znode === undefined || znode.data === null) continue
@@ -58,7 +72,29 @@ export function* readBrokers(
       context.note(`Ignoring broker ${id}: ${(error as Error).message}`)
     }
   }
+  yield* updateFenced(context, [...brokers.values()])
+  for (const id of context.fenced.keys()) brokers.delete(id)
   return brokers
+}
+
+/** Reads and watches the suspicions of these brokers. A fence lasts as long as the registration. */
+function* updateFenced(context: ControllerContext, registered: readonly LiveBroker[]): Deciding<void> {
+  const { fenced } = context
+  const epochs = new Map(registered.map(({ id, epoch }) => [id, epoch]))
+  for (const [id, epoch] of fenced) if (epochs.get(id) !== epoch) fenced.delete(id)
+  const znodes = yield* read([...epochs.keys()].map(suspicionPath), true)
+  for (const [at, { id, epoch }] of registered.entries()) {
+    const znode = znodes[at] ?? null
+    if (znode === null || fenced.has(id)) continue
+    try {
+      const { state, brokerEpoch } = readSuspicion(id, znode.data)
+      if (state !== 'fenced' || brokerEpoch !== epoch) continue
+      fenced.set(id, epoch)
+      context.note(`Broker ${id} is fenced, and counts as gone until it registers again`)
+    } catch (error) {
+      context.note(`Ignoring the suspicion of broker ${id}: ${(error as Error).message}`)
+    }
+  }
 }
 
 /** Handles new addresses in a broker's registration. */

@@ -104,11 +104,16 @@ export class ControllerContext {
   readonly note: (message: string) => void
 
   readonly topics = new Map<string, ControlledTopic>()
-  /** All registered brokers, including those that are shutting down. */
+  /** All registered brokers that are not fenced, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>()
   /** Brokers with a new registration, while the end of their last run is handled. They are alive, and clients must see them. */
   readonly returning = new Map<number, LiveBroker>()
   readonly shuttingDown = new Set<number>()
+  /**
+   * Epochs of registered brokers that are believed to have crashed, by id. They count as gone, but may still be running.
+   * @internal
+   */
+  readonly fenced = new Map<number, number>()
   /** Replicas on failed disks, by broker id. */
   readonly failedReplicas = new Map<number, Set<ControlledPartition>>()
   readonly deleting = new Set<string>()

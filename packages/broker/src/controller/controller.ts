@@ -3,7 +3,8 @@ import { type Clock, type Log, type Random, type Timer, unreachable } from '@viv
 import type { WatchEvent } from '@vivarium/zookeeper-client'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
-import { paths, readController, readControllerEpoch, writeController } from '../metadata/zookeeper-layout.ts'
+import { suspicionsPath } from '../metadata/suspicion-znode.ts'
+import { paths, readController } from '../metadata/zookeeper-layout.ts'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
 import type { BrokerSettings } from '../settings.ts'
 import { type AlterAnswer, alterPartitions } from './alter-partition.ts'
@@ -13,6 +14,7 @@ import { ControlBatch } from './control-batch.ts'
 import { ControlQueues } from './control-queues.ts'
 import { type ShutdownAnswer, shutDownBroker } from './controlled-shutdown.ts'
 import { type ControlledPartition, ControllerContext } from './controller-context.ts'
+import { claimController } from './controller-election.ts'
 import type { ControlRequest, Deciding, Effect } from './effects.ts'
 import { elect, rebalanceLeaders } from './elections.ts'
 import { EventQueue } from './event-queue.ts'
@@ -72,6 +74,8 @@ export class Controller {
   #term: Term | null = null
   /** Id in `/controller`; null if that znode does not exist. */
   #activeId: number | null = null
+  /** The session that owned `/controller` when it was last read. */
+  #activeSession: bigint | null = null
   #electNotBeforeMs = 0
 
   constructor(broker: ControllerHost) {
@@ -146,6 +150,18 @@ export class Controller {
   stop(): void {
     this.#isStopped = true
     this.#resign('the broker is stopping')
+  }
+
+  /**
+   * Takes over if the active controller is the fenced broker with this ZooKeeper session.
+   * @internal
+   */
+  replaceIfHeldBy(fencedSession: bigint): void {
+    if (this.#term !== null || this.#activeSession !== fencedSession) return
+    this.#later('ControllerFenced', async () => {
+      const mayClaim = this.#broker.clock.monotonicMs() >= this.#electNotBeforeMs
+      if (mayClaim && !this.#isStopped && this.#term === null) await this.#claim(fencedSession)
+    })
   }
 
   // ---- for request handlers; these return null if this broker is not the controller ---------------------------------
@@ -300,7 +316,8 @@ export class Controller {
 
   readonly #onWatch = ({ type, path }: WatchEvent): void => {
     if (path === paths.controller) return this.#later('ControllerChange', () => this.#controllerChanged())
-    if (path === paths.brokerIds) return this.#decide('BrokerChange', brokersChanged)
+    if (path === paths.brokerIds || path.startsWith(`${suspicionsPath}/`))
+      return this.#decide('BrokerChange', brokersChanged)
     if (path === paths.topics) return this.#decide('TopicChange', topicsChanged)
     if (path === paths.deleteTopics) return this.#decide('TopicDeletion', deletionsRequested)
     if (path === paths.isrChanges) return this.#decide('IsrChangeNotification', isrsChanged)
@@ -352,6 +369,7 @@ export class Controller {
     const stat = await zookeeper.exists(paths.controller, { watch: this.#onWatch })
     const found = stat === null ? null : await zookeeper.read(paths.controller)
     this.#activeId = found === null ? null : readController(found.data).brokerId
+    this.#activeSession = found?.stat.ephemeralOwner ?? null
   }
 
   async #elect(): Promise<void> {
@@ -366,7 +384,12 @@ export class Controller {
       this.#broker.clock.after(waitMs, () => this.#later('reelect', () => this.#elect()))
       return
     }
-    const won = await this.#claim()
+    await this.#claim(null)
+  }
+
+  async #claim(fencedSession: bigint | null): Promise<void> {
+    const { zookeeper, id, clock } = this.#broker
+    const won = await claimController(zookeeper, { id, wallMs: clock.wallMs(), fencedSession })
     if (won === null) {
       await this.#readActive()
       // The winner may be gone already. If this broker never saw its znode, no event will report the deletion.
@@ -374,33 +397,6 @@ export class Controller {
       return
     }
     await this.#begin(won.epoch, won.epochVersion)
-  }
-
-  /** Creates `/controller` and raises the epoch in one transaction. Returns null if another broker was faster. */
-  async #claim(): Promise<{ epoch: number; epochVersion: number } | null> {
-    const { zookeeper, id, clock } = this.#broker
-    await zookeeper.ensure(paths.controllerEpoch, '0')
-    const current = await zookeeper.getData(paths.controllerEpoch)
-    const epoch = readControllerEpoch(current.data) + 1
-    try {
-      const results = await zookeeper.multi([
-        {
-          op: 'create',
-          path: paths.controller,
-          data: writeController(id, clock.wallMs()),
-          mode: 'ephemeral',
-        },
-        { op: 'setData', path: paths.controllerEpoch, data: String(epoch), version: current.stat.version },
-      ])
-      return { epoch, epochVersion: results[1]!.stat!.version }
-    } catch (error) {
-      if (!isCode(error, znode.NODEEXISTS) && !isCode(error, znode.BADVERSION)) throw error
-      // This request may have been repeated after a lost connection, and the first attempt succeeded.
-      const owner = await zookeeper.exists(paths.controller)
-      const now = await zookeeper.getData(paths.controllerEpoch)
-      const isOwn = owner?.ephemeralOwner === zookeeper.sessionId && readControllerEpoch(now.data) === epoch
-      return isOwn ? { epoch, epochVersion: now.stat.version } : null
-    }
   }
 
   async #begin(epoch: number, epochVersion: number): Promise<void> {

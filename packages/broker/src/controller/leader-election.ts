@@ -44,11 +44,14 @@ export function elect(
       if (leader !== undefined) {
         return { leader, isr: isr.filter(isOnline), leaderRecoveryState, recipients, isUnclean: false }
       }
+      // A fenced broker may still be running, and then returns with every record.
+      if (isr.some(broker => context.fenced.has(broker))) return null
       const eligible = recipients.find(broker => present.eligibleLeaders.includes(broker))
       if (eligible !== undefined)
         return { leader: eligible, isr: [eligible], leaderRecoveryState, recipients, isUnclean: false }
       const unclean = recipients[0]
       if (unclean === undefined || !strategy.isUncleanAllowed(partition)) return null
+      if ([...isr, ...present.eligibleLeaders].some(broker => mayReturnComplete(context, broker))) return null
       return { leader: unclean, isr: [unclean], leaderRecoveryState: 1, recipients, isUnclean: true }
     }
     case 'reassignment': {
@@ -69,4 +72,9 @@ export function elect(
       return { leader, isr: remaining, leaderRecoveryState, recipients, isUnclean: false }
     }
   }
+}
+
+/** Whether a broker that counts as gone may be running with all its records. An unclean election would discard them. */
+function mayReturnComplete({ fenced, returning }: ControllerContext, broker: number): boolean {
+  return fenced.has(broker) || returning.get(broker)?.mayLackRecords === false
 }

@@ -48,7 +48,8 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   }
   const { session } = verdict
   const fetched = verdict.partitions.map(from => new FetchedPartition(broker, reader, from))
-  const deadlineMs = nowMs + request.maxWaitMs
+  const { expected } = broker.replicas.led
+  const onExpected = (listener: () => void) => expected.onAdded(reader.replicaId, listener)
   context.waitedMs = 0
   for (;;) {
     await readAll(fetched, limitOf(broker, request, reader), memory)
@@ -56,11 +57,12 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
       ? broker.settings.values['remote.fetch.max.wait.ms']
       : 0
     const readMs = clock.monotonicMs()
-    const leftMs = Math.max(deadlineMs, nowMs + remoteWaitMs) - readMs
+    const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
+    const leftMs = nowMs + waitMs - readMs
     if (leftMs <= 0 || !mustWait(fetched, request, session)) break
     // Release the memory for others during the wait, because everything is read again afterwards.
     memory.finish()?.release()
-    await somethingMoved(fetched, session, clock, leftMs)
+    await somethingMoved(fetched, session, { clock, leftMs, onExpected })
     context.waitedMs += clock.monotonicMs() - readMs
     for (const one of fetched) one.recheck()
     if (session === null) continue
@@ -137,12 +139,18 @@ function mustWait(
   return sizeBytes < minBytes
 }
 
+interface Waiting {
+  clock: Clock
+  leftMs: number
+  /** Calls the listener when the reader should ask for further partitions. Returns a function that removes it. */
+  onExpected: (listener: () => void) => () => void
+}
+
 /** Resolves when a partition has more to read or another leader, when an idle one changes, or after `leftMs`. */
 function somethingMoved(
   fetched: readonly FetchedPartition[],
   session: FetchSession | null,
-  clock: Clock,
-  leftMs: number,
+  { clock, leftMs, onExpected }: Waiting,
 ): Promise<void> {
   return new Promise(resolve => {
     const ends: (() => void)[] = []
@@ -152,6 +160,7 @@ function somethingMoved(
       resolve()
     }
     const timer = clock.after(leftMs, settle)
+    ends.push(onExpected(settle))
     if (session !== null) {
       ends.push(session.onWake(settle))
       // A partition may have changed while the others were read.

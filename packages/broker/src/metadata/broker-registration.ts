@@ -107,6 +107,14 @@ export class BrokerRegistration {
     return this.#registerOnce()
   }
 
+  /**
+   * Replaces the registration with one of a new epoch, because this one was fenced.
+   * @internal
+   */
+  async registerAgain(): Promise<void> {
+    await this.#registerOnce(this.#epoch)
+  }
+
   /** Writes the registration again, because something in it has changed. */
   async update(): Promise<void> {
     await this.#broker.zookeeper.setData(paths.broker(this.#broker.id), this.#data())
@@ -130,7 +138,7 @@ export class BrokerRegistration {
     await this.#replaceable(await this.#sessionFile.read())
   }
 
-  async #registerOnce(): Promise<number> {
+  async #registerOnce(fencedEpoch = -1): Promise<number> {
     const { zookeeper, id } = this.#broker
     const path = paths.broker(id)
     const former = await this.#sessionFile.read()
@@ -139,7 +147,7 @@ export class BrokerRegistration {
     for (let attempt = 0; attempt < 3; attempt++) {
       const replaced = await this.#replaceable(former)
       // An earlier attempt succeeded, but its connection broke before the response arrived.
-      if (replaced?.ephemeralOwner === zookeeper.sessionId) {
+      if (replaced?.ephemeralOwner === zookeeper.sessionId && Number(replaced.czxid) !== fencedEpoch) {
         this.#epoch = Number(replaced.czxid)
         return this.#epoch
       }
@@ -152,7 +160,9 @@ export class BrokerRegistration {
         ])
         this.#epoch = Number(results.at(-1)!.stat!.czxid)
         this.#log.info(`Registered broker ${id} at path ${path} with czxid (broker epoch): ${this.#epoch}`)
-        if (former !== null && replaced?.ephemeralOwner === former.id) await this.#end(former)
+        const isKilled =
+          former !== null && former.id !== zookeeper.sessionId && replaced?.ephemeralOwner === former.id
+        if (isKilled) await this.#end(former)
         return this.#epoch
       } catch (error) {
         if (

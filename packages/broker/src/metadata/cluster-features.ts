@@ -17,6 +17,15 @@ export type FeatureName = keyof typeof newestLevels
 
 const names = Object.keys(newestLevels) as FeatureName[]
 
+/** Concerns only the brokers, so clients are not told of it. */
+const fastFailover = 'vivarium.fast.failover.version'
+
+/** The registration of another broker. */
+export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
+  readonly id: number
+  readonly epoch: number
+}
+
 /**
  * Returns the features for a broker's registration. Level 0 means that a feature is off and is always possible, but Apache's
  * brokers before 3.9 refuse to read a 0.
@@ -26,11 +35,11 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
   const isOff = (name: FeatureName) =>
     (name === 'group.version' && !protocols.includes('consumer')) ||
     (name === 'share.version' && !protocols.includes('share'))
-  return Object.fromEntries(
-    names
-      .filter(name => !isOff(name))
-      .map(name => [name, { min_version: 1, max_version: newestLevels[name] }]),
-  )
+  const upTo = (level: number) => ({ min_version: 1, max_version: level })
+  return {
+    ...Object.fromEntries(names.filter(name => !isOff(name)).map(name => [name, upTo(newestLevels[name])])),
+    ...(values['vivarium.fast.failover.enable'] && { [fastFailover]: upTo(1) }),
+  }
 }
 
 /** The highest level of each feature that all these brokers support; 0 if one of them lacks it. */
@@ -58,8 +67,7 @@ export class ClusterFeatures {
   readonly #broker: FeaturesHost
   readonly #log: Log
   readonly #listeners = new Set<() => void>()
-  /** The other brokers' registrations, by id. */
-  #registrations: ReadonlyMap<number, bigint> = new Map()
+  #peers: ReadonlyMap<number, Peer> = new Map()
   #levels: ReadonlyMap<FeatureName, number> = new Map()
   #epoch = 0
   #changes = 0
@@ -90,6 +98,29 @@ export class ClusterFeatures {
   get epoch(): number {
     return this.#epoch
   }
+
+  /**
+   * The other registered brokers, by id.
+   * @internal
+   */
+  get peers(): ReadonlyMap<number, Peer> {
+    return this.#peers
+  }
+
+  /**
+   * Whether every registered broker takes part in fast failover.
+   * @internal
+   */
+  get hasFastFailover(): boolean {
+    const all = [featuresOf(this.#broker.settings), ...this.#peers.values().map(({ features }) => features)]
+    return all.every(features => fastFailover in features)
+  }
+
+  /**
+   * Called after `peers` was read.
+   * @internal
+   */
+  onPeers: () => void = () => {}
 
   /** How often a level has changed. */
   get changes(): number {
@@ -137,26 +168,26 @@ export class ClusterFeatures {
     const { children, stat } = await zookeeper.getChildren(paths.brokerIds, { watch: this.#onBrokers })
     const others = children.map(Number).filter(id => id !== this.#broker.id)
     const znodes = await Promise.all(others.map(id => zookeeper.read(paths.broker(id))))
-    const brokers = znodes.flatMap((znode, at) =>
-      znode === null ? [] : [{ features: this.#featuresIn(others[at]!, znode.data) }],
+    const peers = znodes.flatMap((znode, at) =>
+      znode === null ? [] : [this.#peerOf(others[at]!, Number(znode.stat.czxid), znode.data)],
     )
     this.#epoch = Number(stat.pzxid)
-    const before = this.#registrations
-    this.#registrations = new Map(
-      znodes.flatMap((znode, at) => (znode === null ? [] : [[others[at]!, znode.stat.czxid]])),
-    )
-    for (const [id, czxid] of this.#registrations) if ((before.get(id) ?? czxid) !== czxid) this.onReturn(id)
-    this.#put(commonLevels([{ features: featuresOf(this.#broker.settings) }, ...brokers]))
+    const before = this.#peers
+    this.#peers = new Map(peers.map(peer => [peer.id, peer]))
+    for (const { id, epoch } of peers) if ((before.get(id)?.epoch ?? epoch) !== epoch) this.onReturn(id)
+    this.#put(commonLevels([{ features: featuresOf(this.#broker.settings) }, ...peers]))
+    this.onPeers()
   }
 
   /** A registration that cannot be read has no features. */
-  #featuresIn(id: number, data: Buffer | null): BrokerZnode['features'] {
+  #peerOf(id: number, epoch: number, data: Buffer | null): Peer {
     try {
-      return readBroker(id, data).features
+      const { endpoints, features } = readBroker(id, data)
+      return { id, epoch, endpoints, features }
     } catch (error) {
       if (!(error instanceof ZnodeError)) throw error
       this.#log.error(`Broker ${id} counts as one without extensions`, error)
-      return {}
+      return { id, epoch, endpoints: [], features: {} }
     }
   }
 

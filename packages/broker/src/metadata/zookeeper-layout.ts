@@ -94,7 +94,7 @@ export function sanitized(name: string): string {
 
 type Json = { readonly [key: string]: unknown }
 
-function parseObject(path: string, data: Buffer | null): Json {
+export function parseObject(path: string, data: Buffer | null): Json {
   if (data === null || data.length === 0)
     throw new ZnodeError(path, 'is empty instead of holding a JSON object')
   let value: unknown
@@ -111,7 +111,7 @@ function isObject(value: unknown): value is Json {
   return typeof value === 'object' && value !== null && !Array.isArray(value)
 }
 
-function integer(path: string, json: Json, key: string, fallback?: number): number {
+export function integer(path: string, json: Json, key: string, fallback?: number): number {
   const value = json[key] ?? fallback
   if (!Number.isSafeInteger(value)) throw new ZnodeError(path, `has no whole number in ${key}`)
   return value as number
@@ -121,7 +121,7 @@ function isIntegers(value: unknown): value is number[] {
   return Array.isArray(value) && value.every(one => Number.isSafeInteger(one))
 }
 
-function integers(path: string, json: Json, key: string): number[] {
+export function integers(path: string, json: Json, key: string): number[] {
   const value = json[key]
   if (!isIntegers(value)) throw new ZnodeError(path, `has no list of whole numbers in ${key}`)
   return value

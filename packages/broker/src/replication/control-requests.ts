@@ -101,9 +101,8 @@ export class ControlRequests {
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))
       const answers = await this.#becomeAll(topics)
-      // Controllers of old versions do not name the registration.
-      if (request.brokerEpoch < 0 || request.brokerEpoch === this.#broker.epoch)
-        this.#replicas.isolation.rolesGiven()
+      // Controllers of old versions do not name the registration. Others may see a new one before this broker has ZooKeeper's response.
+      this.#replicas.isolation.rolesGiven(request.brokerEpoch < 0 ? this.#broker.epoch : request.brokerEpoch)
       return {
         errorCode: errorCode.NONE,
         topics: answers,

@@ -23,6 +23,8 @@ export interface FollowedPartition {
   fetchOffset: number
   /** Start of its log at the last request. */
   startOffset: number
+  /** How often it was delayed in this leader epoch. */
+  retries: number
 }
 
 export interface PlannedFetch {
@@ -84,6 +86,7 @@ export class FetchPlan {
       state: failed,
       fetchOffset: -1,
       startOffset: -1,
+      retries: 0,
     }
     this.#followed.set(partition, followed)
     this.#byTopic.set(keyOf(partition), followed)

@@ -27,6 +27,8 @@ export class Isolation {
   #endedEpoch = Number.NEGATIVE_INFINITY
   /** The registration for which the controller has given out roles. */
   #epochOfRoles = -1
+  /** The last registration that was fenced while this broker was running. */
+  #fencedEpoch = Number.NEGATIVE_INFINITY
   #hasComplained = false
 
   constructor(options: IsolationOptions) {
@@ -45,10 +47,18 @@ export class Isolation {
     if (metadata.isAlive(followerId)) this.#heardMs.set(followerId, clock.monotonicMs())
   }
 
-  /** Call it when the controller has given this broker its roles, and so knows its current registration. */
-  rolesGiven(): void {
-    this.#epochOfRoles = this.#options.broker.epoch
+  /** Call it when the controller has given this broker its roles, for the registration of this epoch. */
+  rolesGiven(brokerEpoch = this.#options.broker.epoch): void {
+    this.#epochOfRoles = Math.max(this.#epochOfRoles, brokerEpoch)
     this.#hasComplained = false
+  }
+
+  /**
+   * Call it when this broker learns that it was fenced. Other replicas lead by now.
+   * @internal
+   */
+  fenced(): void {
+    this.#fencedEpoch = this.#endedEpoch = this.#options.broker.epoch
   }
 
   /** Whether the controller may consider this broker dead. */
@@ -59,6 +69,7 @@ export class Isolation {
   /** Whether another replica may already lead the partition. */
   concerns({ isr, followers, log }: Partition): boolean {
     if (!this.isPossible) return false
+    if (this.#epochOfRoles <= this.#fencedEpoch) return isr.length > 1
     const { broker, clock, lagLimitMs } = this.#options
     const others = isr.filter(id => id !== broker.id)
     const sinceMs = clock.monotonicMs() - lagLimitMs

@@ -1,5 +1,6 @@
 import type { Clock, Log, Timer } from '@vivarium/platform'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
+import { ExpectedFollowers } from './expected-followers.ts'
 import type { IsrChanges } from './isr-changes.ts'
 import type { FollowerPosition, Partition } from './partition.ts'
 
@@ -15,6 +16,8 @@ export interface LedPartitionsOptions {
 
 /** Tracks the followers of partitions that this broker leads, and proposes changes of their in-sync replicas. */
 export class LedPartitions {
+  /** @internal */
+  readonly expected = new ExpectedFollowers()
   readonly #options: LedPartitionsOptions
   /** Partitions that some in-sync replica may still lack records of. Only these are checked regularly. */
   readonly #unsettled = new Set<Partition>()
@@ -38,6 +41,7 @@ export class LedPartitions {
 
   /** Begins to track a partition that this broker now leads. */
   add(partition: Partition): void {
+    this.expected.add(partition, this.#options.clock.monotonicMs())
     this.#unsettled.add(partition)
   }
 
@@ -51,6 +55,7 @@ export class LedPartitions {
   /** Call it when a follower fetches, because that tells its position. The follower may then join the ISR, or must leave it. */
   followerFetched(partition: Partition, followerId: number, position: FollowerPosition): void {
     const { clock, metadata, isrChanges } = this.#options
+    this.expected.arrived(partition, followerId)
     const isr = partition.followerFetched(followerId, position, clock.monotonicMs())
     if (isr === null || (!metadata.isAlive(followerId) && isr.includes(followerId))) return
     // A follower that must leave may catch up before the controller has answered, and then sends no further requests that could add

@@ -8,7 +8,7 @@ import {
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
 import { LogError, type RemotePart } from '@vivarium/log-storage'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import { background, backoff, type Clock, type Log } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopic } from './by-topic.ts'
@@ -29,6 +29,8 @@ const earliestOffset = -2
 const earliestLocalOffset = -4
 /** How long the next request waits for logs that are still being written. */
 const writeWaitMs = 50
+/** First backoff after an error of a partition. Usually its leader has just not got its role yet. */
+const initialBackoffMs = 10
 
 /** Finds what a follower needs to begin behind the part of its leader's log that is only in remote storage. */
 export type FindRemotePart = (
@@ -350,7 +352,9 @@ export class ReplicaFetcher {
   #delay(one: FollowedPartition, error: Error | null): void {
     const { clock, backoffMs } = this.#options
     if (error !== null) this.#log.error(`${this.#name} ${one.partition.log.name}: ${error.message}`)
-    this.#plan.delay(one, clock.monotonicMs() + backoffMs)
+    const delayMs =
+      error === null ? backoff({ initialMs: initialBackoffMs, maxMs: backoffMs }, one.retries++) : backoffMs
+    this.#plan.delay(one, clock.monotonicMs() + delayMs)
     this.#wake?.()
   }
 

@@ -130,6 +130,7 @@ export const brokerKeys = {
   'controlled.shutdown.enable': boolean(true, 'Whether a broker hands over its partitions before it stops.'),
   'controlled.shutdown.max.retries': int(3, 'How often to retry handing over partitions before stopping anyway.'),
   'controlled.shutdown.retry.backoff.ms': long(5000, 'Pause between these attempts.'),
+  'vivarium.fast.failover.enable': boolean(true, 'Whether partitions get new leaders as soon as a broker has crashed, instead of when its ZooKeeper session expires. Works only while every broker has it on.'),
   'controller.socket.timeout.ms': int(30000, 'How long the controller waits for a broker’s response.'),
   'auto.leader.rebalance.enable': boolean(true, 'Whether partitions return to their preferred leader by themselves.'),
   'leader.imbalance.per.broker.percentage': int(10, 'Share of a broker’s partitions with another leader above which they are returned to it, in percent.'),

@@ -1,6 +1,7 @@
 import { type DiskFaults, soundDisk, soundNetwork } from '@vivarium/simulator'
 import type { SimulatedBroker, SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import type { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
+import type { Duplicates } from './duplicates.ts'
 import { isWhole } from './replicas.ts'
 
 export const faults = [
@@ -12,6 +13,9 @@ export const faults = [
   'cut off from brokers',
   'cut off from the ensemble',
   'resets',
+  'refused connections',
+  'refused connections during a pause',
+  'duplicate id',
   'failing disk',
   'failing syncs, then power loss',
   'replaced disk',
@@ -33,6 +37,7 @@ export interface Luck {
   lastWithLosses: SimulatedBroker | null
   /** The broker that loses power before the next fault. */
   losesPowerNext: SimulatedBroker | null
+  duplicates: Duplicates
   /** The faults of this run. Rare combinations are found sooner with a few kinds than with all (swarm testing). */
   kinds: readonly Fault[]
 }
@@ -111,6 +116,25 @@ export function strike(
     resets: () => {
       events.add('resets')
       for (let i = chance.below(6); i >= 0; i--) network.resetOne()
+    },
+    'refused connections': () => {
+      happened('refused connections')
+      for (const { host } of chance.happens(0.6) ? others : [chance.pick(others)]) {
+        network.reject(host, victim.host)
+        if (chance.happens(0.3)) network.reject(victim.host, host)
+      }
+    },
+    'refused connections during a pause': () => {
+      // The others cannot tell this from a crash, so they fence a broker that goes on afterwards.
+      happened('refused connections during a pause')
+      for (const { host } of others) network.reject(host, victim.host)
+      const machine = world.machine(victim.host)
+      machine.freeze()
+      world.timeline.after(chance.between(150, 700), () => machine.thaw())
+    },
+    'duplicate id': () => {
+      events.add('duplicate id')
+      luck.duplicates.start(victim, { hasCopiedSession: chance.happens(0.5) })
     },
     'failing disk': () => {
       // A broker whose only directory fails stops, and is started again.

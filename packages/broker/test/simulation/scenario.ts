@@ -10,6 +10,7 @@ import {
 import { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
 import { Administrator } from './administrator.ts'
 import { Counting, countsPartitions, countsTopic, transactionLimits } from './counting.ts'
+import { Duplicates } from './duplicates.ts'
 import { unprovokedFailures } from './failures.ts'
 import { disks, faults, heal, type Luck, remoteFaults, strike } from './faults.ts'
 import { type Features, featuresOf, hasRequiredFeatures } from './features.ts'
@@ -45,6 +46,7 @@ const recoveryMs = 60_000
  * - Every consumer, consumer group and share group finishes, and skips nothing.
  * - No broker has exited, and no directory or partition has gone offline, without an I/O error.
  * - No broker has taken a role before its registration, which tells the controller whether it has lost records.
+ * - No second broker with the same id has replaced a registration.
  * - Remote storage has the objects that are needed and no others, and keeps them if all replicas lose their records.
  */
 export async function live(seed: number): Promise<Outcome> {
@@ -155,6 +157,7 @@ async function strikeRepeatedly(
     unlucky: world.chance.pick(cluster.brokers),
     lastWithLosses: null,
     losesPowerNext: null,
+    duplicates: new Duplicates(world),
     kinds: world.chance.happens(0.3) ? possible : possible.filter(() => world.chance.happens(0.4)),
   }
   for (let round = world.chance.between(minRounds, maxRounds); round > 0; round--) {
@@ -163,6 +166,9 @@ async function strikeRepeatedly(
     const [from, to] = world.chance.happens(0.4) ? [1, 100] : [100, 3_000]
     await world.pass(world.chance.between(from, to))
   }
+  assert.deepEqual(luck.duplicates.stop(), [])
+  if (cluster.brokers.some(({ log }) => log.includes('was fenced while it was running')))
+    events.add('wrong suspicion')
 }
 
 /** Ends all faults. Resolves when the administration is done and all replicas are in sync. */

@@ -19,6 +19,8 @@ test('clusters keep every acknowledged record, in order, through kills, network 
     'shutdown',
     'reassignment',
     'replaced disk',
+    'wrong suspicion',
+    'duplicate id',
     'move between disks',
   ])
   let acknowledged = 0

@@ -13,6 +13,7 @@ export const exitMessage = 'The process exits'
 export class SimulatedBroker {
   readonly id: number
   readonly host: string
+  readonly settings: Readonly<Record<string, string | number>>
   readonly #world: World
   #broker: KafkaBroker | null = null
   #boot: { isOver: boolean; isStarted: boolean } | null = null
@@ -26,9 +27,15 @@ export class SimulatedBroker {
   /** Shared by all brokers that use tiered storage. */
   remoteStore: SimulatedStore | null = null
 
-  constructor(id: number, world: World, settings: Readonly<Record<string, string | number>>) {
+  constructor(
+    id: number,
+    world: World,
+    settings: Readonly<Record<string, string | number>>,
+    host = `10.0.3.${id}`,
+  ) {
     this.id = id
-    this.host = `10.0.3.${id}`
+    this.host = host
+    this.settings = settings
     this.#world = world
     const lines = Object.entries({
       'broker.id': id,

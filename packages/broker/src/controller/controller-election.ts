@@ -1,0 +1,32 @@
+import { paths, readControllerEpoch, writeController } from '../metadata/zookeeper-layout.ts'
+import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
+
+/**
+ * Creates `/controller` and raises the epoch in one transaction. Returns null if another broker was faster. With `fencedSession`, the
+ * transaction also deletes the znode of that session. Every election raises the epoch, so it cannot delete that of a later controller.
+ */
+export async function claimController(
+  zookeeper: ZooKeeperSession,
+  { id, wallMs, fencedSession }: { id: number; wallMs: number; fencedSession: bigint | null },
+): Promise<{ epoch: number; epochVersion: number } | null> {
+  await zookeeper.ensure(paths.controllerEpoch, '0')
+  const current = await zookeeper.getData(paths.controllerEpoch)
+  const epoch = readControllerEpoch(current.data) + 1
+  if (fencedSession !== null && (await zookeeper.exists(paths.controller))?.ephemeralOwner !== fencedSession)
+    return null
+  try {
+    const results = await zookeeper.multi([
+      ...(fencedSession === null ? [] : [{ op: 'delete', path: paths.controller } as const]),
+      { op: 'create', path: paths.controller, data: writeController(id, wallMs), mode: 'ephemeral' },
+      { op: 'setData', path: paths.controllerEpoch, data: String(epoch), version: current.stat.version },
+    ])
+    return { epoch, epochVersion: results.at(-1)!.stat!.version }
+  } catch (error) {
+    if (![znode.NODEEXISTS, znode.NONODE, znode.BADVERSION].some(code => isCode(error, code))) throw error
+    // This request may have been repeated after a lost connection, and the first attempt succeeded.
+    const owner = await zookeeper.exists(paths.controller)
+    const now = await zookeeper.getData(paths.controllerEpoch)
+    const isOwn = owner?.ephemeralOwner === zookeeper.sessionId && readControllerEpoch(now.data) === epoch
+    return isOwn ? { epoch, epochVersion: now.stat.version } : null
+  }
+}

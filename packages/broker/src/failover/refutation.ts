@@ -1,0 +1,94 @@
+import type { Log, Timer } from '@vivarium/platform'
+import type { Broker } from '../broker.ts'
+import { paths } from '../metadata/zookeeper-layout.ts'
+import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
+import { loadSuspicion } from './stored-suspicion.ts'
+import { answerTo, immunityMs, maxImmunityMs } from './verdicts.ts'
+
+const retryMs = 5_000
+
+/** Answers suspicions of this broker, which are wrong as long as it runs. If it is fenced all the same, it registers again. */
+export class Refutation {
+  readonly #broker: Broker
+  readonly #registerAgain: () => Promise<void>
+  readonly #log: Log
+  #running: Promise<void> = Promise.resolve()
+  #timer: Timer | null = null
+  #immuneUntilMs = Number.NEGATIVE_INFINITY
+  #repeats = 0
+  #isStopped = false
+
+  constructor(broker: Broker, registerAgain: () => Promise<void>) {
+    this.#broker = broker
+    this.#registerAgain = registerAgain
+    this.#log = broker.log.named('kafka.server.FastFailover')
+  }
+
+  /** Call it when the broker is registered. */
+  start(): void {
+    this.#broker.zookeeper.onSession({ name: 'the watch for suspicions', onRenewed: this.#check })
+    this.#check()
+  }
+
+  stop(): void {
+    this.#isStopped = true
+    this.#timer?.cancel()
+  }
+
+  readonly #check = (): void => {
+    this.#running = this.#running
+      .then(() => this.#answer())
+      .catch((error: Error) => {
+        // The next session begins with another check.
+        if (this.#isStopped || isCode(error, zooKeeperErrorCode.SESSIONEXPIRED)) return
+        this.#log.warn(`Cannot check whether other brokers suspect this one: ${error.message}`)
+        this.#checkIn(retryMs)
+      })
+  }
+
+  #checkIn(delayMs: number): void {
+    this.#timer?.cancel()
+    if (!this.#isStopped) this.#timer = this.#broker.clock.after(delayMs, this.#check)
+  }
+
+  /** Each change of the znode causes another call, so a write that comes too late needs no retry here. */
+  async #answer(): Promise<void> {
+    if (this.#isStopped) return
+    const { id, zookeeper, clock, replicas } = this.#broker
+    const { suspicion, replace } = await loadSuspicion(zookeeper, id, this.#check)
+    const registration = await zookeeper.exists(paths.broker(id))
+    const brokerEpoch = this.#broker.epoch
+    // After an expired session, another process may have taken the id.
+    if (this.#isStopped || registration === null || Number(registration.czxid) !== brokerEpoch) return
+    const observers = suspicion?.observers ?? []
+    const immuneForMs = this.#immuneUntilMs - clock.monotonicMs()
+    if (immuneForMs > 0) this.#checkIn(immuneForMs + 1)
+    switch (answerTo(suspicion, { brokerEpoch, isImmune: immuneForMs > 0 })) {
+      case 'refute':
+        this.#becomeImmune(observers)
+        return void (await replace({ brokerEpoch, state: 'refuted', observers }))
+      case 'clear':
+        return void (await replace({ brokerEpoch, state: 'cleared', observers: [] }))
+      case 'register':
+        this.#log.warn('This broker was fenced while it was running. It stops leading and registers again')
+        replicas.isolation.fenced()
+        this.#becomeImmune(observers)
+        await this.#registerAgain()
+        return this.#check()
+      case 'nothing':
+        return
+    }
+  }
+
+  #becomeImmune(observers: readonly number[]): void {
+    const { clock, settings } = this.#broker
+    const nowMs = clock.monotonicMs()
+    if (nowMs < this.#immuneUntilMs) return
+    if (nowMs - this.#immuneUntilMs > maxImmunityMs) this.#repeats = 0
+    const durationMs = immunityMs(settings.values['zookeeper.session.timeout.ms'], this.#repeats++)
+    this.#immuneUntilMs = nowMs + durationMs
+    this.#log.warn(
+      `Connections to this broker were refused for broker ${observers.join(' and ')}. Check the firewalls and advertised.listeners. For ${durationMs} ms, a crash of this broker is noticed only when its session expires`,
+    )
+  }
+}

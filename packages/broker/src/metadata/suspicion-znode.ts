@@ -1,0 +1,44 @@
+import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.ts'
+
+/**
+ * What the cluster believes about a broker that refuses connections. An extension: Apache's brokers never read it.
+ *
+ *     cleared ──► suspected ──► fenced    final for this broker epoch
+ *        ▲            │
+ *        └──────── refuted                the broker is alive, and cannot be suspected for a while
+ *
+ * Every change is conditional on the znode's version, so a suspicion ends either fenced or refuted, never both. The znode is never
+ * deleted, so no version occurs twice.
+ */
+export interface Suspicion {
+  /** The registration that it concerns. It says nothing about any other. */
+  readonly brokerEpoch: number
+  readonly state: (typeof states)[number]
+  /** The brokers whose connections were refused. */
+  readonly observers: readonly number[]
+}
+
+const states = ['cleared', 'suspected', 'refuted', 'fenced'] as const
+
+/** Exists once a broker has been suspected. */
+export const suspicionsPath = '/brokers/suspicions'
+
+export function suspicionPath(broker: number): string {
+  return `${suspicionsPath}/${broker}`
+}
+
+export function writeSuspicion({ brokerEpoch, state, observers }: Suspicion): string {
+  return JSON.stringify({ version: 1, broker_epoch: brokerEpoch, state, observers })
+}
+
+export function readSuspicion(broker: number, data: Buffer | null): Suspicion {
+  const path = suspicionPath(broker)
+  const json = parseObject(path, data)
+  const state = states.find(name => name === json.state)
+  if (state === undefined) throw new ZnodeError(path, `has the unknown state ${String(json.state)}`)
+  return {
+    brokerEpoch: integer(path, json, 'broker_epoch'),
+    state,
+    observers: integers(path, json, 'observers'),
+  }
+}

@@ -1,0 +1,46 @@
+import type { World } from '@vivarium/simulator'
+import { SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
+import { paths } from '../../src/metadata/zookeeper-layout.ts'
+
+const sessionFile = '/kafka/.zookeeper-session'
+
+/**
+ * Second brokers with the id of another, on machines with empty disks. None may replace a registration. One that finds the id free is
+ * killed before it registers, because two disks that take turns under one id lose records in any Kafka cluster.
+ */
+export class Duplicates {
+  readonly #world: World
+  readonly #started: SimulatedBroker[] = []
+  readonly #problems: string[] = []
+
+  constructor(world: World) {
+    this.#world = world
+  }
+
+  start(original: SimulatedBroker, { hasCopiedSession }: { hasCopiedSession: boolean }): SimulatedBroker {
+    const { id } = original
+    const host = `10.0.30.${this.#started.length + 1}`
+    const duplicate = new SimulatedBroker(id, this.#world, original.settings, host)
+    const session = this.#world.machine(original.host).disk.textOf(sessionFile)
+    if (hasCopiedSession && session !== null) this.#world.machine(host).disk.install(sessionFile, session)
+    duplicate.onCreated = ({ zookeeper }) => {
+      const multi = zookeeper.multi.bind(zookeeper)
+      zookeeper.multi = operations => {
+        const [first] = operations
+        if (first?.path !== paths.broker(id)) return multi(operations)
+        if (first.op === 'delete') this.#problems.push(`${host} replaces the registration of broker ${id}`)
+        duplicate.kill()
+        return new Promise(() => {})
+      }
+    }
+    this.#started.push(duplicate)
+    duplicate.boot()
+    return duplicate
+  }
+
+  /** Kills them all, and returns what they did wrong. */
+  stop(): readonly string[] {
+    for (const duplicate of this.#started) duplicate.kill()
+    return this.#problems
+  }
+}

@@ -1,0 +1,189 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import type { Machine } from '@vivarium/simulator'
+import { during, type SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
+import { Duplicates } from './duplicates.ts'
+import { type ClusterWithTopic, clusterWithOrders } from './orders.ts'
+
+const sessionTimeoutMs = 18_000
+
+/** Kafka's defaults, instead of the short timeouts of other simulations. */
+const defaults = {
+  'zookeeper.session.timeout.ms': sessionTimeoutMs,
+  'replica.lag.time.max.ms': 30_000,
+  'replica.fetch.wait.max.ms': 500,
+  'replica.fetch.backoff.ms': 1_000,
+  'controller.socket.timeout.ms': 30_000,
+  'auto.leader.rebalance.enable': 'false',
+  'min.insync.replicas': 2,
+}
+
+const spread = [
+  [1, 2, 3],
+  [2, 3, 1],
+  [3, 1, 2],
+]
+
+interface Scene extends ClusterWithTopic {
+  victim: SimulatedBroker
+  others: SimulatedBroker[]
+}
+
+function addSetting({ disk }: Machine, file: string, line: string): void {
+  disk.install(file, `${disk.textOf(file)}\n${line}`)
+}
+
+async function scene(seed: number, { isController = false, isOffOnThird = false } = {}): Promise<Scene> {
+  const made = await clusterWithOrders(seed, spread, defaults, ({ world, ensemble, brokers }) => {
+    addSetting(world.machine(ensemble.members[0]!.host), '/zoo.cfg', `maxSessionTimeout=${sessionTimeoutMs}`)
+    if (isOffOnThird)
+      addSetting(world.machine(brokers[2]!.host), '/server.properties', 'vivarium.fast.failover.enable=false')
+  })
+  await made.world.pass(3_000)
+  const { brokers } = made.cluster
+  const victim = brokers.find(({ broker }) => broker!.controller.isActive === isController)!
+  return { ...made, victim, others: brokers.filter(one => one !== victim) }
+}
+
+/** The state of the partition that the victim led at first, as another broker knows it. */
+function stateOf({ victim, others }: Scene) {
+  return others[0]!.broker!.metadata.partition('orders', victim.id - 1)!
+}
+
+/** Resolves to the time until every partition has acknowledged a write with acks=all. */
+async function writeAll({ world, client, others }: Scene): Promise<number> {
+  const beganMs = world.nowMs
+  const write = async (index: number) => {
+    for (;;) {
+      const { leader } = others[0]!.broker!.metadata.partition('orders', index)!
+      if (leader > 0 && (await client.write(leader, 'orders', index, 'x')) === errorCode.NONE) return
+      await client.pause(10)
+    }
+  }
+  await during(world, 'every partition takes a write', Promise.all(spread.map((_, index) => write(index))))
+  return world.nowMs - beganMs
+}
+
+function rejectConnections({ world, victim }: Scene, from: readonly SimulatedBroker[]): void {
+  for (const { host } of from) world.network.reject(host, victim.host)
+}
+
+/** Makes a running broker look crashed for long enough to be fenced. */
+async function suspectWrongly(made: Scene): Promise<void> {
+  const machine = made.world.machine(made.victim.host)
+  rejectConnections(made, made.others)
+  machine.freeze()
+  await made.world.pass(1_500)
+  machine.thaw()
+}
+
+for (const isController of [false, true]) {
+  const who = isController ? 'the controller' : 'a broker'
+
+  test(`writes resume within half a second after ${who} is killed, and it rejoins after a restart`, async () => {
+    for (const seed of [1, 2]) {
+      const made = await scene(seed, { isController })
+      const { world, victim, others } = made
+      const { epoch } = victim.broker!
+      victim.kill()
+      const stalledMs = await writeAll(made)
+      assert.ok(stalledMs < 500, `${stalledMs} ms`)
+      assert.equal(others.filter(({ broker }) => broker!.controller.isActive).length, 1)
+      assert.ok(!others[0]!.broker!.metadata.isAlive(victim.id))
+      victim.boot()
+      await world.until('it is in sync again', 3_000, () => stateOf(made).isr.length === 3)
+      assert.ok(victim.broker!.epoch > epoch)
+    }
+  })
+
+  test(`${who} that is fenced while it runs refuses acks=1, and rejoins with a new epoch`, async () => {
+    const made = await scene(4, { isController })
+    const { world, cluster, client, victim } = made
+    const { epoch } = victim.broker!
+    await suspectWrongly(made)
+    assert.notEqual(stateOf(made).leader, victim.id)
+    await world.pass(50)
+    const records = buildBatch({ records: [{ key: null, value: Buffer.from('x'), timestampMs: 1 }] })
+    const topicData = [{ name: 'orders', partitionData: [{ index: victim.id - 1, records }] }]
+    const written = client.ask(victim.id, produce, 9, { acks: 1, timeoutMs: 1_000, topicData })
+    const answer = await during(world, 'it answers', written)
+    assert.equal(answer!.responses[0]!.partitionResponses[0]!.errorCode, errorCode.NOT_LEADER_OR_FOLLOWER)
+    world.network.heal()
+    await world.until('it is in sync again', 3_000, () => stateOf(made).isr.length === 3)
+    assert.ok(victim.broker!.epoch > epoch)
+    assert.equal(cluster.brokers.filter(({ broker }) => broker!.controller.isActive).length, 1)
+  })
+}
+
+test('a firewall that rejects connections to a running broker moves no leader', async () => {
+  for (const count of [1, 2]) {
+    const made = await scene(5)
+    const { leaderEpoch } = stateOf(made)
+    rejectConnections(made, made.others.slice(0, count))
+    await made.world.pass(4 * sessionTimeoutMs)
+    assert.equal(stateOf(made).leaderEpoch, leaderEpoch)
+    const immunities = made.victim.log.matchAll(/Check the firewalls.* For (\d+) ms/g)
+    assert.deepEqual(
+      Array.from(immunities, ([, ms]) => Number(ms) / sessionTimeoutMs),
+      [1, 2, 4],
+    )
+  }
+})
+
+test('one observer alone fences nobody', async () => {
+  const made = await scene(6)
+  rejectConnections(made, made.others.slice(0, 1))
+  made.world.machine(made.victim.host).freeze()
+  await made.world.pass(5_000)
+  assert.equal(stateOf(made).leader, made.victim.id)
+})
+
+test('a wrong suspicion is not repeated at once, and fast failover works again later', async () => {
+  const made = await scene(7)
+  const { world, victim } = made
+  await suspectWrongly(made)
+  world.network.heal()
+  await world.until('it is in sync again', 3_000, () => stateOf(made).isr.length === 3)
+  await suspectWrongly(made)
+  assert.equal(stateOf(made).isr.length, 3)
+  world.network.heal()
+  await world.pass(sessionTimeoutMs)
+  victim.kill()
+  assert.ok((await writeAll(made)) < 500)
+})
+
+test('a broker that hangs or loses power keeps its partitions until its session expires', async () => {
+  for (const fault of ['freeze', 'losePower'] as const) {
+    const made = await scene(8)
+    made.world.machine(made.victim.host)[fault]()
+    await made.world.pass(sessionTimeoutMs / 2)
+    assert.equal(stateOf(made).leader, made.victim.id)
+    await made.world.until('it is replaced', sessionTimeoutMs, () => stateOf(made).leader !== made.victim.id)
+  }
+})
+
+test('one broker without fast failover switches it off for the cluster', async () => {
+  const made = await scene(9, { isOffOnThird: true })
+  const victim = made.cluster.brokers[2]!
+  victim.kill()
+  await made.world.pass(sessionTimeoutMs / 2)
+  assert.equal(made.cluster.brokers[0]!.broker!.metadata.partition('orders', 2)!.leader, victim.id)
+})
+
+test('a fence does not free the id for a second broker', async () => {
+  const made = await scene(10)
+  const duplicates = new Duplicates(made.world)
+  const duplicate = duplicates.start(made.victim, { hasCopiedSession: true })
+  await suspectWrongly(made)
+  await made.world.until('it gives up', 2 * sessionTimeoutMs, () => !duplicate.isUp)
+  assert.match(duplicate.failure!.message, /is taken: another broker/)
+  assert.deepEqual(duplicates.stop(), [])
+})
+
+test('a graceful shutdown raises no suspicion', async () => {
+  const { world, victim, others } = await scene(11)
+  await during(world, 'it stops', victim.shutDown())
+  await world.pass(1_000)
+  for (const { log } of others) assert.doesNotMatch(log, /refuses connections/)
+})
