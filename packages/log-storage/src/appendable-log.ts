@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
 import { type AppendResult, checkAppended, recompressed } from './append-checks.ts'
-import { type Findings, isCompressed, recordRules } from './inspection/inspection.ts'
+import { type Findings, isWorthAThread, recordRules } from './inspection/inspection.ts'
 import { InspectionQueue } from './inspection/inspection-queue.ts'
 import type { LogCatalogue } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
@@ -115,7 +115,7 @@ export class AppendableLog extends ReadableLog {
   whenInspected(bytes: Buffer, append: (findings: Findings | null) => void): void {
     const { inspect, clock } = this.context
     const isForThread =
-      inspect !== undefined && isCompressed(bytes) && bytes.length <= this.#config.maxMessageBytes
+      inspect !== undefined && isWorthAThread(bytes) && bytes.length <= this.#config.maxMessageBytes
     const found = isForThread ? inspect(bytes, recordRules(this.#config, clock.wallMs())) : null
     this.#inspections.enter(found, append)
   }

@@ -9,8 +9,10 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { RecordError } from '../log-error.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
+import { decompressToScratch } from './scratch-decompression.ts'
 
 const maxRecordBytes = 256 * 1024 * 1024
+const minThreadBytes = 16 * 1024
 const minFreedBytes = 4_096
 
 /** The topic's rules for each record. Plain data like the findings, so that both can be sent between threads. */
@@ -51,9 +53,9 @@ export function recordRules(config: TopicLogConfig, nowMs: number): RecordRules 
   }
 }
 
-/** Whether the records of a batch must be decompressed before they can be inspected. */
-export function isCompressed(bytes: Buffer): boolean {
-  return bytes.length >= batchHeaderBytes && new BatchCursor(bytes).compression !== 0
+/** Whether a batch takes longer to decompress than to hand to another thread. */
+export function isWorthAThread(bytes: Buffer): boolean {
+  return bytes.length >= minThreadBytes && new BatchCursor(bytes).compression !== 0
 }
 
 /**
@@ -88,7 +90,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
     if (needsKeys && !hasKey) withoutKey.push({ batchIndex, batchIndexErrorMessage: keyIsMissing })
     batchIndex++
   }
-  const records = decompress(compression, stored, maxRecordBytes)
+  const records = decompressToScratch(compression, stored) ?? decompress(compression, stored, maxRecordBytes)
   const largestDelta = checkRecords(records, recordCount, needsKeys || times !== null ? look : null)
   if (records !== stored) free(records)
   return {

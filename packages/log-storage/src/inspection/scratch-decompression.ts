@@ -1,0 +1,102 @@
+// Imported as a whole: a missing export of an old Node would hide the message that it is too old.
+import * as zlib from 'node:zlib'
+import { decodeLz4Frame } from './lz4-frame.ts'
+
+/** Larger batches take the general way. Pages that are never written cost no memory. */
+const scratchBytes = 4 * 1024 * 1024
+const [gzip, lz4, zstd] = [1, 3, 4]
+
+let scratch: Buffer | null = null
+
+/**
+ * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new context and new memory would
+ * cost ten times as much as the work itself. Returns null for anything but a flawless, ordinary input: `decompress` must judge that.
+ */
+export function decompressToScratch(type: number, stored: Buffer): Buffer | null {
+  if (type !== gzip && type !== lz4 && type !== zstd) return null
+  scratch ??= Buffer.allocUnsafeSlow(scratchBytes)
+  const length = decoders[type]!(stored, scratch)
+  return length < 0 ? null : scratch.subarray(0, length)
+}
+
+/** The parts of a stream that Node's own `gunzipSync` uses. Every version has them, but no documentation. */
+interface NativeStream {
+  readonly _handle?: {
+    onerror: () => void
+    writeSync?(
+      flush: number,
+      input: Buffer,
+      from: number,
+      length: number,
+      output: Buffer,
+      to: number,
+      room: number,
+    ): void
+  }
+  /** Unused bytes of the output, and of the input. */
+  readonly _writeState?: Uint32Array
+  reset?(): void
+  close(): void
+}
+
+/** Returns the number of bytes in `output`, or −1. */
+type Decoder = (input: Buffer, output: Buffer) => number
+
+/** Decodes with one context of Node's, and replaces it after an input that it has not taken completely. */
+function nativeDecoder(
+  create: () => NativeStream,
+  flush: number,
+  { needsReset }: { needsReset: boolean },
+): Decoder {
+  let stream: NativeStream | null = null
+  let hasFailed = false
+  const onError = () => {
+    hasFailed = true
+  }
+  return (input, output) => {
+    stream ??= create()
+    const { _handle: handle, _writeState: unused } = stream
+    if (handle?.writeSync === undefined || unused === undefined) return -1
+    hasFailed = false
+    handle.onerror = onError
+    handle.writeSync(flush, input, 0, input.length, output, 0, output.length)
+    if (hasFailed || unused[0] === 0 || unused[1] !== 0) {
+      stream.close()
+      stream = null
+      return -1
+    }
+    if (needsReset) stream.reset!()
+    return output.length - unused[0]!
+  }
+}
+
+// A zstd context is ready for the next frame when one has ended, and its reset would create a new context.
+const decodeZstd = nativeDecoder(() => zlib.createZstdDecompress(), zlib.constants.ZSTD_e_end, {
+  needsReset: false,
+})
+
+const decoders: Readonly<Record<number, Decoder>> = {
+  [gzip]: nativeDecoder(() => zlib.createGunzip(), zlib.constants.Z_FINISH, { needsReset: true }),
+  [lz4]: decodeLz4Frame,
+  [zstd]: (input, output) => (isOneZstdFrame(input) ? decodeZstd(input, output) : -1),
+}
+
+/** Follows the block headers (RFC 8878). The context would take the next batch for the rest of an incomplete frame. */
+function isOneZstdFrame(bytes: Buffer): boolean {
+  if (bytes.length < 6 || bytes.readUInt32LE(0) !== 0xfd2fb528) return false
+  const flags = bytes[4]!
+  const isSingleSegment = (flags & 0x20) !== 0
+  const contentSizeBytes = [isSingleSegment ? 1 : 0, 2, 4, 8][flags >> 6]!
+  const dictionaryIdBytes = [0, 1, 2, 4][flags & 3]!
+  const checksumBytes = flags & 4
+  for (
+    let at = 5 + (isSingleSegment ? 0 : 1) + dictionaryIdBytes + contentSizeBytes;
+    at + 3 <= bytes.length;
+  ) {
+    const header = bytes.readUIntLE(at, 3)
+    const isRun = ((header >> 1) & 3) === 1
+    at += 3 + (isRun ? 1 : header >> 3)
+    if ((header & 1) !== 0) return at + checksumBytes === bytes.length
+  }
+  return false
+}
