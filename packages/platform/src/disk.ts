@@ -25,6 +25,11 @@ export interface Disk {
   list(path: string): Promise<string[] | null>
   /** Returns null if the path does not exist. */
   stat(path: string): Promise<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean } | null>
+  /**
+   * Returns the entries of a folder by their sorted names; none if there is no such folder. Costs a tenth of `list` and `stat`, but may
+   * hold up the event loop, so it is for the start and the end of a process. Some disks lack this.
+   */
+  statAll?(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>>
   syncDirectory(path: string): Promise<void>
   /** Size of the file system that holds `path`, and the space that this user can still use. */
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>

@@ -304,7 +304,7 @@ export class RequestConnection {
     const isEncoded = this.#encode(writer, handler, request, response, nowMs)
     if (isEncoded && !this.#isClosed && parts !== null && parts.stored.size > 0) {
       this.lastActiveMs = nowMs
-      return sendWithStored(this.#connection, writer.pieces(), parts)
+      return sendWithStored(this.#connection, writer.pieces(), parts, this.#broker.clock)
     }
     if (isEncoded) this.#write(writer, parts, nowMs)
     else parts?.release()

@@ -1,9 +1,14 @@
 import type { LogSlice } from '@vivarium/log-storage'
-import type { Connection } from '@vivarium/platform'
+import type { Clock, Connection } from '@vivarium/platform'
 import { CloseConnection } from '../requests/late-requests.ts'
 import type { ResponseParts } from '../requests/response-memory.ts'
 
 const nothing = Buffer.alloc(0)
+
+/** When a socket is full, this many bytes go through memory. Their write completes when the socket has room again. */
+const probeBytes = 4 * 1024
+/** A client that is slow to read must not keep files open, so after this time the rest of its response waits in memory. */
+const maxDrainMs = 100
 
 /**
  * Sends a response with records that are still in files, and releases its parts when it is sent. Resolves when the connection has all
@@ -13,7 +18,9 @@ export async function sendWithStored(
   connection: Connection,
   pieces: readonly Buffer[],
   parts: ResponseParts,
+  clock: Clock,
 ): Promise<void> {
+  const deadlineMs = clock.monotonicMs() + maxDrainMs
   let last: Buffer = nothing
   /** Whether the system has taken everything that was written. */
   let isTaken = true
@@ -21,10 +28,9 @@ export async function sendWithStored(
     for (const piece of pieces) {
       const slice = parts.stored.get(piece)
       if (slice !== undefined) {
-        const sentBytes = connection.sendFile?.(last, slice) ?? 0
+        const sentBytes = await sendFromFile(connection, last, slice, { clock, deadlineMs })
         isTaken = sentBytes === last.length + slice.length
         last = isTaken ? nothing : await readRest(connection, last, piece, slice, sentBytes)
-        // A client that is slow to read must not keep files open.
         parts.stored.delete(piece)
         slice.release()
       } else {
@@ -43,6 +49,32 @@ export async function sendWithStored(
   if (!isTaken) return void connection.write(last, () => parts.release())
   if (last.length > 0) connection.writeNow(last)
   parts.release()
+}
+
+/** Sends `head` and the slice, and continues whenever a full socket drains in time. Resolves to the number of bytes that it has passed on. */
+async function sendFromFile(
+  connection: Connection,
+  head: Buffer,
+  { file, position, length }: LogSlice,
+  { clock, deadlineMs }: { clock: Clock; deadlineMs: number },
+): Promise<number> {
+  const sentBytes = connection.sendFile?.(head, { file, position, length }) ?? 0
+  if (sentBytes <= head.length) return sentBytes
+  let done = sentBytes - head.length
+  while (length - done > 2 * probeBytes && clock.monotonicMs() < deadlineMs) {
+    const probe = Buffer.allocUnsafe(probeBytes)
+    if ((await file.read(probe, position + done)) < probeBytes) break
+    done += probeBytes
+    const { promise: drained, resolve } = Promise.withResolvers<void>()
+    const timer = clock.after(deadlineMs - clock.monotonicMs(), resolve)
+    connection.write(probe, resolve)
+    await drained
+    timer.cancel()
+    const count = connection.sendFile!(nothing, { file, position: position + done, length: length - done })
+    if (count === 0) break
+    done += count
+  }
+  return head.length + done
 }
 
 /**

@@ -7,7 +7,7 @@ const waitRatio = 100
 
 /**
  * Decides whether short work on files may run in the event loop. That is cheaper than another thread while the system's memory is all
- * it needs. No call tells whether it is, so the duration of earlier work decides.
+ * it needs. The duration of earlier work decides, which costs no system call.
  */
 export class ShortWork {
   #isSlowUntilMs = 0

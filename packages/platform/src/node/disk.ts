@@ -17,11 +17,13 @@ import type { Disk, DiskFile } from '../disk.ts'
 import { mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
+import { isInPageCache } from './page-cache.ts'
 import { syncInThread } from './sync-thread.ts'
 import { isWindows, retryWhileBusy } from './windows.ts'
 
 // Importing node:fs as an ES module creates all its exports, which delays every start.
-const { read, readFileSync, readSync, writev, writevSync } = process.getBuiltinModule('node:fs')
+const { read, readdirSync, readFileSync, readSync, statSync, writev, writevSync } =
+  process.getBuiltinModule('node:fs')
 const { performance } = globalThis
 
 /**
@@ -79,6 +81,7 @@ export const nodeDisk: Disk = {
     orNull(
       stat(path).then(s => ({ sizeBytes: s.size, modifiedMs: s.mtimeMs, isDirectory: s.isDirectory() })),
     ),
+  statAll: async folder => (await orNull(statAll(folder))) ?? new Map(),
   syncDirectory: async path => {
     // Windows cannot sync a directory (EPERM). NTFS journals changes of names itself.
     if (isWindows) return
@@ -95,6 +98,17 @@ export const nodeDisk: Disk = {
   },
   lock: lockFile,
   isolated: timeoutMs => isolatedFiles(timeoutMs, flags),
+}
+
+async function statAll(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>> {
+  // Timers and sockets get a turn, however many folders the caller asks for.
+  await new Promise(setImmediate)
+  const entries = new Map<string, { sizeBytes: number; modifiedMs: number }>()
+  for (const name of readdirSync(folder).sort()) {
+    const found = statSync(`${folder}/${name}`, { throwIfNoEntry: false })
+    if (found !== undefined) entries.set(name, { sizeBytes: found.size, modifiedMs: found.mtimeMs })
+  }
+  return entries
 }
 
 /** A file of this machine. */
@@ -159,8 +173,9 @@ export class NodeDiskFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     const { fd } = this.#handle
     const beganMs = performance.now()
-    if (into.length > smallReadBytes || !mayReadInEventLoop(beganMs))
-      return readInBackground(fd, into, position)
+    // While another reader keeps the disk busy, those of recent records must not wait behind it in the threads.
+    const isQuick = () => mayReadInEventLoop(beganMs) || isInPageCache(fd, position, into.length) === true
+    if (into.length > smallReadBytes || !isQuick()) return readInBackground(fd, into, position)
     // A regular file gives fewer bytes only at its end.
     const count = readSync(fd, into, 0, into.length, position)
     noteRead(beganMs)

@@ -1,4 +1,5 @@
 import { mayReadInEventLoop, noteRead } from './disk-speed.ts'
+import { isInPageCache } from './page-cache.ts'
 import { systemCalls } from './system-calls.ts'
 
 /** Flags of send(2): do not wait, raise no signal; and more bytes follow, so that they leave in one packet. */
@@ -6,7 +7,7 @@ const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
 
-/** If the bytes lie on a disk after all, the event loop waits for one such piece. */
+/** Each such piece is sent only if it is in the page cache. */
 const pieceBytes = 1024 * 1024
 
 /** Where the next `sendfile` begins. */
@@ -14,7 +15,7 @@ const offset = new BigInt64Array(1)
 
 /**
  * Sends `head` and then a part of a file, as much as the socket takes at once. The file's bytes never enter this process. Returns the
- * number of bytes taken, which is 0 where the system lacks the call, and while disks are slow.
+ * number of bytes taken, which is 0 where the system lacks the call. Stops before bytes that must be read from a disk.
  */
 export function sendFile(
   socket: number,
@@ -22,18 +23,23 @@ export function sendFile(
   file: { descriptor: number; position: number; length: number },
 ): number {
   const calls = systemCalls()
-  if (calls === null || !mayReadInEventLoop(performance.now())) return 0
-  const sentOfHead = calls.send(socket, head, head.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)
+  const isQuick = (sent: number) =>
+    isInPageCache(file.descriptor, file.position + sent, Math.min(pieceBytes, file.length - sent)) ??
+    mayReadInEventLoop(performance.now())
+  if (calls === null || !isQuick(0)) return 0
+  const sentOfHead =
+    head.length === 0 ? 0 : calls.send(socket, head, head.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)
   if (sentOfHead < head.length) return Math.max(0, sentOfHead)
   offset[0] = BigInt(file.position)
   let sent = 0
-  while (sent < file.length) {
+  do {
     const beganMs = performance.now()
-    if (!mayReadInEventLoop(beganMs)) break
-    const count = calls.sendfile(socket, file.descriptor, offset, Math.min(pieceBytes, file.length - sent))
+    const wanted = Math.min(pieceBytes, file.length - sent)
+    const count = calls.sendfile(socket, file.descriptor, offset, wanted)
     noteRead(beganMs)
-    if (count <= 0) break
-    sent += count
-  }
+    sent += Math.max(0, count)
+    // The socket is full.
+    if (count < wanted) break
+  } while (sent < file.length && isQuick(sent))
   return head.length + sent
 }

@@ -9,7 +9,13 @@ interface SystemCalls {
   /** `offset` is a 64-bit integer, which the system advances. */
   sendfile(socket: number, file: number, offset: BigInt64Array, length: number): number
   getrusage(who: number, usage: BigInt64Array): number
+  /** Reads a byte with preadv2, and discards it. */
+  readByte(file: number, position: number, flags: number): number
+  /** The error of the last call. */
+  errno(): number
 }
+
+const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
 /** Undefined until first use, because loading them takes time. */
 let calls: SystemCalls | null | undefined
@@ -27,7 +33,16 @@ function loadCalls(): SystemCalls | null {
   if (koffi === null) return null
   // Null means the program itself, which has already loaded the C library.
   const program = koffi.load(null)
+  // By its number, because older C libraries lack the function.
+  const syscall = program.func(
+    'long syscall(long number, long a, const void *b, long c, long d, long e, long f)',
+  )
+  const preadv2 = preadv2Numbers[process.arch]
+  const oneByte = new BigUint64Array([koffi.address(koffi.alloc('char', 1)), 1n])
   return {
+    readByte: (file, position, flags) =>
+      preadv2 === undefined ? -1 : syscall(preadv2, file, oneByte, 1, position, 0, flags),
+    errno: () => (preadv2 === undefined ? 0 : koffi.errno()),
     send: program.func('long send(int socket, const void *bytes, size_t length, int flags)'),
     sendfile: program.func('long sendfile(int socket, int file, int64_t *offset, size_t length)'),
     getrusage: program.func('int getrusage(int who, int64_t *usage)'),

@@ -1,0 +1,57 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import type { LogSlice } from '@vivarium/log-storage'
+import type { Connection, DiskFile } from '@vivarium/platform'
+import { World } from '@vivarium/simulator'
+import { sendWithStored } from '../src/network/stored-records.ts'
+import { BlockPool } from '../src/requests/block-pool.ts'
+import { ResponseMemory } from '../src/requests/response-memory.ts'
+
+const socketBytes = 100_000
+
+/** Sends a megabyte over a socket that takes `socketBytes` at once, and has room again after `drainMs`. */
+async function send(drainMs: number): Promise<{ fromFile: number; releasedMs: number }> {
+  const world = new World(1)
+  const { clock } = world.machine('10.0.0.1').start()
+  const content = world.chance.bytes(1_000_000)
+  const received: Buffer[] = []
+  const outcome = { fromFile: 0, releasedMs: Number.NaN }
+  let pendingWrites = 0
+  const write = (bytes: Uint8Array, onDone?: () => void) => {
+    received.push(Buffer.from(bytes))
+    pendingWrites++
+    clock.after(drainMs, () => {
+      pendingWrites--
+      onDone?.()
+    })
+    return true
+  }
+  const sendFile: Connection['sendFile'] = (head, { position, length }) => {
+    if (pendingWrites > 0) return 0
+    const part = content.subarray(position, position + Math.min(length, socketBytes))
+    received.push(Buffer.from(head), part)
+    outcome.fromFile += part.length
+    return head.length + part.length
+  }
+  const file = { read: async (into, position) => content.copy(into, 0, position) } as DiskFile
+  const release = () => {
+    outcome.releasedMs = world.nowMs
+  }
+  const memory = new ResponseMemory(new BlockPool(2 ** 24))
+  const records = memory.reserve({ file, position: 0, length: content.length, release } as LogSlice)
+  const [head, tail] = [Buffer.from('head'), Buffer.from('tail')]
+  const connection = { write, writeNow: write, sendFile } as unknown as Connection
+  const sent = sendWithStored(connection, [head, records, tail], memory.finish()!, clock)
+  await world.pass(5_000)
+  await sent
+  assert.ok(Buffer.concat(received).equals(Buffer.concat([head, content, tail])))
+  return outcome
+}
+
+test('records keep going from the file to a socket that drains', async () => {
+  assert.ok((await send(1)).fromFile > 950_000)
+})
+
+test('a client that reads slowly gets the rest from memory, and keeps no file open', async () => {
+  assert.deepEqual(await send(1_000), { fromFile: socketBytes, releasedMs: 100 })
+})
