@@ -95,7 +95,14 @@ export class IndexFile {
 
   /** Uses the entries in the file. Returns false if there is no file, or if its size is wrong. */
   async load(): Promise<boolean> {
-    const found = await this.#disk.stat(this.path)
+    return this.adopt(await this.#disk.stat(this.path))
+  }
+
+  /**
+   * The same for a caller that knows the size of the file.
+   * @internal
+   */
+  adopt(found: { sizeBytes: number } | null): boolean {
     if (found === null || found.sizeBytes % this.#entryBytes !== 0) return false
     this.#storedCount = found.sizeBytes / this.#entryBytes
     this.#isUnsynced = true

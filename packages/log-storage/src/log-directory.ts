@@ -9,6 +9,7 @@ import { isDeviceError, LogDirectoryError } from './log-error.ts'
 import type { KnownState } from './log-recovery.ts'
 import { OpenFiles } from './open-files.ts'
 import { PartitionLog } from './partition-log.ts'
+import { SummaryFile } from './summary-file.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 import { Turns } from './turns.ts'
 import { WorkQueue } from './work-queue.ts'
@@ -41,6 +42,9 @@ export class LogDirectory {
   readonly #expected: { topic: string; partition: number }[] = []
   /** Number of logs that are being created. */
   #creating = 0
+  #lastSync: Promise<void> = Promise.resolve()
+  /** The sync of the directory that has not begun yet. */
+  #nextSync: Promise<void> | null = null
   #isClosing = false
   #failure: Error | null = null
   readonly #checkpoints: DirectoryCheckpoints
@@ -175,28 +179,31 @@ export class LogDirectory {
     const { disk, log, clock } = this.#world
     const startedMs = clock.monotonicMs()
     const isClean = (await disk.stat(join(this.path, cleanShutdownFile))) !== null
-    const waiting = await this.#findLogs()
+    const summaries = new SummaryFile(disk, this.path)
+    if (isClean) await summaries.read()
+    const waiting = await this.#findLogs(summaries)
     await this.#spellings.read(disk, waiting)
     const count = waiting.length
     const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)))
-    await each(waiting, next => this.#openKnown(next.topic, next.partition, known(keyOf(next))))
+    await each(waiting, next => this.#openKnown(next.topic, next.partition, known(keyOf(next)), summaries))
     // Logs may be shorter than their recovery points say. New records there are not durable yet (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
     // Nothing has been appended yet. So if this start fails earlier, for example on a full disk, the next one still need not check
     // the logs.
     await disk.remove(join(this.path, cleanShutdownFile))
-    // If a power loss restored this file, the next start would trust damaged logs.
+    await summaries.remove()
+    // If a power loss restored these files, the next start would trust damaged logs.
     await disk.syncDirectory(this.path)
     const how = isClean ? '' : ', checked after an unclean stop'
     log.info(`Loaded ${count} logs of ${this.path}${how} in ${Math.round(clock.monotonicMs() - startedMs)}ms`)
   }
 
-  async #findLogs(): Promise<{ topic: string; partition: number }[]> {
+  async #findLogs(summaries: SummaryFile): Promise<{ topic: string; partition: number }[]> {
     const { disk, log } = this.#world
     const found: { topic: string; partition: number }[] = []
     for (const name of (await disk.list(this.path)) ?? []) {
       const path = join(this.path, name)
-      if ((await disk.stat(path))?.isDirectory !== true) continue
+      if (!summaries.has(name) && (await disk.stat(path))?.isDirectory !== true) continue
       const folder = parseFolderName(name)
       if (folder === null) {
         throw new LogDirectoryError(
@@ -218,9 +225,18 @@ export class LogDirectory {
   }
 
   /** Opens a log. If it is damaged, the others still open, and replicas on other brokers have its records. */
-  async #openKnown(topic: string, partition: number, known: KnownState): Promise<void> {
+  async #openKnown(
+    topic: string,
+    partition: number,
+    known: KnownState,
+    summaries: SummaryFile,
+  ): Promise<void> {
     try {
-      this.#partitions.set(keyOf({ topic, partition }), await this.#open(topic, partition, known))
+      const name = { topic, partition, folder: join(this.path, `${topic}-${partition}`) }
+      const closed = await summaries.find(`${topic}-${partition}`)
+      const resumed =
+        closed && PartitionLog.resume(this.#context, name, this.#options.configOf(topic), known, closed)
+      this.#partitions.set(keyOf(name), resumed ?? (await this.#open(topic, partition, known)))
     } catch (error) {
       if (isDeviceError(error)) throw error
       this.#damaged.set(keyOf({ topic, partition }), known)
@@ -281,12 +297,24 @@ export class LogDirectory {
     try {
       await this.#checkpoints.forget(keyOf({ topic, partition }))
       const log = await this.#open(topic, partition, known)
-      await this.#world.disk.syncDirectory(this.path)
+      await this.#syncNames()
       this.#partitions.set(keyOf({ topic, partition }), log)
       return log
     } finally {
       this.#creating--
     }
+  }
+
+  /** Syncs the directory. One sync serves all calls that were made before it began, because thousands of logs may be created together. */
+  #syncNames(): Promise<void> {
+    const sync = () => {
+      this.#nextSync = null
+      return this.#world.disk.syncDirectory(this.path)
+    }
+    // The callers of the earlier sync have got its error.
+    this.#nextSync ??= this.#lastSync.then(sync, sync)
+    this.#lastSync = this.#nextSync
+    return this.#nextSync
   }
 
   /** Deletes a partition. */
@@ -438,7 +466,15 @@ export class LogDirectory {
     await this.checkpointHighWatermarks()
     // Without this file, the next start checks the logs.
     if (this.#damaged.size > 0) return
-    await this.#world.disk.replaceFile(join(this.path, cleanShutdownFile), '{"version":0,"brokerEpoch":-1}')
+    const { disk, log } = this.#world
+    await new SummaryFile(disk, this.path).write(this.#partitions.values()).catch(error => {
+      if (!isDiskError(error)) throw error
+      log.warn(
+        `The next start will be slower, because the logs of ${this.path} could not be summarised`,
+        error,
+      )
+    })
+    await disk.replaceFile(join(this.path, cleanShutdownFile), '{"version":0,"brokerEpoch":-1}')
   }
 }
 

@@ -97,10 +97,7 @@ export async function recoverLog(
     if (each === files.at(-1)) await each.storeIndexes({ isDurable: false })
     else await each.settle()
   }
-  // Earlier segments of a topic with remote storage are there.
-  const start = isRemote(options.config)
-    ? logStartOffset
-    : Math.max(files[0]!.info.baseOffset, logStartOffset)
+  const start = startOffsetOf(files[0]!.info, logStartOffset, options.config)
   let unstoredEpochStart = Number.POSITIVE_INFINITY
   if (!isClean) {
     await restoreFirstEpochs(epochs, files, start)
@@ -122,6 +119,11 @@ export async function recoverLog(
     unstoredEpochStart,
     isComplete: isClean && rebuilt.length === 0 && snapshotOffset === end,
   }
+}
+
+/** Where a log starts, given its first segment and its checkpoint. Earlier segments of a topic with remote storage are there. */
+export function startOffsetOf(first: SegmentInfo, logStartOffset: number, config: TopicLogConfig): number {
+  return isRemote(config) ? logStartOffset : Math.max(first.baseOffset, logStartOffset)
 }
 
 /** Returns the start of the first leader epoch that begins at or after `offset`; infinity if there is none. */

@@ -14,9 +14,10 @@ import {
   storeEpochs,
   storeTopicId,
 } from './log-recovery.ts'
+import { type LogSummary, resumeLog } from './log-summary.ts'
 import { type RemotePart, remotePartBefore } from './remote/remote-segment.ts'
 import { explainExpiry } from './retention.ts'
-import { offsetName } from './segment-files.ts'
+import { type FolderContents, offsetName } from './segment-files.ts'
 import { trustedUpTo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
@@ -46,18 +47,49 @@ export class PartitionLog extends AppendableLog {
     config: TopicLogConfig,
     known: KnownState,
   ): Promise<PartitionLog> {
-    const found = await recoverLog(placeOf(context, name.folder, config), {
-      ...known,
-      config,
-      log: context.log,
-      clock: context.clock,
-    })
-    const log = new PartitionLog(context, name, config, found)
-    log.highWatermark = known.highWatermark
-    log.cleanedTo = known.cleanedTo
+    const { log, clock } = context
+    const found = await recoverLog(placeOf(context, name.folder, config), { ...known, config, log, clock })
+    const opened = new PartitionLog(context, name, config, found).#withCheckpoints(known)
     // A killed process may have left unsynced records. They must be synced before the log is used.
-    await log.written()
-    return log
+    await opened.written()
+    return opened
+  }
+
+  /**
+   * Opens a log from its summary, without touching its files. Returns null if the summary does not fit them.
+   * @internal
+   */
+  static resume(
+    context: LogContext,
+    name: { topic: string; partition: number; folder: string },
+    config: TopicLogConfig,
+    known: KnownState,
+    closed: { summary: LogSummary; contents: FolderContents },
+  ): PartitionLog | null {
+    const options = { logStartOffset: known.logStartOffset, config, nowMs: context.clock.wallMs() }
+    const found = resumeLog(placeOf(context, name.folder, config), closed, options)
+    return found === null ? null : new PartitionLog(context, name, config, found).#withCheckpoints(known)
+  }
+
+  #withCheckpoints({ highWatermark, cleanedTo }: KnownState): this {
+    this.highWatermark = highWatermark
+    this.cleanedTo = cleanedTo
+    return this
+  }
+
+  /**
+   * Describes the closed log for `resume`.
+   * @internal
+   */
+  summary(): LogSummary {
+    const { topicId, storedEpochsEnd } = this
+    return {
+      topicId,
+      epochs: this.leaderEpochs.entries,
+      unstoredEpochStart: Number.isFinite(storedEpochsEnd) ? storedEpochsEnd : null,
+      producers: this.producers.encode().toString('base64'),
+      segments: this.files.all().map(files => files.summary()),
+    }
   }
 
   /** A start after a crash need not check records before this offset. */

@@ -31,6 +31,22 @@ export interface SegmentPlace {
   suffix?: string
 }
 
+/** The files in the folder of a log, by name. */
+export type FolderContents = ReadonlyMap<string, { sizeBytes: number; modifiedMs: number }>
+
+/** What `load` would have to read from a segment's files. A list, because there may be a million. */
+export type SegmentSummary = readonly [
+  baseOffset: number,
+  nextOffset: number,
+  sizeBytes: number,
+  unindexedBytes: number,
+  indexEntries: number,
+  indexedTimestampMs: number,
+  largestTimestampMs: number,
+  offsetOfLargestTimestamp: number,
+  firstTimestampMs: number | null,
+]
+
 /**
  * The files of a segment: its batches, and sparse indexes from offsets and timestamps to positions. A reader holds the segment
  * while it reads. Files that are no longer part of the log are closed after the last reader.
@@ -130,6 +146,68 @@ export class SegmentFiles {
     this.#batches.endAt(fileBytes, info.nextOffset)
     info.isSettled = nextBaseOffset !== null
     return true
+  }
+
+  /** @internal */
+  summary(): SegmentSummary {
+    const { info } = this
+    return [
+      info.baseOffset,
+      info.nextOffset,
+      info.sizeBytes,
+      info.unindexedBytes,
+      this.#offsets.count + this.#times.count + this.#aborted.count,
+      this.#indexedTimestampMs,
+      info.largestTimestampMs,
+      info.offsetOfLargestTimestamp,
+      info.isFirstTimestampKnown ? info.firstTimestampMs : null,
+    ]
+  }
+
+  /**
+   * Opens a segment without touching its files. Returns null if their sizes do not fit the summary.
+   * @internal
+   */
+  static resume(
+    place: SegmentPlace,
+    summary: SegmentSummary,
+    contents: FolderContents,
+    nowMs: number,
+  ): SegmentFiles | null {
+    const [
+      baseOffset,
+      nextOffset,
+      sizeBytes,
+      unindexedBytes,
+      indexEntries,
+      indexedMs,
+      largestTimestampMs,
+      offsetOfLargestTimestamp,
+      firstMs,
+    ] = summary
+    const name = offsetName(baseOffset)
+    const found = (ending: string) => contents.get(`${name}.${ending}`) ?? null
+    // A log that has never had a record has no such file.
+    const log = found('log')
+    if (log === null ? baseOffset > 0 || sizeBytes > 0 : log.sizeBytes !== sizeBytes) return null
+    const info = new SegmentInfo(baseOffset, log?.modifiedMs ?? nowMs)
+    Object.assign(info, {
+      nextOffset,
+      sizeBytes,
+      unindexedBytes,
+      largestTimestampMs,
+      offsetOfLargestTimestamp,
+    })
+    const files = new SegmentFiles(place, info, { isNew: log === null })
+    if (!files.#offsets.adopt(found('index')) || !files.#times.adopt(found('timeindex'))) return null
+    files.#aborted.adopt(found('txnindex'))
+    if (files.#offsets.count + files.#times.count + files.#aborted.count !== indexEntries) return null
+    files.#indexedTimestampMs = indexedMs
+    info.indexEntries = files.#offsets.count
+    info.firstTimestampMs = firstMs ?? -1
+    info.isFirstTimestampKnown = firstMs !== null
+    if (sizeBytes > 0) info.deleteHorizonMs = null
+    return files
   }
 
   /**

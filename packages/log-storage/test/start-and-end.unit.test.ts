@@ -132,6 +132,8 @@ test('a start after a crash syncs nothing in logs that were safe, so that thousa
   opened.get('t', 1)!.appendAsLeader(batch(['c']), 4, 'client')
   await directory.run(opened.get('t', 1)!.written())
   directory.machine.kill()
+  // The kill came before the new epoch was stored.
+  directory.machine.disk.install('/logs/t-1/leader-epoch-checkpoint', '0\n1\n3 0\n')
   const starting = directory.beginToOpen()
   const { disk } = directory.doors
   const synced: string[] = []
