@@ -122,6 +122,13 @@ export class ControllerContext {
   readonly deletionStarted = new Set<string>()
   /** Leaders that were elected from outside the in-sync replicas. */
   uncleanElections = 0
+  /**
+   * Whether the states of all partitions have only just been read, so that a change need not read them again first.
+   * @internal
+   */
+  hasFreshStates = false
+  /** A cache for `topicWithId`, which may be out of date. */
+  #byId: ReadonlyMap<string, ControlledTopic> = new Map()
 
   constructor(options: {
     controllerId: number
@@ -156,8 +163,10 @@ export class ControllerContext {
 
   topicWithId(topicId: string): ControlledTopic | null {
     if (topicId === ZERO_UUID) return null
-    for (const topic of this.topics.values()) if (topic.topicId === topicId) return topic
-    return null
+    const known = this.#byId.get(topicId)
+    if (known?.topicId === topicId && this.topics.get(known.name) === known) return known
+    this.#byId = new Map(this.topics.values().map(topic => [topic.topicId, topic]))
+    return this.#byId.get(topicId) ?? null
   }
 
   isDeleting(topic: string): boolean {

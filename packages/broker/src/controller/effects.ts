@@ -16,7 +16,7 @@ export type Effect =
   | { kind: 'read'; paths: readonly string[]; watch: boolean }
   /** Lists children. Result: `string[] | null`. */
   | { kind: 'children'; path: string; watch: boolean }
-  /** Writes in this order, each in its own transaction that also checks the controller's epoch. Result: `WriteResult[]`. */
+  /** Writes in this order, in transactions that also check the controller's epoch. Each succeeds or fails by itself. Result: `WriteResult[]`. */
   | { kind: 'write'; writes: readonly Write[] }
   /** Adds requests to the queues of their brokers. No result. */
   | { kind: 'send'; requests: readonly ControlRequest[] }

@@ -25,6 +25,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   const topics = yield* children(paths.topics, true)
   yield* loadTopics(context, topics)
   const doubtful = yield* loadStates(context)
+  context.hasFreshStates = true
   // Brokers must know each other's addresses before LeaderAndIsr tells them whom to follow.
   const metadata = new ControlBatch(context)
   metadata.addMetadata([])
@@ -44,6 +45,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* replaceLeaders(context)
   yield* startReplicas(context)
   yield* startPartitions(context)
+  context.hasFreshStates = false
   yield* resumeReassignments(context)
   for (const topic of context.deleting) {
     const isBlocked = context

@@ -105,7 +105,7 @@ function* electLeaders(
         }
       : strategy
   for (let round = 0; left.length > 0 && round < maxRounds; round++) {
-    left = yield* refresh(context, left, outcomes)
+    if (needsRefresh(context, left, round)) left = yield* refresh(context, left, outcomes)
     const chosen: { partition: ControlledPartition; next: Leadership; recipients: readonly number[] }[] = []
     for (const partition of left) {
       const election = elect(context, partition, partition.leadership!, asked)
@@ -150,6 +150,15 @@ function* electLeaders(
       reason: `others changed its state ${maxRounds} times during the election`,
     })
   }
+}
+
+/** Whether an attempt to change these states must read them first. A write that relies on an outdated one fails, and is retried. */
+export function needsRefresh(
+  context: ControllerContext,
+  partitions: readonly ControlledPartition[],
+  round: number,
+): boolean {
+  return round > 0 || !context.hasFreshStates || partitions.some(({ leadership }) => leadership === null)
 }
 
 /** Reads the current states. Returns the partitions that this controller may change. */

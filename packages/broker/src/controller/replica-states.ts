@@ -2,7 +2,7 @@ import type { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext, ReplicaStatus } from './controller-context.ts'
 import { type Deciding, znodeCode } from './effects.ts'
 import { afterLoss } from './eligible-leaders.ts'
-import { refresh, storeLeaderships } from './partition-states.ts'
+import { needsRefresh, refresh, storeLeaderships } from './partition-states.ts'
 
 export interface Replica {
   partition: ControlledPartition
@@ -108,10 +108,10 @@ function* leaveIsr(
   const changed: ControlledPartition[] = []
   let left = partitions
   for (let round = 0; left.length > 0 && round < 10; round++) {
-    const readable = yield* refresh(context, left)
+    const readable = needsRefresh(context, left, round) ? yield* refresh(context, left) : left
     const members = readable.filter(({ leadership }) => leadership!.isr.includes(broker))
     // The first attempt may have succeeded before the connection to ZooKeeper broke. The leader must still be told.
-    if (round > 0) changed.push(...readable.filter(partition => !members.includes(partition)))
+    if (round > 0) changed.push(...readable.filter(({ leadership }) => !leadership!.isr.includes(broker)))
     const changes = members.map(partition => {
       const { leader, isr, leaderEpoch } = partition.leadership!
       const next = {

@@ -15,6 +15,10 @@ export class ControllerMovedError extends Error {
 
 /** Most requests to ZooKeeper at the same time. */
 const maxInFlight = 500
+/** Size of a transaction with many writes, far below ZooKeeper's limit. It costs about as much as a few transactions with one. */
+const maxGroupBytes = 64 * 1024
+/** Allowance for the header and the ACL of a write. */
+const stepBytes = 100
 
 /** Reads and writes znodes for the controller. `watch` gets the changes of znodes that were read with a watch. */
 export class ZnodeEffects {
@@ -42,8 +46,15 @@ export class ZnodeEffects {
   }
 
   /** Writes in the given order. Rejects with ControllerMovedError if another controller has been elected. */
-  write(writes: readonly Write[]): Promise<WriteResult[]> {
-    return inWindows(writes, one => this.#writeOne(one))
+  async write(writes: readonly Write[]): Promise<WriteResult[]> {
+    const results: WriteResult[] = []
+    for (const group of inGroups(writes)) {
+      const together = group.length > 1 ? await this.#transact(group.flatMap(stepsOf)) : null
+      if (Array.isArray(together)) results.push(...together)
+      // One failure has undone the whole group.
+      else results.push(...(await inWindows(group, one => this.#writeOne(one))))
+    }
+    return results
   }
 
   async #readOne(path: string, isWatched: boolean): Promise<Znode | null> {
@@ -59,11 +70,16 @@ export class ZnodeEffects {
   }
 
   async #writeOne(one: Write): Promise<WriteResult> {
-    const steps = one.op === 'all' ? one.writes : [one]
+    const outcome = await this.#transact(stepsOf(one))
+    return Array.isArray(outcome) ? outcome[0]! : outcome
+  }
+
+  /** Resolves to the results of all steps, or to that of the one that has failed. */
+  async #transact(steps: readonly SingleWrite[]): Promise<WriteResult[] | WriteResult> {
     const check: Operation = { op: 'check', path: paths.controllerEpoch, version: this.#epochVersion }
     try {
       const results = await this.#zookeeper.multi([check, ...steps.map(operation)])
-      return { code: code.OK, version: results[1]?.stat?.version ?? 0 }
+      return results.slice(1).map(result => ({ code: code.OK, version: result?.stat?.version ?? 0 }))
     } catch (error) {
       if (!(error instanceof MultiError)) throw error
       if (error.failedIndex === 0) {
@@ -77,6 +93,28 @@ export class ZnodeEffects {
       return { code: error.code, version: -1 }
     }
   }
+}
+
+function stepsOf(one: Write): readonly SingleWrite[] {
+  return one.op === 'all' ? one.writes : [one]
+}
+
+/** Splits writes into groups for one transaction each. A write of several steps stays alone. */
+function* inGroups(writes: readonly Write[]): Generator<Write[]> {
+  let group: Write[] = []
+  let groupBytes = 0
+  for (const one of writes) {
+    const dataBytes = 'data' in one ? (one.data?.length ?? 0) : 0
+    const sizeBytes = one.op === 'all' ? maxGroupBytes : stepBytes + one.path.length + dataBytes
+    if (group.length > 0 && groupBytes + sizeBytes > maxGroupBytes) {
+      yield group
+      group = []
+      groupBytes = 0
+    }
+    group.push(one)
+    groupBytes += sizeBytes
+  }
+  if (group.length > 0) yield group
 }
 
 function operation(one: SingleWrite): Operation {

@@ -34,6 +34,11 @@ export interface ReplicaRole {
   state: PartitionState
   /** The replica has never been here before. */
   isNew: boolean
+  /**
+   * The reads of topic configurations that this request has caused, by topic.
+   * @internal
+   */
+  configReads?: Map<string, Promise<void>>
 }
 
 /** A new replica waits for several syncs, and file systems commit concurrent ones together. */
@@ -114,6 +119,7 @@ export class ControlRequests {
   #becomeAll(topics: LeaderAndIsrRequest['topicStates']): Promise<LeaderAndIsrResponse['topics']> {
     const turns = new Turns(concurrentRoles)
     const last = new Map<string, Promise<number>>()
+    const configReads = new Map<string, Promise<void>>()
     return Promise.all(
       topics.map(async ({ topicName, topicId, partitionStates }) => ({
         topicId,
@@ -121,7 +127,8 @@ export class ControlRequests {
           partitionStates.map(async state => {
             const { partitionIndex } = state
             const name = `${topicName}-${partitionIndex}`
-            const become = () => turns.run(() => this.#become(topicName, topicId, state))
+            const become = () =>
+              turns.run(() => this.#replicas.become({ ...roleOf(topicName, topicId, state), configReads }))
             // A partition that is named twice must not get two logs.
             const code = last.get(name)?.then(become) ?? become()
             last.set(name, code)
@@ -130,18 +137,6 @@ export class ControlRequests {
         ),
       })),
     )
-  }
-
-  #become(topic: string, topicId: string, state: States[number]): Promise<number> {
-    const { partitionIndex: index, leader, leaderEpoch, isr, partitionEpoch, replicas, isNew } = state
-    const { addingReplicas: adding, removingReplicas: removing } = state
-    return this.#replicas.become({
-      topic,
-      topicId,
-      index,
-      state: { leader, leaderEpoch, isr, partitionEpoch, replicas, adding, removing },
-      isNew,
-    })
   }
 
   stopReplicas(request: StopReplicaRequest): Promise<StopReplicaResponse> {
@@ -160,6 +155,18 @@ export class ControlRequests {
       }
       return { errorCode: errorCode.NONE, partitionErrors }
     })
+  }
+}
+
+function roleOf(topic: string, topicId: string, state: States[number]): ReplicaRole {
+  const { partitionIndex: index, leader, leaderEpoch, isr, partitionEpoch, replicas, isNew } = state
+  const { addingReplicas: adding, removingReplicas: removing } = state
+  return {
+    topic,
+    topicId,
+    index,
+    state: { leader, leaderEpoch, isr, partitionEpoch, replicas, adding, removing },
+    isNew,
   }
 }
 

@@ -324,7 +324,9 @@ export class ReplicaFetcher {
     const { log } = one.partition
     this.#plan.suspend(one)
     try {
-      if (leaderStartOffset <= log.logEndOffset) await log.deleteRecordsBefore(leaderStartOffset)
+      const hasStartMoved = Math.max(leaderStartOffset, log.logStartOffset) > log.storedStartOffset
+      if (hasStartMoved && leaderStartOffset <= log.logEndOffset)
+        await log.deleteRecordsBefore(leaderStartOffset)
       await log.written()
       this.#plan.moveToEnd(one)
       this.#resumeAtRate(one)

@@ -295,12 +295,13 @@ export class ReplicaManager implements ControlledReplicas {
   // ---- roles ---------------------------------------------------------------------------------------------------------------
 
   /** Returns an error code for the controller. */
-  async become({ topic, topicId, index, state, isNew }: ReplicaRole): Promise<number> {
+  async become(replica: ReplicaRole): Promise<number> {
+    const { topic, topicId, index, state } = replica
     const { id, clock } = this.#broker
     if (!state.replicas.includes(id)) return errorCode.UNKNOWN_TOPIC_OR_PARTITION
     try {
       if (topicId !== ZERO_UUID) await this.#makeRoom(topic, topicId, index)
-      const partition = await this.#getOrCreate(topic, index, isNew)
+      const partition = await this.#getOrCreate(replica)
       const { log } = partition
       if (topicId !== ZERO_UUID) await log.setTopicId(topicId)
       if (state.leaderEpoch < partition.leaderEpoch) return errorCode.STALE_CONTROLLER_EPOCH
@@ -354,13 +355,16 @@ export class ReplicaManager implements ControlledReplicas {
     )
   }
 
-  async #getOrCreate(topic: string, index: number, isNew: boolean): Promise<Partition> {
+  async #getOrCreate({ topic, index, isNew, configReads = new Map() }: ReplicaRole): Promise<Partition> {
     const known = this.partition(topic, index)
     if (known !== null) return known
     const { id, settings, configs, metadata, metrics } = this.#broker
     const present = this.#logs.get(topic, index)
     // Nobody is notified of the configuration of a new topic, so it is read before a log is created. Logs from the last run have theirs.
-    if (present === null) await configs.loadTopic(topic)
+    if (present === null) {
+      if (!configReads.has(topic)) configReads.set(topic, configs.loadTopic(topic))
+      await configReads.get(topic)
+    }
     const log = present ?? (await this.#logs.create(topic, index, { isNew }))
     if (present === null && !isNew) this.#missing.add(log.name)
     const partition = new Partition(log, {
