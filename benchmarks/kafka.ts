@@ -1,6 +1,9 @@
+import { compareApplications } from './applications.ts'
 import { type Codec, compressedBatch } from './compressed-batch.ts'
+import { compareFailovers } from './failover.ts'
 import { compareWithJavasTools, javaWorkloads } from './java-tools.ts'
 import { compileTlsLoad, runLoadProgram } from './load-program.ts'
+import { compareManyPartitions } from './many-partitions.ts'
 import { type Figure, isNamed, less, median, more, type Options } from './results.ts'
 import { type BrokerPorts, inTurn, type Kind, kinds, Servers } from './servers.ts'
 import { create } from './topics.ts'
@@ -50,8 +53,15 @@ const produceLoads: readonly Load[] = [
   { name: 'produce, 1 MB batches', op: 'produce', batchBytes: 1000 * kb, connections: 6 },
   { name: 'produce, one record a request', op: 'produce', batchBytes: 1, connections: 24 },
   // Brokers decompress each batch before they store it, to check that consumers can read it.
-  { name: 'produce, 128 KB in lz4', op: 'produce', batchBytes: 128 * kb, codec: 'lz4', connections: 12 },
-  { name: 'produce, 128 KB in gzip', op: 'produce', batchBytes: 128 * kb, codec: 'gzip', connections: 12 },
+  ...(['lz4', 'zstd', 'gzip', 'snappy'] as const).map(
+    (codec): Load => ({
+      name: `produce, 128 KB in ${codec}`,
+      op: 'produce',
+      batchBytes: 128 * kb,
+      codec,
+      connections: 12,
+    }),
+  ),
 ]
 const fetchLoads: readonly Load[] = [
   { name: 'fetch, 1 MB', op: 'fetch', batchBytes: 16 * kb, maxBytes: 1024 * kb, connections: 6 },
@@ -79,11 +89,12 @@ const secondsPerTurn = 2
  * Measures a single broker of each side, then clusters of three, these also with Java's own tools. `only` limits that to the workloads
  * whose name contains it.
  */
-export async function measure({ rounds, only }: Options): Promise<Record<Kind, Figure[]>> {
+export async function measure(options: Options): Promise<Record<Kind, Figure[]>> {
+  const { rounds, only } = options
   const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
   const isWanted = ({ name }: Load) => isNamed(name, only)
   const withTls = tlsLoads.filter(isWanted)
-  await compare(figures, { brokers: 1, acks: 1, rounds }, [
+  await compare(figures, { ...options, brokers: 1, acks: 1 }, [
     ...[...produceLoads, ...fetchLoads].filter(isWanted),
     ...(withTls.length > 0 && compileTlsLoad() ? withTls : []),
   ])
@@ -92,12 +103,15 @@ export async function measure({ rounds, only }: Options): Promise<Record<Kind, F
   const usesJava = javaWorkloads.some(name => isNamed(name, only))
   await compare(
     figures,
-    { brokers: 3, acks: -1, rounds },
+    { ...options, brokers: 3, acks: -1 },
     replicatedLoads.filter(load => isWanted(load) || (usesJava && load === replicated)),
     async (servers, ports) => {
       if (usesJava) await compareWithJavasTools(figures, servers, ports, { rounds, only })
     },
   )
+  await compareApplications(figures, options)
+  await compareFailovers(figures, options)
+  await compareManyPartitions(figures, options)
   return figures
 }
 
@@ -146,7 +160,12 @@ export async function measurePartitions({ rounds }: Options): Promise<Record<Kin
 
 async function compare(
   figures: Record<Kind, Figure[]>,
-  { brokers, acks, rounds }: { brokers: 1 | 3; acks: 1 | -1; rounds: number },
+  {
+    brokers,
+    acks,
+    rounds,
+    warmUpSeconds,
+  }: { brokers: 1 | 3; acks: 1 | -1 } & Pick<Options, 'rounds' | 'warmUpSeconds'>,
   loads: readonly Load[],
   afterwards?: (servers: Record<Kind, Servers>, ports: Record<Kind, BrokerPorts>) => Promise<void>,
 ): Promise<void> {
@@ -182,7 +201,7 @@ async function compare(
         await create(ports[kind].plain, brokers, [
           { name: `idle-${what.idlePartitions}`, partitions: what.idlePartitions },
         ])
-      await warmUp(servers[kind], what.name, () => run(kind, what, 1))
+      await warmUp(servers[kind], what.name, () => run(kind, what, 1), warmUpSeconds)
     }
     for (const kind of inTurn(rounds))
       figures[kind].push(...figuresOf(what, await run(kind, what, secondsPerTurn)))

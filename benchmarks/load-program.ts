@@ -16,6 +16,19 @@ export function compileLoadPrograms(): void {
   for (const name of programs) compile(name, name)
 }
 
+/** Builds the load generator that uses franz-go, and returns its path. */
+export function compileApplicationLoad(): string {
+  const program = join(cache, 'application-load')
+  execFileSync('go', [
+    'build',
+    '-C',
+    fileURLToPath(new URL('application-load', import.meta.url)),
+    '-o',
+    program,
+  ])
+  return program
+}
+
 /** Compiles `kafka-load` with TLS. Returns false and prints the reason if this machine lacks OpenSSL's headers. */
 export function compileTlsLoad(): boolean {
   const { status } = spawnSync('gcc', ['-E', '-include', 'openssl/ssl.h', '-x', 'c', '/dev/null'])

@@ -9,6 +9,10 @@ export interface Options {
   only: string
   /** Sizes of state for the streams suite, in MB. */
   stateMb?: readonly number[]
+  /** Longest warm-up of a side for one load of the kafka suite. */
+  warmUpSeconds?: number
+  /** Number of partitions for the rows "many partitions". */
+  partitions?: number
 }
 
 /** Whether a workload's name contains `only`, regardless of case. */

@@ -49,7 +49,7 @@ const methods: Readonly<Record<string, string>> = {
 
 const command = new Command('npm run bench --')
   .description(
-    'Compares the speed, latency, CPU and memory of Vivarium with Apache ZooKeeper and Kafka on this machine, and its Kafka client with others. Takes about an hour; needs java, mvn, gcc and, for TLS, the headers of OpenSSL.',
+    'Compares the speed, latency, CPU and memory of Vivarium with Apache ZooKeeper and Kafka on this machine, and its Kafka client with others. Takes about two hours; needs java, mvn, gcc, go, python3 and, for TLS, the headers of OpenSSL.',
   )
   .argument(
     '[suites...]',
@@ -66,6 +66,13 @@ const command = new Command('npm run bench --')
     'sizes of state for streams, such as 1000,10000; each needs five times as much disk',
     sizes,
     [1_000],
+  )
+  .option('--warm-up-seconds <count>', 'longest warm-up of each side for a load of kafka', count, 240)
+  .option(
+    '--partitions <count>',
+    'how many partitions the rows "many partitions" of kafka use',
+    count,
+    20_000,
   )
   .option('--json', 'print JSON')
   .option('--save', 'write the results to benchmarks/results.md; those of --only get a section of their own')
@@ -158,6 +165,11 @@ function rounds(text: string): number {
   if (!Number.isInteger(value) || value < 1 || value > 99)
     throw new InvalidArgumentError('Give a whole number from 1 to 99.')
   return value
+}
+
+function count(text: string): number {
+  if (!/^[1-9]\d*$/.test(text)) throw new InvalidArgumentError('Give a whole number above 0.')
+  return Number(text)
 }
 
 function sizes(text: string): number[] {

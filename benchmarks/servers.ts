@@ -20,14 +20,23 @@ export function* inTurn(turns: number): Generator<Kind> {
   for (let turn = 0; turn < turns; turn++) yield* turn % 2 === 0 ? kinds : kinds.toReversed()
 }
 
-const patienceMs = 60_000
+const defaultTimeoutMs = 60_000
 const ticksPerSecond = 100
 const quietMs = 500
 const dayMs = 86_400_000
 /** Without a configuration, log4j's level is DEBUG: Apache's servers would format messages about every request, and drop them. */
-const logging = `-Dlog4j.configuration=${new URL('../tools/interop/log4j.properties', import.meta.url)}`
+export const logging = `-Dlog4j.configuration=${new URL('../tools/interop/log4j.properties', import.meta.url)}`
 /** The warm-up watches the threads that compile, so none may come or go. */
 const lastingCompilers = '-XX:-UseDynamicNumberOfCompilerThreads'
+
+/** Brokers delete records soon, so that the disk is no bottleneck and every load finds the same conditions. */
+const shortRetention = [
+  `log.segment.bytes=${64 * 2 ** 20}`,
+  `log.retention.bytes=${64 * 2 ** 20}`,
+  'log.retention.check.interval.ms=500',
+  'log.initial.task.delay.ms=500',
+  'log.segment.delete.delay.ms=0',
+]
 
 /** Ports of a broker, without TLS and with it. */
 export interface BrokerPorts {
@@ -40,10 +49,13 @@ export class Servers implements AsyncDisposable {
   readonly kind: Kind
   readonly #folder = mkdtempSync(join(tmpdir(), 'bench-'))
   readonly #heapMb: number
+  readonly #deletesSoon: boolean
   readonly #children: ChildProcess[] = []
+  readonly #brokers = new Map<number, ChildProcess>()
 
-  /** `heapMb`: heap limit of Apache's ZooKeeper servers. */
-  constructor(kind: Kind, { heapMb = 512 } = {}) {
+  /** `heapMb`: heap limit of Apache's ZooKeeper servers. `deletesSoon`: whether brokers keep only 64 MB of a partition. */
+  constructor(kind: Kind, { heapMb = 512, deletesSoon = true } = {}) {
+    this.#deletesSoon = deletesSoon
     this.kind = kind
     this.#heapMb = heapMb
   }
@@ -114,18 +126,31 @@ export class Servers implements AsyncDisposable {
         `transaction.state.log.replication.factor=${count}`,
         `transaction.state.log.min.isr=${Math.min(count, 2)}`,
         `min.insync.replicas=${Math.min(count, 2)}`,
-        // Delete records soon, so that the disk is no bottleneck and every load finds the same conditions.
-        `log.segment.bytes=${64 * 2 ** 20}`,
-        `log.retention.bytes=${64 * 2 ** 20}`,
-        'log.retention.check.interval.ms=500',
-        'log.initial.task.delay.ms=500',
-        'log.segment.delete.delay.ms=0',
+        ...(this.#deletesSoon ? shortRetention : []),
       ]
       writeFileSync(this.#configuration(`broker-${id}`), `${lines.join('\n')}\n`)
-      this.#start(`broker-${id}`, 'kafka-server-start.sh', ['-Xmx1g', 'kafka.Kafka'])
+      this.startBroker(id)
     }
     await until(async () => (await Promise.all(free.map(isListening))).every(Boolean))
     return ports
+  }
+
+  /** Starts a broker that `startBrokers` has configured. */
+  startBroker(id: number): void {
+    this.#start(`broker-${id}`, 'kafka-server-start.sh', ['-Xmx1g', 'kafka.Kafka'])
+    this.#brokers.set(id, this.#children.at(-1)!)
+  }
+
+  /** Resolves when its process has exited. */
+  async stopBroker(id: number, signal: 'SIGTERM' | 'SIGKILL'): Promise<void> {
+    const child = this.#brokers.get(id)!
+    const exited = new Promise(resolve => child.once('exit', resolve))
+    child.kill(signal)
+    await exited
+  }
+
+  brokerCpuSeconds(id: number): number {
+    return cpuSecondsOf(`/proc/${this.#brokers.get(id)!.pid}`)
   }
 
   #configuration(name: string): string {
@@ -150,7 +175,10 @@ export class Servers implements AsyncDisposable {
   /** Ids of all running processes. */
   get pids(): number[] {
     return this.#children
-      .filter(({ pid, exitCode }) => exitCode === null && existsSync(`/proc/${pid}`))
+      .filter(
+        ({ pid, exitCode, signalCode }) =>
+          exitCode === null && signalCode === null && existsSync(`/proc/${pid}`),
+      )
       .map(({ pid }) => pid!)
   }
 
@@ -231,11 +259,14 @@ function ask(port: number, word: string): Promise<string> {
   return fourLetterWord({ host: '127.0.0.1', port }, word, world).catch(() => '')
 }
 
-export async function until(isSo: () => Promise<boolean>): Promise<void> {
-  const deadlineMs = performance.now() + patienceMs
+export async function until(
+  isSo: () => Promise<boolean>,
+  { timeoutMs = defaultTimeoutMs, intervalMs = 10 } = {},
+): Promise<void> {
+  const deadlineMs = performance.now() + timeoutMs
   while (!(await isSo())) {
     if (performance.now() > deadlineMs)
-      throw new Error(`the servers are not there after ${patienceMs / 1000} s`)
-    await delay(10)
+      throw new Error(`the servers are not ready after ${timeoutMs / 1000} s`)
+    await delay(intervalMs)
   }
 }

@@ -8,7 +8,6 @@ const window = 4
 const gain = 0.95
 /** … and the JVMs' compilers take less than this part of their CPU time. */
 const compilingShare = 0.05
-const longestSeconds = 240
 /** Beside the busy threads of three brokers on two cores, the compilers would need many minutes. */
 const compilersNice = -10
 
@@ -20,6 +19,7 @@ export async function warmUp(
   servers: Servers,
   name: string,
   run: () => Promise<{ cpu: number; requests: number }>,
+  longestSeconds = 240,
 ): Promise<void> {
   const runs: { cost: number; cpu: number; compiling: number }[] = []
   const sum = (from: number, of: keyof (typeof runs)[number]) =>
@@ -40,7 +40,7 @@ export async function warmUp(
         return console.error(`  ${servers.kind}: ${name}: warm after ${runs.length} s`)
     }
     console.error(
-      `  ${servers.kind}: ${name}: NOT warm after ${longestSeconds} s. Is the machine busy? Then measure again.`,
+      `  ${servers.kind}: ${name}: NOT warm after ${longestSeconds} s. Measure again on a quiet machine, or with a longer --warm-up-seconds.`,
     )
   } finally {
     prioritise(compilers, 0)

@@ -1,0 +1,140 @@
+// An application's load, with franz-go: four producers write keyed records of 1 KB while a group reads along.
+//
+//	application-load bootstrap topic
+//
+// Prints "ready" when the group reads. Then each line "codec records/s seconds" on stdin causes a run, and a line of JSON about it.
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"fmt"
+	"log"
+	"math/rand"
+	"os"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/twmb/franz-go/pkg/kgo"
+)
+
+const (
+	producerCount = 4
+	recordBytes   = 1000
+	// Records that have not arrived this long after a run count as lost.
+	drainTimeout = 60 * time.Second
+)
+
+var codecs = map[string]kgo.CompressionCodec{
+	"none": kgo.NoCompression(), "gzip": kgo.GzipCompression(), "lz4": kgo.Lz4Compression(), "zstd": kgo.ZstdCompression(),
+}
+
+var (
+	mutex     sync.Mutex
+	latencies []time.Duration
+	began     = time.Now()
+	lines     = logLines()
+)
+
+func main() {
+	bootstrap, topic := os.Args[1], os.Args[2]
+	go consume(bootstrap, topic)
+	producers := map[string][]*kgo.Client{}
+	produce := func(codec string, rate, seconds float64) result {
+		for len(producers[codec]) < producerCount {
+			producers[codec] = append(producers[codec], connect(bootstrap,
+				kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchCompression(codecs[codec])))
+		}
+		return run(producers[codec], rate, seconds)
+	}
+	produce("none", 100, 0.2)
+	fmt.Println("ready")
+	for input := bufio.NewScanner(os.Stdin); input.Scan(); {
+		var codec string
+		var rate, seconds float64
+		if _, err := fmt.Sscan(input.Text(), &codec, &rate, &seconds); err != nil {
+			log.Fatal(err)
+		}
+		json.NewEncoder(os.Stdout).Encode(produce(codec, rate, seconds))
+	}
+}
+
+func connect(bootstrap string, options ...kgo.Opt) *kgo.Client {
+	client, err := kgo.NewClient(append(options, kgo.SeedBrokers(bootstrap))...)
+	if err != nil {
+		log.Fatal(err)
+	}
+	return client
+}
+
+func consume(bootstrap, topic string) {
+	client := connect(bootstrap, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic))
+	for {
+		fetches := client.PollFetches(context.Background())
+		fetches.EachError(func(_ string, partition int32, err error) { log.Printf("partition %d: %v", partition, err) })
+		now := time.Since(began)
+		mutex.Lock()
+		fetches.EachRecord(func(record *kgo.Record) {
+			latencies = append(latencies, now-time.Duration(binary.BigEndian.Uint64(record.Value)))
+		})
+		mutex.Unlock()
+	}
+}
+
+type result struct {
+	Records int     `json:"records"`
+	Seconds float64 `json:"seconds"`
+	P50     float64 `json:"p50Ms"`
+	P99     float64 `json:"p99Ms"`
+}
+
+// Latency counts from the time at which a record was due, so that a producer that falls behind does not hide it.
+func run(producers []*kgo.Client, rate, seconds float64) result {
+	count := int(rate * seconds)
+	start := time.Since(began)
+	for i := range count {
+		due := start + time.Duration(float64(i)/rate*float64(time.Second))
+		time.Sleep(due - time.Since(began))
+		from := rand.Intn(len(lines) - recordBytes)
+		value := slices.Clone(lines[from : from+recordBytes])
+		binary.BigEndian.PutUint64(value, uint64(due))
+		record := &kgo.Record{Key: fmt.Append(nil, rand.Int()), Value: value}
+		producers[i%producerCount].Produce(context.Background(), record, func(_ *kgo.Record, err error) {
+			if err != nil {
+				log.Fatal(err)
+			}
+		})
+	}
+	all := await(count)
+	slices.Sort(all)
+	quantile := func(q float64) float64 { return all[int(q*float64(count-1))].Seconds() * 1000 }
+	return result{count, (time.Since(began) - start).Seconds(), quantile(0.5), quantile(0.99)}
+}
+
+// Returns the latencies when this many records have arrived.
+func await(count int) []time.Duration {
+	for deadline := time.Now().Add(drainTimeout); time.Now().Before(deadline); time.Sleep(5 * time.Millisecond) {
+		mutex.Lock()
+		if arrived := latencies; len(arrived) >= count {
+			latencies = nil
+			mutex.Unlock()
+			return arrived
+		}
+		mutex.Unlock()
+	}
+	log.Fatalf("fewer than %d records have arrived", count)
+	return nil
+}
+
+// Text that compresses about as well as real logs do.
+func logLines() []byte {
+	var text []byte
+	for len(text) < 4<<20 {
+		text = fmt.Appendf(text, "GET /orders/%d?page=%d 200 %d ms customer=%d session=%x\n",
+			rand.Uint32(), rand.Intn(7), rand.Intn(9973), rand.Intn(1e7), rand.Uint32())
+	}
+	return text
+}

@@ -1,0 +1,102 @@
+// What thousands of partitions cost when they are created, when a broker starts, and when the controller crashes.
+import { setTimeout as delay } from 'node:timers/promises'
+import { Cluster, Producer } from '@vivarium/kafka-client'
+import { controllerOf } from './failover.ts'
+import { type Figure, isNamed, less, type Options } from './results.ts'
+import { inTurn, type Kind, Servers, until } from './servers.ts'
+import { create } from './topics.ts'
+
+const name = 'many partitions'
+const partitionsPerTopic = 1_000
+const timeoutMs = 900_000
+/** Time for the work that brokers do in the background. */
+const settleMs = 2_000
+
+export async function compareManyPartitions(
+  figures: Record<Kind, Figure[]>,
+  options: Options,
+): Promise<void> {
+  if (!isNamed(name, options.only)) return
+  for (const kind of inTurn(options.rounds))
+    figures[kind].push(...(await measureManyPartitions(kind, options.partitions ?? 20_000)))
+}
+
+/** Each partition has a replica on each of three brokers. */
+export async function measureManyPartitions(kind: Kind, count: number): Promise<Figure[]> {
+  await using servers = new Servers(kind, { deletesSoon: false })
+  const zookeeper = await servers.startZooKeeper(1)
+  const ports = await servers.startBrokers(3, zookeeper.ports)
+  const bootstrapServers = ports.map(({ plain }) => `127.0.0.1:${plain}`).join()
+  const topics = Array.from({ length: Math.ceil(count / partitionsPerTopic) }, (_, index) => ({
+    name: `many-${index}`,
+    partitions: Math.min(partitionsPerTopic, count - index * partitionsPerTopic),
+  }))
+  const row = (what: string) => `${name} (${count.toLocaleString('en')}): ${what}`
+  const brokersCpu = () => [0, 1, 2].map(id => servers.brokerCpuSeconds(id))
+  await servers.quiet()
+
+  const cpuBefore = servers.cpuSeconds()
+  for (const topic of topics) await create(ports[0]!.plain, 3, [topic])
+  await delay(settleMs)
+  const replicaMs = ((servers.cpuSeconds() - cpuBefore) * 1000) / (3 * count)
+  const firstWriteSeconds = await timed(() => writeToAll(bootstrapServers, topics))
+
+  const restarted = ((await controllerOf(bootstrapServers)) + 1) % 3
+  await servers.stopBroker(restarted, 'SIGTERM')
+  const startSeconds = await timed(async () => {
+    servers.startBroker(restarted)
+    await inSync(bootstrapServers, topics)
+  })
+  const startCpu = servers.brokerCpuSeconds(restarted)
+
+  await delay(settleMs)
+  const killed = await controllerOf(bootstrapServers)
+  const before = brokersCpu()
+  const failoverSeconds = await timed(async () => {
+    await servers.stopBroker(killed, 'SIGKILL')
+    // Waits without a load, so that the CPU time is that of the failover alone.
+    await inSync(bootstrapServers, topics, 2)
+  })
+  const successor = await controllerOf(bootstrapServers)
+  const failoverCpu = servers.brokerCpuSeconds(successor) - before[successor]!
+  const writeSeconds = await timed(() => writeToAll(bootstrapServers, topics))
+  return [
+    less(row('CPU of a new replica'), 'ms', replicaMs),
+    less(row('first write to each'), 's', firstWriteSeconds),
+    less(row('clean start until in sync'), 's', startSeconds),
+    less(row('clean start until in sync: CPU'), 's', startCpu),
+    less(row('controller failover'), 's', failoverSeconds),
+    less(row('controller failover: CPU of the new controller'), 's', failoverCpu),
+    less(row('controller failover until each has taken a write'), 's', failoverSeconds + writeSeconds),
+  ]
+}
+
+type Topics = readonly { name: string; partitions: number }[]
+
+async function timed(task: () => Promise<void>): Promise<number> {
+  const beganMs = performance.now()
+  await task()
+  return (performance.now() - beganMs) / 1000
+}
+
+async function writeToAll(bootstrapServers: string, topics: Topics): Promise<void> {
+  await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs })
+  const producer = new Producer(cluster)
+  for (const { name: topic, partitions } of topics)
+    await producer.send(
+      Array.from({ length: partitions }, (_, partition) => ({ topic, partition, value: 'x' })),
+    )
+  await producer.close()
+}
+
+/** Waits until every partition has a leader and this many replicas in sync. Asks for one topic at a time, which costs the brokers little. */
+async function inSync(bootstrapServers: string, topics: Topics, replicas = 3): Promise<void> {
+  await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs, requestTimeoutMs: timeoutMs })
+  for (const { name: topic } of topics) {
+    const isInSync = async () => {
+      const [found] = await cluster.refresh([topic])
+      return found?.partitions.every(({ leader, isr }) => leader >= 0 && isr.length === replicas) ?? false
+    }
+    await until(isInSync, { timeoutMs, intervalMs: 250 })
+  }
+}
