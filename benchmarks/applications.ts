@@ -61,7 +61,7 @@ export async function compareApplications(figures: Record<Kind, Figure[]>, optio
   }
 }
 
-function applicationLoad(servers: Servers, program: LineProgram, codec: string): Load {
+export function applicationLoad(servers: Servers, program: LineProgram, codec: string): Load {
   return async (rate, seconds) => {
     const before = servers.cpuSeconds()
     const run = JSON.parse(await program.ask(`${codec} ${rate} ${seconds}`))

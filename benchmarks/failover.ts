@@ -34,7 +34,7 @@ export async function compareFailovers(
   for (const kind of inTurn(rounds)) figures[kind].push(...(await measureFailovers(kind, wanted)))
 }
 
-export async function measureFailovers(
+async function measureFailovers(
   kind: Kind,
   wanted: readonly (typeof victims)[number][],
 ): Promise<Figure[]> {

@@ -1,4 +1,5 @@
 import { compareApplications } from './applications.ts'
+import { compareColdReads } from './cold-reads.ts'
 import { type Codec, compressedBatch } from './compressed-batch.ts'
 import { compareFailovers } from './failover.ts'
 import { compareWithJavasTools, javaWorkloads } from './java-tools.ts'
@@ -110,6 +111,7 @@ export async function measure(options: Options): Promise<Record<Kind, Figure[]>>
     },
   )
   await compareApplications(figures, options)
+  await compareColdReads(figures, options)
   await compareFailovers(figures, options)
   await compareManyPartitions(figures, options)
   return figures

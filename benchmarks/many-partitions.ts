@@ -22,7 +22,7 @@ export async function compareManyPartitions(
 }
 
 /** Each partition has a replica on each of three brokers. */
-export async function measureManyPartitions(kind: Kind, count: number): Promise<Figure[]> {
+async function measureManyPartitions(kind: Kind, count: number): Promise<Figure[]> {
   await using servers = new Servers(kind, { deletesSoon: false })
   const zookeeper = await servers.startZooKeeper(1)
   const ports = await servers.startBrokers(3, zookeeper.ports)

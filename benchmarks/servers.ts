@@ -119,7 +119,7 @@ export class Servers implements AsyncDisposable {
         `listeners=PLAINTEXT://127.0.0.1:${plain},SSL://127.0.0.1:${tls}`,
         'ssl.keystore.type=PEM',
         `ssl.keystore.location=${keyStore}`,
-        `log.dirs=${join(this.#folder, `broker-${id}`)}`,
+        `log.dirs=${this.logDirectory(id)}`,
         `zookeeper.connect=${zookeeperPorts.map(zk => `127.0.0.1:${zk}`).join(',')}`,
         'group.initial.rebalance.delay.ms=0',
         `offsets.topic.replication.factor=${count}`,
@@ -147,6 +147,10 @@ export class Servers implements AsyncDisposable {
     const exited = new Promise(resolve => child.once('exit', resolve))
     child.kill(signal)
     await exited
+  }
+
+  logDirectory(id: number): string {
+    return join(this.#folder, `broker-${id}`)
   }
 
   brokerCpuSeconds(id: number): number {

@@ -1,0 +1,62 @@
+// How much a consumer of old records, which must come from the disk, delays the consumers of new ones.
+import { execFile } from 'node:child_process'
+import { setTimeout as delay } from 'node:timers/promises'
+import { promisify } from 'node:util'
+import { applicationLoad } from './applications.ts'
+import { LineProgram } from './line-program.ts'
+import { compileApplicationLoad, runLoadProgram } from './load-program.ts'
+import { type Figure, isNamed, less, more, type Options } from './results.ts'
+import { inTurn, type Kind, Servers } from './servers.ts'
+import { create } from './topics.ts'
+import { warmUp } from './warm-up.ts'
+
+const name = 'cold history'
+const rate = 1_000
+const seconds = 4
+const evictEveryMs = 250
+const batchBytes = 16 * 1024
+const partitions = 6
+
+export async function compareColdReads(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
+  if (!isNamed(name, options.only)) return
+  for (const kind of inTurn(options.rounds)) figures[kind].push(...(await measure(kind, options)))
+}
+
+async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]> {
+  await using servers = new Servers(kind, { deletesSoon: false })
+  const zookeeper = await servers.startZooKeeper(1)
+  const port = (await servers.startBrokers(1, zookeeper.ports))[0]!.plain
+  await create(port, 1, [
+    { name: 'history', partitions },
+    { name: 'recent', partitions: 12 },
+  ])
+  await runLoadProgram('kafka-load', [port, 'history', 'produce', batchBytes, 1, partitions, 5, 2])
+  await using program = await LineProgram.start(compileApplicationLoad(), [`127.0.0.1:${port}`, 'recent'])
+  const tail = applicationLoad(servers, program, 'none')
+  const readHistory = (forSeconds: number) => {
+    const args = [port, 'history', 'fetch', batchBytes, 1024 * 1024, partitions, 1, forSeconds]
+    return runLoadProgram('kafka-load', args) as Promise<{ bytes: number; seconds: number }>
+  }
+  const second = async () => {
+    await readHistory(1)
+    const { cpu, records } = await tail(rate, 1)
+    return { cpu: cpu * 1e6, requests: records }
+  }
+  await warmUp(servers, name, second, warmUpSeconds)
+  await evictHistory(servers)
+  const alone = await tail(rate, seconds)
+  const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
+  while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict') await evictHistory(servers)
+  const [beside, history] = await together
+  return [
+    more(`${name}: read`, 'MB/s', history.bytes / 1e6 / history.seconds),
+    less(`${name}: 99th percentile of new records without it`, 'ms', alone.p99Ms),
+    less(`${name}: 99th percentile of new records beside it`, 'ms', beside.p99Ms),
+  ]
+}
+
+/** Removes the segments from the page cache. */
+async function evictHistory(servers: Servers): Promise<void> {
+  const script = 'for file in "$0"/history-*/*.log; do sync "$file"; dd if="$file" iflag=nocache count=0 status=none; done'
+  await promisify(execFile)('sh', ['-e', '-c', script, servers.logDirectory(0)])
+}
