@@ -46,7 +46,8 @@ async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]
   await evictHistory(servers)
   const alone = await tail(rate, seconds)
   const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
-  while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict') await evictHistory(servers)
+  while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict')
+    await evictHistory(servers)
   const [beside, history] = await together
   return [
     more(`${name}: read`, 'MB/s', history.bytes / 1e6 / history.seconds),
@@ -57,6 +58,7 @@ async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]
 
 /** Removes the segments from the page cache. */
 async function evictHistory(servers: Servers): Promise<void> {
-  const script = 'for file in "$0"/history-*/*.log; do sync "$file"; dd if="$file" iflag=nocache count=0 status=none; done'
+  const script =
+    'for file in "$0"/history-*/*.log; do sync "$file"; dd if="$file" iflag=nocache count=0 status=none; done'
   await promisify(execFile)('sh', ['-e', '-c', script, servers.logDirectory(0)])
 }

@@ -34,10 +34,7 @@ export async function compareFailovers(
   for (const kind of inTurn(rounds)) figures[kind].push(...(await measureFailovers(kind, wanted)))
 }
 
-async function measureFailovers(
-  kind: Kind,
-  wanted: readonly (typeof victims)[number][],
-): Promise<Figure[]> {
+async function measureFailovers(kind: Kind, wanted: readonly (typeof victims)[number][]): Promise<Figure[]> {
   await using servers = new Servers(kind)
   const zookeeper = await servers.startZooKeeper(1)
   const ports = await servers.startBrokers(3, zookeeper.ports)

@@ -1,4 +1,4 @@
-// What thousands of partitions cost when they are created, when a broker starts, and when the controller crashes.
+// The cost of thousands of partitions when they are created, when a broker starts, and when the controller crashes.
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { controllerOf } from './failover.ts'

@@ -34,7 +34,7 @@ export interface SegmentPlace {
 /** The files in the folder of a log, by name. */
 export type FolderContents = ReadonlyMap<string, { sizeBytes: number; modifiedMs: number }>
 
-/** What `load` would have to read from a segment's files. A list, because there may be a million. */
+/** The values that `load` would have to read from a segment's files. A list, because there may be a million. */
 export type SegmentSummary = readonly [
   baseOffset: number,
   nextOffset: number,

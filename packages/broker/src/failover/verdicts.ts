@@ -22,7 +22,7 @@ export interface Refusal {
   readonly unansweredMs: number
 }
 
-/** What an observer stores after a refused connection; null if the stored suspicion stays. */
+/** The suspicion that an observer stores after a refused connection; null if the stored one stays. */
 export function afterRefusal(
   stored: Suspicion | null,
   { observer, brokerEpoch, unansweredMs }: Refusal,
@@ -36,7 +36,7 @@ export function afterRefusal(
   return unansweredMs >= gracePeriodMs ? { ...stored, state: 'fenced' } : null
 }
 
-/** What a running broker does about the stored suspicion of itself. */
+/** The reaction of a running broker to the stored suspicion of itself. */
 export function answerTo(
   stored: Suspicion | null,
   { brokerEpoch, isImmune }: { brokerEpoch: number; isImmune: boolean },

@@ -1,7 +1,7 @@
 import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.ts'
 
 /**
- * What the cluster believes about a broker that refuses connections. An extension: Apache's brokers never read it.
+ * The cluster's belief about a broker that refuses connections. An extension: Apache's brokers never read it.
  *
  *     cleared ──► suspected ──► fenced    final for this broker epoch
  *        ▲            │
