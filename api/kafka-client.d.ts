@@ -1,6 +1,8 @@
 import * as $_bufbuild_protobuf from '@bufbuild/protobuf';
 import * as $avsc from 'avsc';
+import * as $bytes from './bytes.js';
 import * as $kafka_protocol from './kafka-protocol.js';
+import * as $node_net from 'node:net';
 import * as $node_tls from 'node:tls';
 import * as $platform from './platform.js';
 export interface AbortedTransaction {
@@ -38,6 +40,7 @@ export declare class Admin {
     deleteTopics(names: readonly string[]): Promise<void>;
     createPartitions(topic: string, totalCount: number, options?: {
         replicas?: Replicas | null;
+        validateOnly?: boolean;
     }): Promise<void>;
     listOffsets(partitions: readonly TopicPartition[], at: OffsetSpec, options?: {
         isReadCommitted?: boolean;
@@ -47,13 +50,15 @@ export declare class Admin {
     describeTopicConfigs(topicNames: readonly string[], names?: readonly string[] | null): Promise<Map<string, ConfigEntry[]>>;
     alterConfigs(resource: ConfigResource, changes: Readonly<Record<string, string | null>>, options?: {
         awaitsBrokers?: boolean;
+        validateOnly?: boolean;
     }): Promise<void>;
     listConfigResources(type: ConfigResource['type']): Promise<string[]>;
     listGroups(filter?: GroupFilter): Promise<ListedGroup[]>;
     describeConsumerGroups<const Ids extends readonly string[]>(groupIds: Ids): Promise<OneEach<Ids, GroupInfo>>;
     deleteConsumerGroups(groupIds: readonly string[]): Promise<void>;
     removeMembersFromConsumerGroup(groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
-    listConsumerGroupOffsets(groupId: string, partitions?: readonly TopicPartition[] | null, { requireStable }?: {
+    listConsumerGroupOffsets(groupId: string, partitions?: readonly TopicPartition[] | null, { requireStable, includeResets }?: {
+        includeResets?: boolean | undefined;
         requireStable?: boolean | undefined;
     }): Promise<PartitionOffset[]>;
     alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
@@ -136,6 +141,13 @@ export type AvroValue<S, Namespace extends string = ''> = string extends S ? unk
 } : S extends {
     type: infer Inner extends string;
 } ? AvroValue<Inner> : unknown;
+export interface BatchAttempt extends Attempt {
+    readonly nextOffset: number;
+    readonly endOffset: number;
+    readonly isInterrupted: boolean;
+    stopAt(offset: number): void;
+    keepAlive(): Promise<void> | null;
+}
 export interface BatchOutcome {
     clientId: string;
     topic: string;
@@ -197,8 +209,11 @@ export declare class Cluster implements AsyncDisposable {
     get controllerId(): number;
     get brokers(): ReadonlyMap<number, BrokerInfo>;
     levelOf(feature: string): number;
+    ping(): Promise<void>;
     refresh(names: readonly string[] | null): Promise<TopicInfo[]>;
-    topic(name: string): Promise<TopicInfo>;
+    topic(name: string, { allowAutoTopicCreation }?: {
+        allowAutoTopicCreation?: boolean | undefined;
+    }): Promise<TopicInfo>;
     topics(names: readonly string[] | null): Promise<TopicInfo[]>;
     known(name: string): TopicInfo | undefined;
     isCurrent(name: string): boolean;
@@ -238,6 +253,7 @@ export interface ClusterInfo {
 }
 export interface ClusterOptions {
     bootstrapServers: string | readonly string[];
+    rebootstrap?: (() => readonly string[] | Promise<readonly string[]>) | undefined;
     clientId?: string;
     tls?: $node_tls.ConnectionOptions | boolean | undefined;
     sasl?: $kafka_protocol.Sasl | GssapiSasl | SaslMechanism | undefined;
@@ -247,14 +263,28 @@ export interface ClusterOptions {
     retryForMs?: number;
     metadataMaxAgeMs?: number;
     connectionsMaxIdleMs?: number;
+    openSocket?: ((broker: {
+        host: string;
+        port: number;
+    }) => Promise<$node_net.Socket>) | undefined;
+    codecs?: Codecs | undefined;
+    onRequest?: ((request: SentRequest) => void) | undefined;
     network?: $platform.Network;
     clock?: $platform.Clock;
     random?: $platform.Random;
 }
+export interface Codec {
+    compress(records: Buffer): Buffer | Promise<Buffer>;
+    decompress(compressed: Buffer): Buffer | Promise<Buffer>;
+}
+export type Codecs = {
+    readonly [Type in Exclude<Compression, 'none'>]?: Codec | undefined;
+};
 export interface CommitOutcome extends GroupEvent {
     offsets: readonly PartitionOffset[];
     error: Error | null;
 }
+export type Compression = (typeof $kafka_protocol.compressionTypes)[number];
 export interface ConfigEntry extends ConfigValue {
     value: string | null;
     isOwn: boolean;
@@ -283,7 +313,7 @@ export declare class ConnectionError extends KafkaError {
     name: string;
     constructor(message: string, cause?: unknown);
 }
-export interface ConnectionSettings {
+export interface ConnectionSettings extends Pick<ClusterOptions, 'openSocket' | 'onRequest'> {
     clientId: string;
     connectTimeoutMs: number;
     maxIdleMs: number;
@@ -292,10 +322,49 @@ export interface ConnectionSettings {
     network: $platform.Network;
     clock: $platform.Clock;
 }
+export type ConsumerEvent = {
+    type: 'joined';
+    membership: Membership;
+    leaderId: string;
+    assignor: string;
+    partitions: readonly TopicPartition[];
+} | {
+    type: 'rebalancing' | 'heartbeat';
+    membership: Membership;
+} | {
+    type: 'fetching';
+    brokerId: number;
+}
+ | {
+    type: 'fetched';
+    brokerId: number;
+    partitions: number;
+    durationMs: number;
+}
+ | {
+    type: 'skipped';
+    topic: string;
+    partition: number;
+    offset: number;
+    nextOffset: number;
+    endOffset: number;
+};
 export type Content = string | Uint8Array | null;
 export interface CreateOptions {
     mustBeNew?: boolean;
     awaitsLeaders?: boolean;
+    validateOnly?: boolean;
+}
+export interface CustomAssignor {
+    readonly name: string;
+    subscribe(topics: readonly string[]): Buffer | Promise<Buffer>;
+    assign(members: readonly {
+        memberId: string;
+        subscription: Buffer;
+    }[]): Promise<readonly {
+        memberId: string;
+        assignment: Buffer;
+    }[]>;
 }
 export declare class DamagedRecordsError extends KafkaError {
     name: string;
@@ -311,6 +380,7 @@ export interface DeadLetter extends GroupEvent, TopicPartition {
     deadLetterTopic: string;
     error: Error;
 }
+export type Decompressed = ReadonlyMap<number, Buffer | $bytes.MalformedBytesError>;
 export interface DelegationToken {
     tokenId: string;
     hmac: Buffer;
@@ -368,7 +438,7 @@ export type FullName<Name extends string, Namespace extends string> = Name exten
 export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     constructor(cluster: Cluster, options: GroupConsumerOptions | WithTopics<GroupConsumerOptions, K, V>);
     eachRecord(process: (record: ReceivedRecord<K, V>, attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
-    eachBatch(process: (records: ReceivedRecord<K, V>[], attempt: Attempt) => unknown, options?: ProcessingOptions): Promise<void>;
+    eachBatch(process: (records: ReceivedRecord<K, V>[], attempt: BatchAttempt) => unknown, options?: ProcessingOptions): Promise<void>;
     poll(timeoutMs: number): Promise<ReceivedRecord<K, V>[]>;
     commit(offsets?: readonly PartitionOffset[]): Promise<void>;
     get groupMetadata(): Membership | null;
@@ -384,6 +454,7 @@ export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDispo
 export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
     topics: readonly (string | RegExp)[];
     startAt?: 'earliest' | 'latest';
+    startAtByTopic?: ReadonlyMap<string, 'earliest' | 'latest'>;
     isReadCommitted?: boolean;
     commits?: boolean;
     commitIntervalMs?: number;
@@ -391,10 +462,12 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
     maxPollIntervalMs?: number;
     rackId?: string;
     assignor?: AssignorName;
+    assignors?: readonly (AssignorName | CustomAssignor)[];
     protocol?: 'classic' | 'consumer';
     onAssigned?: (partitions: readonly TopicPartition[]) => void;
     onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>;
     onLost?: (partitions: readonly TopicPartition[]) => void;
+    onEvent?: (event: ConsumerEvent) => void;
 }
 export interface GroupEvent {
     clientId: string;
@@ -683,6 +756,11 @@ export declare class PartitionReader {
 export interface PartitionReassignment extends TopicPartition {
     replicas: readonly number[] | null;
 }
+export interface PartitionResult extends TopicPartition {
+    baseOffset: number;
+    logAppendTimeMs: number;
+    logStartOffset: number;
+}
 export type Partitioner = (record: OutgoingRecord, partitions: readonly PartitionInfo[]) => number | undefined;
 export declare class PartitionsError extends ServerError {
     name: string;
@@ -724,6 +802,9 @@ export declare class Producer implements AsyncDisposable {
     send(records: readonly OutgoingRecord[]): Promise<void>;
     send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
     produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
+    sendBatch(records: readonly OutgoingRecord[], { compression }?: {
+        compression?: Compression;
+    }): Promise<PartitionResult[]>;
     lastOffsetOf(topic: string, partition: number): number | null;
     flush(): Promise<void>;
     protected placed(): Promise<Error | null>;
@@ -796,6 +877,7 @@ export interface ReaderOptions {
     outOfRange?: 'earliest' | 'latest' | ((topic: string) => 'earliest' | 'latest') | undefined;
     rackId?: string | undefined;
     awaitsPartitions?: boolean;
+    onEvent?: ((event: ConsumerEvent) => void) | undefined;
 }
 export interface Rebalance extends GroupEvent {
     type: 'assigned' | 'revoked' | 'lost';
@@ -818,7 +900,7 @@ export declare class RecordCursor {
     valueStart: number;
     valueEnd: number;
     readonly nextOffset: number;
-    constructor(bytes: Buffer, from: number, aborted?: readonly AbortedTransaction[]);
+    constructor(bytes: Buffer, from: number, aborted?: readonly AbortedTransaction[], decompressed?: Decompressed);
     get nextBatchOffset(): number;
     next(): boolean;
     get end(): number;
@@ -870,6 +952,8 @@ export interface RequestOptions {
     lane?: Lane | undefined;
     timeoutMs?: number | undefined;
     versions?: VersionRange | undefined;
+}
+export declare class RequestTimeoutError extends ConnectionError {
 }
 export interface RequestTrace {
     clientId: string;
@@ -933,6 +1017,14 @@ export interface SenderOptions {
     lingerMs: number;
     maxBufferedBytes: number | null;
     maxRequestBytes: number;
+}
+export interface SentRequest {
+    broker: string;
+    api: string;
+    apiKey: number;
+    apiVersion: number;
+    correlationId: number;
+    responseBytes: Promise<number>;
 }
 export declare class ServerError extends KafkaError {
     name: string;
@@ -1047,6 +1139,9 @@ export declare class TransactionalProducer extends Producer {
     send(records: readonly OutgoingRecord[]): Promise<void>;
     send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>;
     produce<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<RecordMetadata[]>;
+    sendBatch(records: readonly OutgoingRecord[], options?: {
+        compression?: Compression;
+    }): Promise<PartitionResult[]>;
     add(topic: string, partition: number, key: Content, value: Content, timestampMs: number, headers?: readonly OutgoingHeader[]): void;
     sendOffsets(offsets: readonly PartitionOffset[], member: Membership | {
         groupId: string;
@@ -1084,11 +1179,13 @@ export interface WriteFormat<T> {
     readonly placedBy?: (key: T) => Uint8Array;
 }
 export declare function abortTransaction(cluster: Cluster, { topic, partition }: TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
-export declare function addPartitions(cluster: Cluster, topic: string, count: number, { replicas }?: {
+export declare function addPartitions(cluster: Cluster, topic: string, count: number, { replicas, validateOnly }?: {
     replicas?: Replicas | null | undefined;
+    validateOnly?: boolean | undefined;
 }): Promise<void>;
-export declare function alterConfigs(cluster: Cluster, owner: ConfigResource, changes: Readonly<Record<string, string | null>>, { awaitsBrokers }?: {
+export declare function alterConfigs(cluster: Cluster, owner: ConfigResource, changes: Readonly<Record<string, string | null>>, { awaitsBrokers, validateOnly }?: {
     awaitsBrokers?: boolean | undefined;
+    validateOnly?: boolean | undefined;
 }): Promise<void>;
 export declare function alterQuotas(cluster: Cluster, entity: QuotaEntity, limits: Readonly<Record<string, number | null>>): Promise<void>;
 export declare function announceRegistry(url: string, answer: LocalAnswer): () => void;
@@ -1096,22 +1193,38 @@ export declare const assignors: {
     readonly range: Assignor;
     readonly 'cooperative-sticky': Assignor;
     readonly roundrobin: Assignor;
+    readonly RoundRobinAssigner: {
+        readonly isCooperative: boolean;
+        readonly assign: (members: ReadonlyMap<string, Candidate>, partitionCounts: ReadonlyMap<string, number>) => Map<string, TopicPartition[]>;
+        readonly name: 'RoundRobinAssigner';
+    };
 };
 export declare function avro<T = never, const S extends $avsc.Schema | undefined = $avsc.Schema | undefined>(registry: SchemaRegistry, subject: string, schema?: S): Format<[T] extends [never] ? AvroValue<S> : T>;
 export declare const bytes: Format<Uint8Array>;
 export declare function commitOffsets(cluster: Cluster, offsets: readonly PartitionOffset[], member: Membership | {
     groupId: string;
 }): Promise<void>;
-export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[] | null, { awaitsTransactions }?: {
+export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[] | null, { awaitsTransactions, includeResets }?: {
     awaitsTransactions?: boolean | undefined;
+    includeResets?: boolean | undefined;
 }): Promise<PartitionOffset[]>;
+export declare const consumerProtocol: {
+    readonly encodeSubscription: ({ topics, userData }: Subscription, version?: number) => Buffer;
+    readonly encodeAssignment: (assignment: Assignment, version?: number) => Buffer;
+    readonly decodeSubscription: (bytes: Buffer) => Subscription & {
+        version: number;
+    };
+    readonly decodeAssignment: (bytes: Buffer) => Assignment & {
+        version: number;
+    };
+};
 export declare function createAcls(cluster: Cluster, acls: readonly Acl[]): Promise<void>;
 export declare function createDelegationToken(cluster: Cluster, { owner, renewers, maxLifetimeMs }?: {
     maxLifetimeMs?: number | undefined;
     owner?: string | null | undefined;
     renewers?: readonly string[] | undefined;
 }): Promise<DelegationToken>;
-export declare function createTopics(cluster: Cluster, topics: readonly NewTopic[], { mustBeNew, awaitsLeaders }?: CreateOptions): Promise<void>;
+export declare function createTopics(cluster: Cluster, topics: readonly NewTopic[], { mustBeNew, awaitsLeaders, validateOnly }?: CreateOptions): Promise<void>;
 export declare function decodeAssignment(bytes: Buffer): Assignment;
 export declare function decodeSubscription(bytes: Buffer): Subscription;
 export declare function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]>;

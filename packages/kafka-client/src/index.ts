@@ -14,10 +14,12 @@ export type { ListedTransaction, ProducerInfo, TransactionInfo } from './admin/t
 export type { ScramUser } from './admin/users.ts'
 export type { SaslMechanism } from './cluster/authentication.ts'
 export { type BrokerInfo, Cluster } from './cluster/cluster.ts'
-export type { ClusterOptions } from './cluster/cluster-options.ts'
+export type { ClusterOptions, SentRequest } from './cluster/cluster-options.ts'
+export { consumerProtocol } from './cluster/consumer-protocol.ts'
 export type { GssapiSasl } from './cluster/gssapi.ts'
 export type { PartitionInfo, TopicInfo } from './cluster/known-topics.ts'
 export type { Logger } from './common/client-log.ts'
+export type { Codec } from './common/codecs.ts'
 export type {
   BatchOutcome,
   ClientWarning,
@@ -41,6 +43,7 @@ export {
   NonRetriableError,
   PartitionsError,
   type Refusal,
+  RequestTimeoutError,
   ServerError,
 } from './common/errors.ts'
 export type {
@@ -54,12 +57,14 @@ export type {
 } from './common/records.ts'
 export type { GroupConsumerOptions } from './consumer/consumer-options.ts'
 export { GroupConsumer } from './consumer/group-consumer.ts'
-export type { Attempt, ProcessingOptions } from './consumer/processing/options.ts'
+export type { ConsumerEvent } from './consumer/group-events.ts'
+export type { CustomAssignor } from './consumer/membership/assignors.ts'
+export type { Attempt, BatchAttempt, ProcessingOptions } from './consumer/processing/options.ts'
 export { type ReadFrom, type ReadOptions, readTopics } from './consumer/read-topics.ts'
 export { type Topic, topic } from './formats/topic.ts'
 export * from './legacy.ts'
-export type { RecordMetadata } from './producer/delivery.ts'
-export type { Partitioner } from './producer/partitioner.ts'
+export type { PartitionResult, RecordMetadata } from './producer/delivery.ts'
+export { type Partitioner, partitionOf } from './producer/partitioner.ts'
 export { Producer } from './producer/producer.ts'
 export type { ProducerOptions } from './producer/producer-options.ts'
 export {

@@ -116,6 +116,3 @@ export {
 export type {
   /** @deprecated Use `readTopics`. */ KnownEnd,
 } from './consumer/reading.ts'
-export {
-  /** @deprecated `Producer.produce` returns the partition of each record. */ partitionOf,
-} from './producer/partitioner.ts'

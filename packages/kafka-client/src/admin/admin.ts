@@ -101,7 +101,7 @@ export class Admin {
   createPartitions(
     topic: string,
     totalCount: number,
-    options?: { replicas?: topics.Replicas | null },
+    options?: { replicas?: topics.Replicas | null; validateOnly?: boolean },
   ): Promise<void> {
     return topics.addPartitions(this.#cluster, topic, totalCount, options)
   }
@@ -145,7 +145,7 @@ export class Admin {
   alterConfigs(
     resource: configs.ConfigResource,
     changes: Readonly<Record<string, string | null>>,
-    options?: { awaitsBrokers?: boolean },
+    options?: { awaitsBrokers?: boolean; validateOnly?: boolean },
   ): Promise<void> {
     return configs.alterConfigs(this.#cluster, resource, changes, options)
   }
@@ -184,13 +184,19 @@ export class Admin {
     return groups.removeMembers(this.#cluster, groupId, members)
   }
 
-  /** Returns the committed offsets in some partitions, or in all. `requireStable` waits for open transactions that contain them. */
+  /**
+   * Returns the committed offsets in some partitions, or in all. `requireStable` waits for open transactions that contain them.
+   * `includeResets` also returns the offset −2, which kafkajs commits for "earliest".
+   */
   listConsumerGroupOffsets(
     groupId: string,
     partitions: readonly TopicPartition[] | null = null,
-    { requireStable = false } = {},
+    { requireStable = false, includeResets = false } = {},
   ): Promise<PartitionOffset[]> {
-    return committedOffsets(this.#cluster, groupId, partitions, { awaitsTransactions: requireStable })
+    return committedOffsets(this.#cluster, groupId, partitions, {
+      awaitsTransactions: requireStable,
+      includeResets,
+    })
   }
 
   /** Resets the offsets of a group that has no members. */

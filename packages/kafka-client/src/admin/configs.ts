@@ -148,7 +148,7 @@ export async function alterConfigs(
   cluster: Cluster,
   owner: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
-  { awaitsBrokers = true } = {},
+  { awaitsBrokers = true, validateOnly = false } = {},
 ): Promise<void> {
   checkSettings(changes)
   const configs = Object.entries(changes).map(([name, value]) => ({
@@ -157,7 +157,10 @@ export async function alterConfigs(
     configOperation: value === null ? operations.delete : operations.set,
   }))
   if (configs.length === 0) return
-  const body = { resources: [{ resourceType: types[owner.type], resourceName: owner.name, configs }] }
+  const body = {
+    resources: [{ resourceType: types[owner.type], resourceName: owner.name, configs }],
+    validateOnly,
+  }
   const { responses } = isSingleBroker(owner)
     ? await cluster.retry(() => cluster.broker(Number(owner.name), incrementalAlterConfigs, body))
     : await cluster.controller(incrementalAlterConfigs, body, answer =>
@@ -166,7 +169,8 @@ export async function alterConfigs(
   for (const { errorCode: code, errorMessage } of responses)
     check(code, `settings of ${titleOf(owner)}`, errorMessage)
   // The broker that answers sets the levels of its loggers itself.
-  if (awaitsBrokers && owner.type !== 'broker-logger') await untilReported(cluster, owner, changes)
+  if (awaitsBrokers && !validateOnly && owner.type !== 'broker-logger')
+    await untilReported(cluster, owner, changes)
 }
 
 function untilReported(

@@ -42,6 +42,8 @@ export interface CreateOptions {
   mustBeNew?: boolean
   /** Whether to wait until all partitions have leaders, and the brokers know them. Default: true. */
   awaitsLeaders?: boolean
+  /** Whether the brokers only check the request. */
+  validateOnly?: boolean
 }
 
 /** Describes topics in the given order, or all sorted by name. Rejects if one does not exist. */
@@ -63,7 +65,7 @@ export async function describeTopics(
 export async function createTopics(
   cluster: Cluster,
   topics: readonly NewTopic[],
-  { mustBeNew = false, awaitsLeaders = true }: CreateOptions = {},
+  { mustBeNew = false, awaitsLeaders = true, validateOnly = false }: CreateOptions = {},
 ): Promise<void> {
   checkList(topics, 'name', "[{ name: 'orders', partitions: 3 }]")
   if (topics.length === 0) return
@@ -71,6 +73,7 @@ export async function createTopics(
     checkOptionNames(cluster, 'a new topic', topic, newTopicNames)
     checkSettings(topic.configs ?? {})
   }
+  if (validateOnly) return cluster.retry(() => create(cluster, topics, mustBeNew, true))
   // Brokers report that a topic exists until its deletion has ended. So a topic that is missing afterwards is created again.
   let missing = topics
   let isRetry = false
@@ -121,7 +124,12 @@ async function defaultCounts(cluster: Cluster) {
   }
 }
 
-async function create(cluster: Cluster, topics: readonly NewTopic[], mustBeNew: boolean): Promise<void> {
+async function create(
+  cluster: Cluster,
+  topics: readonly NewTopic[],
+  mustBeNew: boolean,
+  validateOnly = false,
+): Promise<void> {
   for (const { name, partitions, replicas } of topics)
     if (replicas !== undefined && partitions >= 0 && partitions !== replicas.length)
       throw new KafkaError(`topic ${name}: \`replicas\` has ${replicas.length} partitions, not ${partitions}`)
@@ -150,6 +158,7 @@ async function create(cluster: Cluster, topics: readonly NewTopic[], mustBeNew: 
         configs: Object.entries(configs).map(([key, value]) => ({ name: key, value })),
       })),
       timeoutMs: cluster.requestTimeoutMs,
+      validateOnly,
     },
     a => a.topics.map(topic => topic.errorCode),
   )
@@ -166,15 +175,16 @@ export async function addPartitions(
   cluster: Cluster,
   topic: string,
   count: number,
-  { replicas = null as Replicas | null } = {},
+  { replicas = null as Replicas | null, validateOnly = false } = {},
 ): Promise<void> {
   const assignments = replicas?.map(ids => ({ brokerIds: [...ids] })) ?? null
   const { results } = await cluster.controller(
     createPartitions,
-    { topics: [{ name: topic, count, assignments }], timeoutMs: cluster.requestTimeoutMs },
+    { topics: [{ name: topic, count, assignments }], timeoutMs: cluster.requestTimeoutMs, validateOnly },
     answer => answer.results.map(result => result.errorCode),
   )
   for (const { errorCode: code, errorMessage } of results) check(code, `partitions of ${topic}`, errorMessage)
+  if (validateOnly) return
   await untilKnown(cluster, 'the growth', [topic], partitions => partitions >= count)
   await cluster.refresh([topic])
 }

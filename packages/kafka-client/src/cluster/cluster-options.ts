@@ -1,16 +1,33 @@
+import type { Socket } from 'node:net'
 import type { ConnectionOptions as TlsOptions } from 'node:tls'
 import type { Sasl } from '@vivarium/kafka-protocol'
 import type { Clock, Network, Random } from '@vivarium/platform'
 import { checkNumbers, describe } from '../common/checks.ts'
 import type { Logger } from '../common/client-log.ts'
+import type { Codecs } from '../common/codecs.ts'
 import { KafkaError } from '../common/errors.ts'
 import { type OptionNames, protectionsAskedBy, protectionsOfProtocol } from '../common/options.ts'
 import { checkSasl, type SaslMechanism } from './authentication.ts'
 import { type GssapiSasl, withGssapi } from './gssapi.ts'
 
+/** A request that has just been written to a connection. */
+export interface SentRequest {
+  /** The broker's address as `host:port`. */
+  broker: string
+  /** Kafka's name of the request, such as `Produce`. */
+  api: string
+  apiKey: number
+  apiVersion: number
+  correlationId: number
+  /** Resolves to the size of the response. Rejects with a `ConnectionError`, and need not be handled. */
+  responseBytes: Promise<number>
+}
+
 export interface ClusterOptions {
   /** Some brokers' addresses as `host:port`, in an array or separated by commas. */
   bootstrapServers: string | readonly string[]
+  /** Returns new bootstrap servers when no known broker is reachable. */
+  rebootstrap?: (() => readonly string[] | Promise<readonly string[]>) | undefined
   clientId?: string
   /** `true` for TLS with Node's defaults, or the options of `tls.connect`. */
   tls?: TlsOptions | boolean | undefined
@@ -28,6 +45,12 @@ export interface ClusterOptions {
   metadataMaxAgeMs?: number
   /** A connection that was idle for longer is replaced before its next request: a firewall may have dropped it. Default: 9 minutes. */
   connectionsMaxIdleMs?: number
+  /** Opens the connections, for example through a proxy. With `tls`, it must return a `TLSSocket` and apply those options itself. */
+  openSocket?: ((broker: { host: string; port: number }) => Promise<Socket>) | undefined
+  /** Replace the built-in compression codecs, for example to choose a level. */
+  codecs?: Codecs | undefined
+  /** Called for each request that expects a response. It must not throw. */
+  onRequest?: ((request: SentRequest) => void) | undefined
   /** Tests can replace network, clock and random numbers. Connections with TLS always use Node's network. */
   network?: Network
   clock?: Clock
@@ -43,6 +66,7 @@ export const clusterOptionNames: OptionNames<ClusterOptions> = {
     metadataMaxAgeMs: true,
     connectionsMaxIdleMs: true,
   },
+  ...{ rebootstrap: true, openSocket: true, codecs: true, onRequest: true },
   ...{ network: true, clock: true, random: true },
 }
 

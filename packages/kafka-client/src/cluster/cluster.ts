@@ -10,7 +10,15 @@ import {
 } from '@vivarium/kafka-protocol'
 import { backoff, type Clock, formatAddress, type Random, sleep } from '@vivarium/platform'
 import { ClientLog } from '../common/client-log.ts'
-import { ConnectionError, check, isRetriable, KafkaError, ServerError, TokenError } from '../common/errors.ts'
+import {
+  asError,
+  ConnectionError,
+  check,
+  isRetriable,
+  KafkaError,
+  ServerError,
+  TokenError,
+} from '../common/errors.ts'
 import { parseBootstrapServers } from './bootstrap-servers.ts'
 import { type ClusterOptions, checkClusterOptions, clusterOptionNames } from './cluster-options.ts'
 import type { Address, BrokerConnection, VersionRange } from './connection.ts'
@@ -38,6 +46,7 @@ interface RequestOptions {
 const retryBackoff = { initialMs: 20, maxMs: 1_000 }
 /** All brokers know a new topic after this time. */
 const newTopicMs = 1_000
+const autoCreationMs = 10_000
 const recheckMs = 100
 
 /**
@@ -52,7 +61,8 @@ export class Cluster implements AsyncDisposable {
   /** Clock for all classes that use this cluster. */
   readonly clock: Clock
   readonly random: Random
-  readonly #bootstrap: readonly Address[]
+  #bootstrap: readonly Address[]
+  readonly #rebootstrap: ClusterOptions['rebootstrap']
   readonly #pool: ConnectionPool
   readonly #topics: KnownTopics
   readonly #log: ClientLog
@@ -68,6 +78,7 @@ export class Cluster implements AsyncDisposable {
 
   constructor(options: ClusterOptions) {
     this.#bootstrap = parseBootstrapServers(options)
+    this.#rebootstrap = options.rebootstrap
     const protections = checkClusterOptions(options)
     this.requestTimeoutMs = options.requestTimeoutMs ?? 30_000
     this.retryForMs = options.retryForMs ?? 60_000
@@ -83,6 +94,8 @@ export class Cluster implements AsyncDisposable {
       maxIdleMs: options.connectionsMaxIdleMs ?? 540_000,
       tls: options.tls || undefined,
       sasl: options.sasl ? withGssapi(options.sasl, error => this.#log.warn(error)) : undefined,
+      openSocket: options.openSocket,
+      onRequest: options.onRequest,
       network,
       clock,
     })
@@ -90,7 +103,13 @@ export class Cluster implements AsyncDisposable {
     this.#log = new ClientLog(this.clientId, clock, options.logger ?? undefined)
     // Every consumer, and every request that waits for a retry, listens to this signal.
     setMaxListeners(0, this.#closing.signal)
-    setInternals(this, { log: this.#log, pool: this.#pool, topics: this.#topics, protections })
+    setInternals(this, {
+      log: this.#log,
+      pool: this.#pool,
+      topics: this.#topics,
+      protections,
+      codecs: options.codecs,
+    })
     checkOptionNames(this, 'Cluster', options, clusterOptionNames)
   }
 
@@ -126,6 +145,11 @@ export class Cluster implements AsyncDisposable {
     return this.#pool.features.levels.get(feature) ?? 0
   }
 
+  /** Tries each known broker once, and rejects if none answers. For health checks: all other calls connect by themselves, with retries. */
+  async ping(): Promise<void> {
+    await this.#askMetadata([], { retryForMs: 0 })
+  }
+
   /** Reads the metadata of some topics, or of all (null). Omits topics that do not exist, and does not create them. */
   refresh(names: readonly string[] | null): Promise<TopicInfo[]> {
     const key = names === null ? '*' : [...names].sort().join(' ')
@@ -136,11 +160,19 @@ export class Cluster implements AsyncDisposable {
     return asked
   }
 
-  async #askMetadata(names: readonly string[] | null): Promise<TopicInfo[]> {
+  async #askMetadata(
+    names: readonly string[] | null,
+    { allowAutoTopicCreation = false, retryForMs = this.retryForMs } = {},
+  ): Promise<TopicInfo[]> {
     const topics = names === null ? null : names.map(name => ({ name }))
-    const answer = await this.#ask(metadata, { topics, allowAutoTopicCreation: false }, ({ brokers }) => {
-      if (brokers.length === 0) throw new ConnectionError('it has just started and knows no other broker')
-    })
+    const answer = await this.#ask(
+      metadata,
+      { topics, allowAutoTopicCreation },
+      retryForMs,
+      ({ brokers }) => {
+        if (brokers.length === 0) throw new ConnectionError('it has just started and knows no other broker')
+      },
+    )
     this.#brokers = new Map(answer.brokers.map(({ nodeId, ...broker }) => [nodeId, broker]))
     this.#controllerId = answer.controllerId
     this.#clusterId = answer.clusterId
@@ -149,13 +181,16 @@ export class Cluster implements AsyncDisposable {
 
   /**
    * Returns a topic with at least one partition. Looks it up if it is not known, or was last described too long ago. Throws ServerError
-   * if it does not exist.
+   * if it does not exist. With `allowAutoTopicCreation`, brokers that have `auto.create.topics.enable` create it.
    */
-  async topic(name: string): Promise<TopicInfo> {
-    if (this.isCurrent(name)) return this.#topics.get(name)!
-    const timeoutMs = this.#topics.get(name) === undefined ? newTopicMs : disbeliefMs
+  async topic(name: string, { allowAutoTopicCreation = false } = {}): Promise<TopicInfo> {
+    const known = this.#topics.get(name)
+    if (this.isCurrent(name) && known!.partitions.length > 0) return known!
+    const timeoutMs = allowAutoTopicCreation ? autoCreationMs : known === undefined ? newTopicMs : disbeliefMs
     const find = async () => {
-      const [found] = await this.refresh([name])
+      const [found] = await (allowAutoTopicCreation
+        ? this.#askMetadata([name], { allowAutoTopicCreation })
+        : this.refresh([name]))
       if (found === undefined) throw new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `topic ${name}`)
       if (found.partitions.length === 0)
         throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, `topic ${name}`)
@@ -218,17 +253,20 @@ export class Cluster implements AsyncDisposable {
 
   /** Sends a request to any broker that can be reached. Retries while no broker can be reached. */
   any<Q extends Fields, R extends Fields>(api: Api<Q, R>, body: Encodable<Infer<Q>>): Promise<Infer<R>> {
-    return this.#ask(api, body, () => {})
+    return this.#ask(api, body, this.retryForMs, () => {})
   }
 
   /** Tries all brokers in turn. `verify` throws if an answer is unusable. */
   #ask<Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     body: Encodable<Infer<Q>>,
+    retryForMs: number,
     verify: (answer: Infer<R>) => void,
   ): Promise<Infer<R>> {
     return this.retry(async () => {
-      const problems: string[] = []
+      const problems: Error[] = []
+      if (this.#isUnreachable && this.#rebootstrap !== undefined)
+        await this.#replaceBootstrap(this.#rebootstrap)
       for (const address of this.#addresses()) {
         try {
           const connection = await this.#connect(address, 'control')
@@ -240,12 +278,23 @@ export class Cluster implements AsyncDisposable {
         } catch (error) {
           if (!isRetriable(error)) throw error
           this.#pool.setSuspect(address, true)
-          problems.push((error as Error).message)
+          problems.push(error as Error)
         }
       }
       this.#isUnreachable = true
-      throw new ConnectionError(`No broker is reachable: ${problems.sort().join('; ')}`)
-    })
+      const messages = problems.map(({ message }) => message).sort()
+      throw new ConnectionError(`No broker is reachable: ${messages.join('; ')}`, problems[0])
+    }, retryForMs)
+  }
+
+  /** Keeps the old bootstrap servers if there are no new ones. */
+  async #replaceBootstrap(rebootstrap: NonNullable<ClusterOptions['rebootstrap']>): Promise<void> {
+    try {
+      this.#bootstrap = parseBootstrapServers({ bootstrapServers: await rebootstrap() })
+      for (const address of this.#bootstrap) this.#provenAddresses.add(formatAddress(address))
+    } catch (error) {
+      this.#log.warn(new KafkaError(`rebootstrap failed: ${asError(error).message}`, { cause: error }))
+    }
   }
 
   /** Connects, and explains at once the most common mistake: a broker that advertises an address which clients cannot reach. */

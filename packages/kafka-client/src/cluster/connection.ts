@@ -17,17 +17,18 @@ import {
 } from '@vivarium/kafka-protocol'
 import { type Clock, type Connection, type Network, receiveInto, type Timer } from '@vivarium/platform'
 import { diagnostics } from '../common/diagnostics.ts'
-import { ConnectionError, check, KafkaError, ServerError } from '../common/errors.ts'
+import { ConnectionError, check, KafkaError, RequestTimeoutError, ServerError } from '../common/errors.ts'
 import { authenticate, mechanismOf, type SaslMechanism } from './authentication.ts'
+import type { ClusterOptions } from './cluster-options.ts'
 import { Frames } from './frames.ts'
-import { connectTls } from './machine.ts'
+import { connectTls, connectWith } from './machine.ts'
 
 export interface Address {
   host: string
   port: number
 }
 
-export interface ConnectionSettings {
+export interface ConnectionSettings extends Pick<ClusterOptions, 'openSocket' | 'onRequest'> {
   clientId: string
   connectTimeoutMs: number
   maxIdleMs: number
@@ -314,13 +315,29 @@ export class BrokerConnection {
     const correlationId = this.#nextCorrelationId
     this.#nextCorrelationId = (correlationId + 1) & 0x7fff_ffff
     const pieces = encodeRequestPieces(api, version, { correlationId, clientId: this.#clientId }, body)
-    return new Promise((resolve, reject) => {
+    const response = new Promise<Buffer>((resolve, reject) => {
       const timer = this.#clock.after(timeoutMs, () =>
-        this.#fail(new ConnectionError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`)),
+        this.#fail(
+          new RequestTimeoutError(`${this.#name} did not answer ${api.name} within ${timeoutMs} ms`),
+        ),
       )
       this.#waiting.set(correlationId, { apiKey: api.key, resolve, reject, timer })
       this.#write(pieces)
     })
+    const { onRequest } = this.#settings
+    if (onRequest === undefined) return response
+    const responseBytes = response.then(({ length }) => length)
+    // The caller of the request gets the error.
+    responseBytes.catch(() => {})
+    onRequest({
+      broker: this.#name,
+      api: api.name,
+      apiKey: api.key,
+      apiVersion: version,
+      correlationId,
+      responseBytes,
+    })
+    return response
   }
 
   #write(pieces: readonly Buffer[]): void {
@@ -355,7 +372,8 @@ export class BrokerConnection {
 }
 
 async function connect(address: Address, settings: ConnectionSettings): Promise<Connection> {
-  const { network, tls, connectTimeoutMs: timeoutMs } = settings
+  const { network, tls, openSocket, connectTimeoutMs: timeoutMs } = settings
+  if (openSocket !== undefined) return connectWith(openSocket, address, timeoutMs)
   if (tls !== undefined) return connectTls(address, tls, timeoutMs)
   try {
     return await network.connect(address, { timeoutMs })

@@ -23,6 +23,30 @@ export interface Holding {
   generationId: number
 }
 
+/** Encodes and decodes the messages between the members of a group and their assignor. */
+export const consumerProtocol = {
+  /** Writes the fields that all versions have. */
+  encodeSubscription: ({ topics, userData }: Subscription, version = 0): Buffer =>
+    withVersion(encodeStored(consumerProtocolSubscription, 0, { topics: [...topics], userData }), version),
+  encodeAssignment: (assignment: Assignment, version = 0): Buffer =>
+    withVersion(encodeAssignment(assignment), version),
+  decodeSubscription: (bytes: Buffer): Subscription & { version: number } => ({
+    ...decodeSubscription(bytes),
+    version: bytes.readInt16BE(0),
+  }),
+  /** The assignment of a member without partitions may be empty; its version is then 0. */
+  decodeAssignment: (bytes: Buffer): Assignment & { version: number } => ({
+    ...decodeAssignment(bytes),
+    version: bytes.length === 0 ? 0 : bytes.readInt16BE(0),
+  }),
+} as const
+
+function withVersion(bytes: Buffer, version: number): Buffer {
+  const copy = Buffer.from(bytes)
+  if (copy.length >= 2) copy.writeInt16BE(version)
+  return copy
+}
+
 export function encodeSubscription({ topics, userData }: Subscription): Buffer {
   return encodeStored(consumerProtocolSubscription, 1, { topics: [...topics], userData })
 }
@@ -39,8 +63,10 @@ export function encodeCooperativeSubscription(topics: readonly string[], holding
   })
 }
 
+/** Ignores the version: later ones only append fields, and assignors for kafkajs put a version of their own there. */
 export function decodeSubscription(bytes: Buffer): Subscription {
-  return decodeStored(consumerProtocolSubscription, bytes).value
+  const { topics, userData } = decodeStored(consumerProtocolSubscription, withVersion(bytes, 0)).value
+  return { topics, userData }
 }
 
 export function decodeHolding(bytes: Buffer): Holding {
@@ -57,7 +83,10 @@ export function encodeAssignment({ partitions, userData }: Assignment): Buffer {
 /** A member without any partition may get zero bytes instead of an encoded empty assignment. */
 export function decodeAssignment(bytes: Buffer): Assignment {
   if (bytes.length === 0) return { partitions: [], userData: null }
-  const { assignedPartitions, userData } = decodeStored(consumerProtocolAssignment, bytes).value
+  const { assignedPartitions, userData } = decodeStored(
+    consumerProtocolAssignment,
+    withVersion(bytes, 0),
+  ).value
   return { partitions: flat(assignedPartitions), userData }
 }
 

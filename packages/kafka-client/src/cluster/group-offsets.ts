@@ -11,6 +11,8 @@ export interface EpochOffset extends PartitionOffset {
 /** A coordinator writes the offsets of a request as one batch, which must stay well below `message.max.bytes` (1 MiB). */
 const maxCommitBytes = 256 * 1024
 const bytesPerOffset = 64
+/** kafkajs resets a group by committing this offset. */
+const resetToEarliest = -2
 
 /** Divides offsets among requests, and returns the `topics` of each. */
 export function commitRequestsOf(groupId: string, offsets: readonly EpochOffset[]) {
@@ -105,9 +107,9 @@ export async function committedOffsets(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[] | null,
-  { awaitsTransactions = true } = {},
+  { awaitsTransactions = true, includeResets = false } = {},
 ): Promise<PartitionOffset[]> {
-  const found = await committedEpochOffsets(cluster, groupId, partitions, awaitsTransactions)
+  const found = await committedEpochOffsets(cluster, groupId, partitions, awaitsTransactions, includeResets)
   return found.map(({ lastEpoch: _, ...offset }) => offset)
 }
 
@@ -116,6 +118,7 @@ export async function committedEpochOffsets(
   groupId: string,
   partitions: readonly TopicPartition[] | null,
   awaitsTransactions = true,
+  includeResets = false,
 ): Promise<EpochOffset[]> {
   if (partitions?.length === 0) return []
   const topics =
@@ -144,7 +147,7 @@ export async function committedEpochOffsets(
         errorCode: code,
       } of list) {
         if (code !== errorCode.NONE) throw new ServerError(code, `the offset of ${name}-${partitionIndex}`)
-        if (committedOffset >= 0)
+        if (committedOffset >= 0 || (includeResets && committedOffset === resetToEarliest))
           found.push({
             topic: name,
             partition: partitionIndex,

@@ -1,5 +1,6 @@
 import { describe } from '../common/checks.ts'
 import type { ClientLog } from '../common/client-log.ts'
+import type { Codecs } from '../common/codecs.ts'
 import { KafkaError } from '../common/errors.ts'
 import { unknownOptions } from '../common/options.ts'
 import { checkProtections, type Protections } from './cluster-options.ts'
@@ -12,6 +13,7 @@ interface Internals {
   readonly pool: ConnectionPool
   readonly topics: KnownTopics
   readonly protections: Protections
+  readonly codecs: Codecs | undefined
 }
 
 type AnyCluster = { readonly clientId: string }

@@ -1,11 +1,35 @@
-import { isIP } from 'node:net'
+import { isIP, type Socket } from 'node:net'
 import type { ConnectionOptions as TlsOptions } from 'node:tls'
 import type { Address, Connection } from '@vivarium/platform'
 import { connectionOver, nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
-import { ConnectionError, KafkaError } from '../common/errors.ts'
+import { asError, ConnectionError, KafkaError } from '../common/errors.ts'
 
 /** Default network, clock and random numbers. */
 export const machine = { network: nodeNetwork, clock: nodeClock, random: nodeRandom }
+
+/** Connects with the program's own function. */
+export function connectWith(
+  openSocket: (broker: Address) => Promise<Socket>,
+  { host, port }: Address,
+  timeoutMs: number,
+): Promise<Connection> {
+  return new Promise((resolve, reject) => {
+    let isLate = false
+    const refuse = (error: unknown) => {
+      isLate = true
+      clearTimeout(timer)
+      reject(new ConnectionError(`${host}:${port}: ${asError(error).message}`, error))
+    }
+    const timer = setTimeout(() => refuse(new Error(`no connection within ${timeoutMs} ms`)), timeoutMs)
+    const open = async () => {
+      const socket = await openSocket({ host, port })
+      clearTimeout(timer)
+      if (isLate) socket.destroy()
+      else resolve(connectionOver(socket.setNoDelay(true)))
+    }
+    open().catch(refuse)
+  })
+}
 
 /** Connects with TLS. Accepts all of Node's options, unlike `Network`. */
 export function connectTls(

@@ -42,6 +42,9 @@ export class ConnectionError extends KafkaError {
   }
 }
 
+/** A broker did not answer in time, so its connection was closed. */
+export class RequestTimeoutError extends ConnectionError {}
+
 /** No OAuth token or Kerberos ticket could be obtained for a new connection. Its issuer may only be down for a moment. */
 export class TokenError extends ConnectionError {}
 

@@ -7,6 +7,7 @@ import {
   decodeRecords,
   decompress,
 } from '@vivarium/kafka-protocol'
+import type { Decompressed } from './codecs.ts'
 import { DamagedRecordsError } from './errors.ts'
 import type { Header, TimestampType } from './records.ts'
 
@@ -42,6 +43,7 @@ export class RecordCursor {
   /** Aborted transactions that start at later records, in order. */
   readonly #aborted: AbortedTransaction[]
   readonly #abortedProducers = new Set<number>()
+  readonly #decompressed: Decompressed | undefined
   /** Offset of the last readable record before the current one. */
   #soundOffset = -1
   #at = 0
@@ -51,7 +53,13 @@ export class RecordCursor {
   #baseTimestampMs = 0
   #appendTimeMs = -1
 
-  constructor(bytes: Buffer, from: number, aborted: readonly AbortedTransaction[] = []) {
+  constructor(
+    bytes: Buffer,
+    from: number,
+    aborted: readonly AbortedTransaction[] = [],
+    decompressed?: Decompressed,
+  ) {
+    this.#decompressed = decompressed
     this.#batches = new BatchCursor(bytes)
     this.#from = from
     this.nextOffset = endOf(bytes, from)
@@ -135,7 +143,10 @@ export class RecordCursor {
       this.#end = batch.start + batch.sizeBytes
     } else {
       const stored = batch.buffer.subarray(batch.start + batchHeaderBytes, batch.start + batch.sizeBytes)
-      this.buffer = decompress(batch.compression, stored, maxBatchBytes)
+      const records =
+        this.#decompressed?.get(batch.start) ?? decompress(batch.compression, stored, maxBatchBytes)
+      if (records instanceof MalformedBytesError) throw records
+      this.buffer = records
       this.#at = 0
       this.#end = this.buffer.length
     }

@@ -1,11 +1,13 @@
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames } from '../cluster/internals.ts'
-import { checkChoice, checkNumbers, checkReader } from '../common/checks.ts'
+import { checkChoice, checkNumbers, checkReader, describe } from '../common/checks.ts'
+import { KafkaError } from '../common/errors.ts'
 import type { OptionNames } from '../common/options.ts'
 import type { TopicPartition } from '../common/records.ts'
 import { Decoder, isTypedTopic, type WithTopics } from '../formats/decoding.ts'
 import { type FetchOptions, fetchOptionNames } from './fetch-options.ts'
-import { type AssignorName, assignors } from './membership/assignors.ts'
+import type { ConsumerEvent } from './group-events.ts'
+import { type AssignorName, assignors, type CustomAssignor } from './membership/assignors.ts'
 import type { GroupMemberOptions } from './membership/classic-member.ts'
 
 export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
@@ -13,6 +15,8 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   topics: readonly (string | RegExp)[]
   /** Where to start without a committed offset. Partitions added later start at their first record. Default: `latest`. */
   startAt?: 'earliest' | 'latest'
+  /** Replaces `startAt` for some topics. */
+  startAtByTopic?: ReadonlyMap<string, 'earliest' | 'latest'>
   isReadCommitted?: boolean
   /** Whether to commit offsets automatically. If false, only `commit` does. Default: true. */
   commits?: boolean
@@ -29,9 +33,12 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   rackId?: string
   /**
    * Assigns the partitions to the members. With `range`, the default, and `roundrobin`, all members stop while the group rebalances.
-   * With `cooperative-sticky`, they stop only for partitions that move.
+   * With `cooperative-sticky`, they stop only for partitions that move. The consumer also offers `range`, `roundrobin` and kafkajs's
+   * `RoundRobinAssigner`, so that it can join groups of other clients.
    */
   assignor?: AssignorName
+  /** Instead of `assignor`: exactly the assignors to offer, the preferred one first. */
+  assignors?: readonly (AssignorName | CustomAssignor)[]
   /**
    * `consumer` lets the coordinator assign the partitions, so that a rebalance stops no member (KIP-848). Needs Kafka 4 or
    * brokers of Vivarium. While a group changes its protocol, it may have members of both kinds. Default: `classic`.
@@ -43,6 +50,8 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
   onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>
   /** Called instead of `onRevoked` for partitions that may already have other owners. Their offsets cannot be committed. */
   onLost?: (partitions: readonly TopicPartition[]) => void
+  /** Called for joins, heartbeats and fetches. It must not throw. */
+  onEvent?: (event: ConsumerEvent) => void
 }
 
 /** The options with their defaults, and with topics reduced to their names. */
@@ -53,17 +62,18 @@ export interface ConsumerSettings extends GroupConsumerOptions {
 }
 
 const optionNames: OptionNames<GroupConsumerOptions> = {
-  ...{ groupId: true, groupInstanceId: true, protocol: true, assignor: true, rackId: true },
+  ...{ groupId: true, groupInstanceId: true, protocol: true, assignor: true, assignors: true, rackId: true },
   ...{
     topics: true,
     startAt: true,
+    startAtByTopic: true,
     isReadCommitted: true,
     maxRecords: true,
     commits: true,
     commitIntervalMs: true,
   },
   ...{ sessionTimeoutMs: true, heartbeatMs: true, rebalanceTimeoutMs: true, maxPollIntervalMs: true },
-  ...{ onAssigned: true, onRevoked: true, onLost: true },
+  ...{ onAssigned: true, onRevoked: true, onLost: true, onEvent: true },
   ...fetchOptionNames,
 }
 
@@ -89,6 +99,9 @@ export function consumerSettingsOf(
   })
   checkChoice('protocol', options.protocol, ['classic', 'consumer'])
   checkChoice('assignor', options.assignor, Object.keys(assignors))
+  if (options.assignors !== undefined) checkAssignors(options)
+  for (const at of options.startAtByTopic?.values() ?? [])
+    checkChoice('startAtByTopic', at, ['earliest', 'latest'])
   const forWorkMs = Math.ceil((options.maxPollIntervalMs ?? defaultMaxPollIntervalMs) / shareForWork)
   return {
     ...options,
@@ -99,4 +112,19 @@ export function consumerSettingsOf(
     ),
     decoder: Decoder.of(options.topics),
   }
+}
+
+function checkAssignors({ assignors: list, assignor, protocol }: Omit<GroupConsumerOptions, 'topics'>): void {
+  if (assignor !== undefined || protocol === 'consumer')
+    throw new KafkaError("the option assignors cannot be combined with assignor or with protocol: 'consumer'")
+  if (!Array.isArray(list) || list.length === 0)
+    throw new KafkaError(`the option assignors is ${describe(list)}; it takes an array with at least one`)
+  for (const one of list)
+    if (typeof one === 'string') checkChoice('assignors', one, Object.keys(assignors))
+    else if (
+      typeof one?.name !== 'string' ||
+      typeof one.subscribe !== 'function' ||
+      typeof one.assign !== 'function'
+    )
+      throw new KafkaError('a custom assignor needs the string name and the functions subscribe and assign')
 }

@@ -1,5 +1,6 @@
 import { checkNumbers } from '../common/checks.ts'
 import type { OptionNames } from '../common/options.ts'
+import type { ConsumerEvent } from './group-events.ts'
 
 /** Sizes of fetches, named like the settings of Java's consumer. */
 export interface FetchOptions {
@@ -51,6 +52,8 @@ export interface ReaderOptions {
   rackId?: string | undefined
   /** Whether to wait for partitions that do not exist yet. Without it, `poll` throws after some seconds. */
   awaitsPartitions?: boolean
+  /** @internal */
+  onEvent?: ((event: ConsumerEvent) => void) | undefined
 }
 
 export function withDefaults(options: ReaderOptions) {
@@ -63,5 +66,6 @@ export function withDefaults(options: ReaderOptions) {
     outOfRange: options.outOfRange,
     rackId: options.rackId ?? '',
     awaitsPartitions: options.awaitsPartitions ?? false,
+    onEvent: options.onEvent,
   }
 }

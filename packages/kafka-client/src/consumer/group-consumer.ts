@@ -11,7 +11,12 @@ import { GroupReader } from './group-reader.ts'
 import { joinClassicGroup } from './membership/classic-group.ts'
 import { ConsumerMember } from './membership/consumer-member.ts'
 import type { Work } from './poll-watchdog.ts'
-import { type Attempt, checkProcessingOptions, type ProcessingOptions } from './processing/options.ts'
+import {
+  type Attempt,
+  type BatchAttempt,
+  checkProcessingOptions,
+  type ProcessingOptions,
+} from './processing/options.ts'
 import { type Processor, RecordLoop } from './processing/record-loop.ts'
 import { undecodable } from './read-topics.ts'
 
@@ -68,7 +73,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * failing with them, it gets them one by one, so that one bad record does not block the others.
    */
   eachBatch(
-    process: (records: ReceivedRecord<K, V>[], attempt: Attempt) => unknown,
+    process: (records: ReceivedRecord<K, V>[], attempt: BatchAttempt) => unknown,
     options: ProcessingOptions = {},
   ): Promise<void> {
     // The function may sort or empty its array. The loop needs its own to know what to retry.

@@ -3,7 +3,31 @@ import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
 import { diagnostics, type PartitionLag, type Rebalance } from '../common/diagnostics.ts'
 import { KafkaError } from '../common/errors.ts'
-import type { PartitionOffset, TopicPartition } from '../common/records.ts'
+import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
+
+/** A step of a consumer, for its option `onEvent`. Only the classic protocol reports `joined`, `rebalancing` and `heartbeat`. */
+export type ConsumerEvent =
+  | {
+      type: 'joined'
+      membership: Membership
+      leaderId: string
+      assignor: string
+      /** The partitions that the leader has assigned. The consumer ignores those of topics to which it has not subscribed. */
+      partitions: readonly TopicPartition[]
+    }
+  | { type: 'rebalancing' | 'heartbeat'; membership: Membership }
+  | { type: 'fetching'; brokerId: number }
+  /** `partitions` is the number of partitions with records in the response. */
+  | { type: 'fetched'; brokerId: number; partitions: number; durationMs: number }
+  /** The offsets from `offset` to before `nextOffset` have no records for the program, only markers or aborted ones. */
+  | {
+      type: 'skipped'
+      topic: string
+      partition: number
+      offset: number
+      nextOffset: number
+      endOffset: number
+    }
 
 const lagIntervalMs = 1_000
 const maxListed = 10

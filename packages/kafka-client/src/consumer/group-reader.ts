@@ -67,16 +67,24 @@ export class GroupReader {
     this.options = options
     this.timeSlicer = new TimeSlicer(cluster.clock)
     this.events = new GroupEvents(cluster, options.groupId)
-    const { isReadCommitted = false, rackId } = options
+    const { isReadCommitted = false, rackId, onEvent } = options
     this.#reader = new PartitionReader(cluster, {
       ...readerOptionsOf(options),
-      ...{ isReadCommitted, outOfRange: this.#startAt, rackId },
+      ...{ isReadCommitted, outOfRange: this.#startAt, rackId, onEvent },
       awaitsPartitions: true,
     })
     this.#inbox = new Inbox(
       this.positions,
       position => this.#readFrom(position, position.next),
       position => this.#stalled.delete(position) && this.#updatePause(position),
+      (position, offset) =>
+        onEvent?.({
+          type: 'skipped',
+          ...nameOf(position),
+          offset,
+          nextOffset: position.next,
+          endOffset: this.endOffsetOf(position) ?? position.next,
+        }),
     )
     this.topics = new TopicWatch(cluster, options.topics, mustAssign => {
       if (mustAssign) this.#member.topicsChanged()
@@ -103,21 +111,24 @@ export class GroupReader {
     return this.#member.membership
   }
 
-  readonly #startAt = (topic: string) =>
-    this.options.decoder?.startOf(topic) ?? this.options.startAt ?? 'latest'
+  readonly #startAt = (topic: string) => {
+    const { decoder, startAt = 'latest', startAtByTopic } = this.options
+    return startAtByTopic?.get(topic) ?? decoder?.startOf(topic) ?? startAt
+  }
 
   /** Omits partitions before their first fetch response. */
   get lag(): PartitionLag[] {
     return this.positions.owned.flatMap(position => {
       const { topic, partition, done: offset } = position
-      const endOffset = this.#endOffsetOf(position)
+      const endOffset = this.endOffsetOf(position)
       return endOffset === null
         ? []
         : [{ topic, partition, offset, endOffset, lag: Math.max(0, endOffset - offset) }]
     })
   }
 
-  #endOffsetOf(position: Position): number | null {
+  /** The last known high watermark. */
+  endOffsetOf(position: Position): number | null {
     return this.#reader.knownEndOf(position)?.offset ?? position.endOffset
   }
 
@@ -237,6 +248,8 @@ export class GroupReader {
   seek({ topic, partition, offset }: PartitionOffset): void {
     const position = this.#owned(topic, partition)
     position.movedTo = this.#moveTo(position, offset, position.committed)
+    // A rebalance may be waiting for the records that are skipped.
+    this.#progressed()
   }
 
   #owned(topic: string, partition: number): Position {
@@ -300,7 +313,7 @@ export class GroupReader {
 
   #readFrom(position: Position, offset: number): void {
     position.next = offset
-    position.endOffset = this.#endOffsetOf(position)
+    position.endOffset = this.endOffsetOf(position)
     this.#inbox.remove(position)
     this.#reader.add(position, offset, position.epochs)
     this.#updatePause(position)
@@ -369,8 +382,8 @@ export class GroupReader {
     this.#drop(this.positions.held.filter(position => !kept.has(position)))
   }
 
-  /** Reads exactly these partitions from now on. */
-  async assign(partitions: readonly TopicPartition[]): Promise<void> {
+  /** Reads exactly these partitions from now on. `commitsAll`: the group's other members may be Java's, which commit every partition. */
+  async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
     this.keepOnly(partitions)
     const fresh = partitions.filter(
       ({ topic, partition }) => this.positions.get(topic, partition)?.state !== 'owned',
@@ -380,7 +393,14 @@ export class GroupReader {
     // Positions that are kept must not hand out records before `onAssigned`, either.
     this.#isAssigning = this.options.onAssigned !== undefined
     const open = this.positions.adopt(fresh, committed)
-    const starts = await startsOf(this.#cluster, this.options.groupId, open, this.#startAt, this.topics)
+    const starts = await startsOf(
+      this.#cluster,
+      this.options.groupId,
+      open,
+      this.#startAt,
+      this.topics,
+      commitsAll,
+    )
     for (const position of starts) this.positions.start(position, null)
     for (const { topic, partition } of fresh) {
       const position = this.positions.get(topic, partition)!

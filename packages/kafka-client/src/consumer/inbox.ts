@@ -20,18 +20,21 @@ export class Inbox {
   readonly #positions: Positions
   readonly #fetchAgain: (position: Position) => void
   readonly #onEmptied: (position: Position) => void
+  readonly #onSkipped: (position: Position, from: number) => void
   /** By partition, in the order of arrival. No list is empty. */
   readonly #fetched = new Map<string, Fetched[]>()
   /** The offsets at which records could not be read. They may only have been damaged in transit. */
   readonly #suspects = new WeakMap<Position, number>()
   #failure: KafkaError | null = null
 
-  /** `fetchAgain` is called for a partition whose records are damaged from `next` on. */
+  /** `fetchAgain` is called for a partition whose records are damaged from `next` on, and `onSkipped` for one without records before `next`. */
   constructor(
     positions: Positions,
     fetchAgain: (position: Position) => void,
     onEmptied: (position: Position) => void,
+    onSkipped: (position: Position, from: number) => void,
   ) {
+    this.#onSkipped = onSkipped
     this.#onEmptied = onEmptied
     this.#positions = positions
     this.#fetchAgain = fetchAgain
@@ -84,8 +87,12 @@ export class Inbox {
         position.committed = null
       }
       if (records.length > 0) batches.push({ position, records })
-      // Control records and records of aborted transactions need no processing.
-      else position.done = position.next
+      else {
+        // Control records and records of aborted transactions need no processing.
+        const from = position.done
+        position.done = position.next
+        if (from < position.next) this.#onSkipped(position, from)
+      }
     }
     return this.#failure !== null && batches.length === 0 ? this.take(most) : batches
   }

@@ -4,6 +4,7 @@ import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
 import { missingMs, missingPartition, offsetsOf } from '../cluster/log-offsets.ts'
+import { decompressAll } from '../common/codecs.ts'
 import { isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { TopicPartition } from '../common/records.ts'
@@ -360,9 +361,10 @@ export class PartitionReader {
   }
 
   async #fetch(leader: number, waiting: ReadonlySet<Reading>, maxWaitMs: number): Promise<void> {
-    const { minBytes, maxBytes, maxPartitionBytes, rackId } = this.#options
+    const { minBytes, maxBytes, maxPartitionBytes, rackId, onEvent } = this.#options
     const isReadCommitted = this.#isReadCommitted
     const atMs = this.#cluster.clock.wallMs()
+    onEvent?.({ type: 'fetching', brokerId: leader })
     const answer = await this.#cluster.broker(
       leader,
       fetch,
@@ -388,6 +390,14 @@ export class PartitionReader {
     )
     if (answer.errorCode !== 0) throw new ServerError(answer.errorCode, 'fetching')
     this.#answers++
+    onEvent?.({
+      type: 'fetched',
+      brokerId: leader,
+      partitions: answer.responses.flatMap(({ partitions }) =>
+        partitions.filter(({ records }) => records?.length),
+      ).length,
+      durationMs: this.#cluster.clock.wallMs() - atMs,
+    })
     for (const { topic, partitions } of answer.responses)
       for (const part of partitions) {
         const reading = this.#reading.get(`${topic} ${part.partitionIndex}`)
@@ -441,7 +451,11 @@ export class PartitionReader {
         new ServerError(part.errorCode, `reading ${topic}-${partition} at ${reading.position}`),
       )
     if (part.records === null || part.records.length === 0) return
-    const records = new RecordCursor(part.records, reading.position, part.abortedTransactions ?? [])
+    const { codecs } = internalsOf(this.#cluster)
+    const { position } = reading
+    const decompressed = codecs && (await decompressAll(part.records, codecs))
+    if (codecs && (!this.#isCurrent(reading) || reading.position !== position)) return
+    const records = new RecordCursor(part.records, position, part.abortedTransactions ?? [], decompressed)
     if (records.nextOffset === reading.position) return
     reading.position = records.nextOffset
     reading.lastAnswer = this.#answers

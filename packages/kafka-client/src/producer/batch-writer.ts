@@ -77,6 +77,11 @@ export class BatchWriter {
     return this.#length
   }
 
+  /** The encoded records, without the header. */
+  get records(): Buffer {
+    return this.#buffer.subarray(batchHeaderBytes, this.#length)
+  }
+
   /** Throws if the record is invalid, and leaves the batch as it was. */
   append(
     key: Content,
@@ -133,9 +138,12 @@ export class BatchWriter {
     this.#buffer = noMemory
   }
 
-  /** Returns the finished batch. Can be called again with another stamp. */
-  finish(stamp: ProducerStamp, compression: number): Buffer {
-    const batch = withCompressedRecords(this.#buffer.subarray(0, this.#length), compression)
+  /** Returns the finished batch. Can be called again with another stamp. `compressed` are its records from a custom codec. */
+  finish(stamp: ProducerStamp, compression: number, compressed: Buffer | null = null): Buffer {
+    const batch =
+      compressed === null
+        ? withCompressedRecords(this.#buffer.subarray(0, this.#length), compression)
+        : Buffer.concat([this.#buffer.subarray(0, batchHeaderBytes), compressed])
     batch.fill(0, 0, 8)
     batch.writeInt32BE(batch.length - batchOverheadBytes, 8)
     batch.writeInt32BE(-1, 12)

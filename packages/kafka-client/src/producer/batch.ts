@@ -1,4 +1,5 @@
 import { batchHeaderBytes } from '@vivarium/kafka-protocol'
+import type { Codec, Compression } from '../common/codecs.ts'
 import { RecordCursor } from '../common/record-cursor.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
 import type { BatchMemory } from './batch-memory.ts'
@@ -19,6 +20,10 @@ export class Batch {
   readonly deadlineMs: number
   /** Number of the transaction that it belongs to, counted by the producer. */
   readonly turn: number
+  readonly compression: Compression
+  /** Its records as a custom codec has compressed them; null without one. */
+  compressed: Buffer | null = null
+  #isSealed = false
   /**
    * Number of attempts to send it. After the first one it must not change, because brokers recognise a retry by its
    * records.
@@ -36,7 +41,14 @@ export class Batch {
   readonly #shares: Share[] = []
   readonly #memory: BatchMemory
 
-  constructor(deadlineMs: number, turn: number, memory: BatchMemory, expectedBytes: number) {
+  constructor(
+    deadlineMs: number,
+    turn: number,
+    memory: BatchMemory,
+    expectedBytes: number,
+    compression: Compression = 'none',
+  ) {
+    this.compression = compression
     this.#memory = memory
     this.writer = new BatchWriter(memory, expectedBytes)
     this.deadlineMs = deadlineMs
@@ -49,6 +61,16 @@ export class Batch {
 
   get wasSent(): boolean {
     return this.attempts > 0
+  }
+
+  /** Whether records can still be added. */
+  get isOpen(): boolean {
+    return this.attempts === 0 && !this.#isSealed
+  }
+
+  async compressWith(codec: Codec): Promise<void> {
+    this.#isSealed = true
+    this.compressed ??= await codec.compress(this.writer.records)
   }
 
   get recordBytes(): number {
@@ -75,10 +97,16 @@ export class Batch {
     else this.#shares.push({ waiter, end: this.writer.recordCount })
   }
 
-  settle(error: Error | null, baseOffset = -1, appendTimeMs = -1): void {
+  settle(error: Error | null, baseOffset = -1, appendTimeMs = -1, logStartOffset = -1): void {
     let start = 0
     for (const { waiter, end } of this.#shares) {
-      waiter?.settle(end - start, error, baseOffset < 0 ? -1 : baseOffset + start, appendTimeMs)
+      waiter?.settle(
+        end - start,
+        error,
+        baseOffset < 0 ? -1 : baseOffset + start,
+        appendTimeMs,
+        logStartOffset,
+      )
       start = end
     }
     this.#finish(error)
@@ -86,8 +114,9 @@ export class Batch {
 
   /** Moves its records to two batches of about the same size. It needs at least two. */
   split(): [Batch, Batch] {
-    const { deadlineMs, turn } = this
-    const create = () => new Batch(deadlineMs, turn, this.#memory, Math.ceil(this.writer.sizeBytes / 2))
+    const { deadlineMs, turn, compression } = this
+    const create = () =>
+      new Batch(deadlineMs, turn, this.#memory, Math.ceil(this.writer.sizeBytes / 2), compression)
     const halves: [Batch, Batch] = [create(), create()]
     const records = new RecordCursor(this.writer.finish(unstamped, 0), 0)
     const lastIndex = this.writer.recordCount - 1

@@ -1,4 +1,5 @@
-import type { PartitionOffset } from '../common/records.ts'
+import type { Compression } from '../common/codecs.ts'
+import type { PartitionOffset, TopicPartition } from '../common/records.ts'
 
 /** Where a record was written. */
 export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
@@ -8,10 +9,25 @@ export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
   timestampMs: number
 }
 
+/** Where the records of one call were written in one partition. Each number is −1 if the broker has not reported it. */
+export interface PartitionResult extends TopicPartition {
+  /** Offset of the first record. */
+  baseOffset: number
+  /** The broker's time, if the topic uses LogAppendTime. */
+  logAppendTimeMs: number
+  logStartOffset: number
+}
+
 /** Waits for some consecutive records of a batch. */
 export interface Waiter {
-  /** `firstOffset` and `appendTimeMs` are −1 if unknown. */
-  settle(count: number, error: Error | null, firstOffset: number, appendTimeMs: number): void
+  /** Offsets and time are −1 if unknown. */
+  settle(
+    count: number,
+    error: Error | null,
+    firstOffset: number,
+    appendTimeMs: number,
+    logStartOffset: number,
+  ): void
 }
 
 /** The records of one call of `send`, which can be in several batches. */
@@ -19,11 +35,14 @@ export class Delivery implements Waiter {
   readonly done: Promise<void>
   /** One entry for each record, in their order; null if the caller does not want them. */
   readonly metadata: RecordMetadata[] | null
+  /** Replaces the producer's compression for these records. */
+  readonly compression: Compression | undefined
   #left: number
   #error: Error | null = null
   #finish!: (error: Error | null) => void
 
-  constructor(recordCount: number, metadata: RecordMetadata[] | null) {
+  constructor(recordCount: number, metadata: RecordMetadata[] | null, compression?: Compression) {
+    this.compression = compression
     this.#left = recordCount
     this.metadata = metadata
     this.done = new Promise((resolve, reject) => {
@@ -50,5 +69,34 @@ export class Delivery implements Waiter {
     this.#error ??= error
     this.#left -= count
     if (this.#left === 0) this.#finish(this.#error)
+  }
+}
+
+/** A delivery with one result for each partition, which costs less than one for each record. */
+export class PartitionDelivery extends Delivery {
+  readonly results: PartitionResult[] = []
+  readonly #waiters = new Map<string, Waiter[]>()
+
+  override waiterFor(topic: string, partition: number): Waiter {
+    let waiters = this.#waiters.get(topic)
+    if (waiters === undefined) {
+      waiters = []
+      this.#waiters.set(topic, waiters)
+    }
+    waiters[partition] ??= this.#newWaiter(topic, partition)
+    return waiters[partition]
+  }
+
+  #newWaiter(topic: string, partition: number): Waiter {
+    const result = { topic, partition, baseOffset: -1, logAppendTimeMs: -1, logStartOffset: -1 }
+    this.results.push(result)
+    let isFirst = true
+    return {
+      settle: (count, error, baseOffset, logAppendTimeMs, logStartOffset) => {
+        if (isFirst) Object.assign(result, { baseOffset, logAppendTimeMs, logStartOffset })
+        isFirst = false
+        this.settle(count, error)
+      },
+    }
   }
 }

@@ -1,5 +1,6 @@
 import { errorCode, retriableErrors } from '@vivarium/kafka-protocol'
 import { backoff, type Random } from '@vivarium/platform'
+import type { Compression } from '../common/codecs.ts'
 import type { Batch } from './batch.ts'
 import type { Identity } from './identity.ts'
 
@@ -67,11 +68,11 @@ export class Outbox {
   }
 
   /** Whether a record of about this size still fits into the last batch. */
-  hasRoomFor(recordBytes: number, turn: number): boolean {
+  hasRoomFor(recordBytes: number, turn: number, compression: Compression): boolean {
     const last = this.queue.at(-1)
     return (
-      last !== undefined &&
-      !last.wasSent &&
+      last?.isOpen === true &&
+      last.compression === compression &&
       last.turn === turn &&
       last.writer.sizeBytes + recordBytes <= this.#fullBytes
     )

@@ -27,7 +27,7 @@ export class ProduceRequest {
   }
 
   /** Encodes the first batch of a partition, with its sequence number. */
-  encode(outbox: Outbox, identity: Identity | null, compression: SenderOptions['compression']): Buffer {
+  encode(outbox: Outbox, identity: Identity | null): Buffer {
     const { isIdempotent } = this.#options
     if (isIdempotent && outbox.identity === null) outbox.startOver(identity)
     const stamp = {
@@ -35,7 +35,8 @@ export class ProduceRequest {
       baseSequence: isIdempotent ? outbox.nextSequence : -1,
       isTransactional: this.#transactionalId !== null,
     }
-    return outbox.queue[0]!.writer.finish(stamp, compressionTypes.indexOf(compression))
+    const { writer, compression, compressed } = outbox.queue[0]!
+    return writer.finish(stamp, compressionTypes.indexOf(compression), compressed)
   }
 
   /** Adds a batch, unless the request would exceed `maxBytes`. */

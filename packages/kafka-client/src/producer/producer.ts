@@ -1,11 +1,13 @@
+import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames } from '../cluster/internals.ts'
-import { describe } from '../common/checks.ts'
+import { checkChoice, describe } from '../common/checks.ts'
+import type { Compression } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
-import { Delivery, type RecordMetadata } from './delivery.ts'
+import { Delivery, PartitionDelivery, type PartitionResult, type RecordMetadata } from './delivery.ts'
 import { type Identity, requestIdentity } from './identity.ts'
 import {
   type AnyRecord,
@@ -122,7 +124,7 @@ export class Producer implements AsyncDisposable {
   send(records: readonly OutgoingRecord[]): Promise<void>
   send<K = never, V = never>(records: readonly (OutgoingRecord | TypedRecord<K, V>)[]): Promise<void>
   send(records: readonly AnyRecord[]): Promise<void> {
-    return this.#submit(records, null)
+    return this.#submit(records, new Delivery(records?.length, null))
   }
 
   /** Like `send`, but resolves to the partition and offset of each record, in their order. */
@@ -130,20 +132,33 @@ export class Producer implements AsyncDisposable {
     records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
   ): Promise<RecordMetadata[]> {
     const metadata: RecordMetadata[] = []
-    return this.#submit(records as readonly AnyRecord[], metadata).then(() => metadata)
+    return this.#submit(records as readonly AnyRecord[], new Delivery(records?.length, metadata)).then(
+      () => metadata,
+    )
   }
 
-  #submit(records: readonly AnyRecord[], metadata: RecordMetadata[] | null): Promise<void> {
+  /** Like `send`, but resolves to one result for each partition. `compression` replaces that of the producer for these records. */
+  async sendBatch(
+    records: readonly OutgoingRecord[],
+    { compression }: { compression?: Compression } = {},
+  ): Promise<PartitionResult[]> {
+    checkChoice('compression', compression, compressionTypes)
+    const delivery = new PartitionDelivery(records?.length, null, compression)
+    await this.#submit(records, delivery)
+    return delivery.results
+  }
+
+  #submit(records: readonly AnyRecord[], delivery: Delivery): Promise<void> {
     if (!Array.isArray(records))
       return Promise.reject(
         new KafkaError(`send takes an array such as [{ topic, value }], not ${describe(records)}`),
       )
     if (diagnostics.send.hasSubscribers || records.some(isTyped))
-      return this.#serializeAndSend(records, metadata)
-    return this.#send(records, metadata, null)
+      return this.#serializeAndSend(records, delivery)
+    return this.#send(records, delivery, null)
   }
 
-  async #serializeAndSend(records: readonly AnyRecord[], metadata: RecordMetadata[] | null): Promise<void> {
+  async #serializeAndSend(records: readonly AnyRecord[], delivery: Delivery): Promise<void> {
     const loading = loadSchemas(records)
     // The completion reports a failure, unless the records are refused before.
     loading?.catch(() => {})
@@ -158,7 +173,7 @@ export class Producer implements AsyncDisposable {
       clientId: this.cluster.clientId,
       records: records.map(loading === null ? serialize : withoutContent),
     }
-    const send = () => this.#send(trace.records, metadata, completion)
+    const send = () => this.#send(trace.records, delivery, completion)
     await (diagnostics.send.hasSubscribers ? diagnostics.send.tracePromise(send, trace) : send())
   }
 
@@ -183,10 +198,9 @@ export class Producer implements AsyncDisposable {
 
   async #send(
     records: readonly SerializedRecord[],
-    metadata: RecordMetadata[] | null,
+    delivery: Delivery,
     completion: Completion | null,
   ): Promise<void> {
-    const delivery = new Delivery(records.length, metadata)
     const counts = neededPartitions(records)
     this.sender.buffer.admit()
     this.accepted++
@@ -221,6 +235,7 @@ export class Producer implements AsyncDisposable {
           timestampMs,
           headers,
           delivery.waiterFor(topic, partition, timestampMs),
+          delivery.compression,
         )
       }
     } catch (error) {

@@ -2,7 +2,8 @@ import { errorCode, produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
-import { logOf } from '../cluster/internals.ts'
+import { internalsOf, logOf } from '../cluster/internals.ts'
+import { type Compression, codecOf } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, TopicPartition } from '../common/records.ts'
@@ -33,6 +34,7 @@ interface PartitionResponse {
   errorMessage: string | null
   baseOffset: number
   logAppendTimeMs: number
+  logStartOffset?: number
 }
 
 /** The first version of Produce that allows zstd (KIP-110). */
@@ -134,11 +136,12 @@ export class Sender {
     timestampMs: number,
     headers: readonly OutgoingHeader[] | undefined,
     waiter: Waiter | null,
+    compression: Compression = this.#compressionOf(topic),
   ): void {
     const outbox = this.#outboxOf(topic, partition)
     const room = (key?.length ?? 0) + (value?.length ?? 0)
-    const isNew = !outbox.hasRoomFor(room, this.#turn)
-    const batch = isNew ? this.#newBatch(outbox) : outbox.queue.at(-1)!
+    const isNew = !outbox.hasRoomFor(room, this.#turn, compression)
+    const batch = isNew ? this.#newBatch(outbox, compression) : outbox.queue.at(-1)!
     const before = batch.bufferedBytes
     batch.append(key, value, timestampMs, headers, waiter)
     if (isNew) outbox.queue.push(batch)
@@ -147,10 +150,10 @@ export class Sender {
     this.#schedule()
   }
 
-  #newBatch({ lastBytes }: Outbox): Batch {
+  #newBatch({ lastBytes }: Outbox, compression: Compression): Batch {
     const { deliveryTimeoutMs, lingerMs } = this.#options
     const nowMs = this.#cluster.clock.monotonicMs()
-    const batch = new Batch(nowMs + deliveryTimeoutMs, this.#turn, this.#memory, lastBytes)
+    const batch = new Batch(nowMs + deliveryTimeoutMs, this.#turn, this.#memory, lastBytes, compression)
     if (lingerMs > 0) batch.lingerUntilMs = nowMs + lingerMs
     return batch
   }
@@ -213,7 +216,7 @@ export class Sender {
     this.#busy.clear()
   }
 
-  #settle(outbox: Outbox, batch: Batch, error: Error | null, baseOffset = -1, appendTimeMs = -1): void {
+  #settle(outbox: Outbox, batch: Batch, error: Error | null, response?: PartitionResponse): void {
     const { topic, partition } = outbox
     this.#failing.delete(outbox)
     const { recordCount: records, sizeBytes: bytes } = batch.writer
@@ -221,7 +224,7 @@ export class Sender {
       diagnostics.batch.publish({ clientId: this.#cluster.clientId, topic, partition, records, bytes, error })
     this.buffer.release(batch.bufferedBytes)
     if (error !== null && batch.isUnwatched) this.#unreported ??= error
-    batch.settle(error, baseOffset, appendTimeMs)
+    batch.settle(error, response?.baseOffset, response?.logAppendTimeMs, response?.logStartOffset)
   }
 
   #schedule(): void {
@@ -368,9 +371,18 @@ export class Sender {
     const sent = new Map(list.map(outbox => [outbox, outbox.queue[0]!]))
     let sentBytes = 0
     try {
+      const { codecs } = internalsOf(this.#cluster)
+      if (codecs !== undefined)
+        for (const batch of sent.values()) {
+          const codec = codecOf(codecs, batch.compression)
+          if (codec !== undefined) await batch.compressWith(codec)
+        }
       // If the connection cannot be opened, it is certain that the batch was not written.
       const connection = await this.#cluster.connection(leader, 'produce')
-      if (this.#options.compression === 'zstd' && (connection.versionOf(produce) ?? 0) < zstdVersion)
+      if (
+        sent.values().some(({ compression }) => compression === 'zstd') &&
+        (connection.versionOf(produce) ?? 0) < zstdVersion
+      )
         throw new KafkaError('the compression zstd needs Kafka 2.1 or newer; use gzip, lz4 or snappy')
       const { body: request, sizeBytes } = this.#request(leader, sent)
       if (sent.size === 0) return
@@ -411,7 +423,7 @@ export class Sender {
     for (const [outbox, batch] of sent) {
       // The batch may have been dropped while the connection was opened.
       if (outbox.queue[0] === batch) {
-        const records = request.encode(outbox, this.#identity, this.#compressionOf(outbox))
+        const records = request.encode(outbox, this.#identity)
         if (request.add(outbox, records, maxBytes)) {
           batch.attempts++
           continue
@@ -423,9 +435,11 @@ export class Sender {
     return request
   }
 
-  #compressionOf({ topic }: Outbox): SenderOptions['compression'] {
+  #compressionOf(topic: string): Compression {
     const { compression } = this.#options
-    return compression === 'none' && this.compressedTopics.has(topic) ? 'gzip' : compression
+    return compression === 'none' && this.compressedTopics.size > 0 && this.compressedTopics.has(topic)
+      ? 'gzip'
+      : compression
   }
 
   /** Handles a batch that does not fit into a request. Its halves would be written twice if a broker had the whole already. */
@@ -439,13 +453,13 @@ export class Sender {
 
   /** Handles the response to a batch. */
   #take(outbox: Outbox, batch: Batch, response: PartitionResponse): void {
-    const { errorCode: code, errorMessage: detail, baseOffset, logAppendTimeMs } = response
+    const { errorCode: code, errorMessage: detail, baseOffset } = response
     // The batch was dropped in the meantime.
     if (outbox.queue[0] !== batch) return
     const verdict = outbox.judge(code, this.#terms.transactionalId !== null)
     if (verdict === 'written') {
       if (baseOffset >= 0) outbox.lastOffset = baseOffset + batch.writer.recordCount - 1
-      this.#settle(outbox, outbox.complete(), null, baseOffset, logAppendTimeMs)
+      this.#settle(outbox, outbox.complete(), null, response)
       // The broker has read the whole batch, so its memory can be reused. After several attempts, an earlier one may still be
       // in a connection's buffer.
       if (batch.attempts === 1 && this.#options.acks !== 0) batch.writer.release()

@@ -4,6 +4,7 @@ import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { checkOptionNames, logOf } from '../cluster/internals.ts'
 import { checkNumbers } from '../common/checks.ts'
+import type { Compression } from '../common/codecs.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
 import type { OptionNames } from '../common/options.ts'
 import type {
@@ -14,7 +15,7 @@ import type {
   PartitionOffset,
 } from '../common/records.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
-import type { RecordMetadata } from './delivery.ts'
+import type { PartitionResult, RecordMetadata } from './delivery.ts'
 import { type Identity, requestIdentity } from './identity.ts'
 import type { AnyRecord, TypedRecord } from './outgoing.ts'
 import { Producer } from './producer.ts'
@@ -186,6 +187,13 @@ export class TransactionalProducer extends Producer {
     records: readonly (OutgoingRecord | TypedRecord<K, V>)[],
   ): Promise<RecordMetadata[]> {
     return this.#include(() => super.produce(records))
+  }
+
+  override sendBatch(
+    records: readonly OutgoingRecord[],
+    options?: { compression?: Compression },
+  ): Promise<PartitionResult[]> {
+    return this.#include(() => super.sendBatch(records, options))
   }
 
   override add(

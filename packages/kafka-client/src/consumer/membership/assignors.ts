@@ -16,6 +16,18 @@ export interface Assignor {
   ): Map<string, TopicPartition[]>
 }
 
+/** An assignor of the program's own, for eager rebalances. `consumerProtocol` encodes and decodes its messages. */
+export interface CustomAssignor {
+  /** The name on which the members of a group agree. */
+  readonly name: string
+  /** Returns this member's subscription, before each join. */
+  subscribe(topics: readonly string[]): Buffer | Promise<Buffer>
+  /** Called on the member that leads the group. `Cluster.known` then describes the topics of all members. */
+  assign(
+    members: readonly { memberId: string; subscription: Buffer }[],
+  ): Promise<readonly { memberId: string; assignment: Buffer }[]>
+}
+
 /**
  * Apache's RangeAssignor: divides each topic's partitions into equal ranges. Of 5 partitions, 2 members get 0–2 and 3–4. If
  * topics have equally many partitions, those with the same number go to the same member.
@@ -93,7 +105,13 @@ export const cooperativeSticky: Assignor = {
   },
 }
 
-export const assignors = { range, 'cooperative-sticky': cooperativeSticky, roundrobin: roundRobin } as const
+export const assignors = {
+  range,
+  'cooperative-sticky': cooperativeSticky,
+  roundrobin: roundRobin,
+  /** kafkajs's name. */
+  RoundRobinAssigner: { ...roundRobin, name: 'RoundRobinAssigner' },
+} as const
 
 export type AssignorName = keyof typeof assignors
 

@@ -8,51 +8,90 @@ import {
   encodeSubscription,
   missing,
 } from '../../cluster/consumer-protocol.ts'
+import type { TopicPartition } from '../../common/records.ts'
+import type { ConsumerSettings } from '../consumer-options.ts'
 import type { GroupReader, Member } from '../group-reader.ts'
-import { type AssignorName, assignors } from './assignors.ts'
-import { ClassicMember, type GroupMemberOptions } from './classic-member.ts'
+import { type Assignor, assignors, type CustomAssignor } from './assignors.ts'
+import { ClassicMember } from './classic-member.ts'
+
+/** Every member also offers these, so that it can join other clients, and a group can change its assignor while it runs. */
+const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
+const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])
+const nothingHeld = { owned: [], generationId: -1 }
 
 /** Makes a reader a member of a classic group, whose leading member assigns the partitions. */
-export function joinClassicGroup(
-  cluster: Cluster,
-  reader: GroupReader,
-  options: GroupMemberOptions & { assignor?: AssignorName },
-): Member {
-  // A group can change its assignor while it runs, because every member also offers the default one.
-  const offered = [...new Set([assignors[options.assignor ?? 'range'], assignors.range])]
+export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options: ConsumerSettings): Member {
+  const offered = new Map<string, Assignor | CustomAssignor>(
+    (options.assignors ?? [options.assignor ?? 'range', ...fallbacks])
+      .map(one => (typeof one === 'string' ? assignors[one] : one))
+      .map(assignor => [assignor.name, assignor]),
+  )
+  let subscribed: string[] = []
   let isCooperative = false
   let generationId = -1
+
+  const subscriptionFor = (assignor: Assignor | CustomAssignor) => {
+    if ('subscribe' in assignor) return assignor.subscribe(subscribed)
+    return assignor.isCooperative
+      ? encodeCooperativeSubscription(subscribed, { owned: reader.positions.owned, generationId })
+      : encodeSubscription({ topics: subscribed, userData: null })
+  }
+
+  /** A leader that runs kafkajs assigns its own topics to all members, whatever they have subscribed to. */
+  const onlySubscribed = (partitions: readonly TopicPartition[]) => {
+    const wanted = new Set(subscribed)
+    const others = new Set(partitions.map(({ topic }) => topic)).difference(wanted)
+    if (others.size > 0)
+      reader.events.warn(
+        `nobody reads the partitions of ${[...others].join(', ')} that were assigned to this member, because it has not subscribed to them`,
+      )
+    return partitions.filter(({ topic }) => wanted.has(topic))
+  }
+
   const member = new ClassicMember(
     cluster,
     {
       protocols: async () => {
-        const topics = await reader.topics.names()
-        const holding = { owned: reader.positions.owned, generationId }
-        return offered.map(assignor => ({
-          name: assignor.name,
-          metadata: assignor.isCooperative
-            ? encodeCooperativeSubscription(topics, holding)
-            : encodeSubscription({ topics, userData: null }),
-        }))
+        subscribed = await reader.topics.names()
+        const protocols = []
+        for (const [name, assignor] of offered)
+          protocols.push({ name, metadata: await subscriptionFor(assignor) })
+        return protocols
       },
       assign: async (assignorName, members) => {
-        const assignor = assignors[assignorName as AssignorName]
+        const assignor = offered.get(assignorName)!
+        const isHolding = 'isCooperative' in assignor && assignor.isCooperative
         const candidates = members.map(({ memberId, metadata }) => {
           const { topics } = decodeSubscription(metadata)
-          return [memberId, { topics, ...decodeHolding(metadata) }] as const
+          return [memberId, { topics, ...(isHolding ? decodeHolding(metadata) : nothingHeld) }] as const
         })
         const topics = [...new Set(candidates.flatMap(([, candidate]) => candidate.topics))]
         const found = await cluster.refresh(topics)
         const counts = new Map(found.map(({ name, partitions }) => [name, partitions.length]))
         reader.topics.assigned(counts)
+        if ('subscribe' in assignor)
+          return [
+            ...(await assignor.assign(
+              members.map(({ memberId, metadata }) => ({ memberId, subscription: metadata })),
+            )),
+          ]
         return [...assignor.assign(new Map(candidates), counts)].map(([memberId, partitions]) => ({
           memberId,
           assignment: encodeAssignment({ partitions, userData: null }),
         }))
       },
       assigned: async (bytes, membership, assignorName) => {
-        const { partitions } = decodeAssignment(bytes)
-        isCooperative = assignors[assignorName as AssignorName].isCooperative
+        const all = decodeAssignment(bytes).partitions
+        options.onEvent?.({
+          type: 'joined',
+          membership,
+          leaderId: member.leaderId,
+          assignor: assignorName,
+          partitions: all,
+        })
+        const partitions = onlySubscribed(all)
+        const assignor = offered.get(assignorName)!
+        isCooperative = 'isCooperative' in assignor && assignor.isCooperative
         generationId = membership.generationId
         if (!member.isLeader) reader.topics.assigned(new Map())
         // In the new generation, this member could overwrite the offsets of partitions that others have now.
@@ -61,13 +100,14 @@ export function joinClassicGroup(
         if (leaving.length > 0) await reader.release(leaving)
         // Offsets belong to the present topics, which may have been deleted and created again under the same names.
         await cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
-        await reader.assign(partitions)
+        await reader.assign(partitions, javaAssignors.has(assignorName))
         return isCooperative && leaving.length > 0
       },
       release: async isLeaving => {
         if (!isCooperative || isLeaving) await reader.release()
       },
       lost: async () => reader.lose(),
+      onEvent: options.onEvent,
     },
     options,
   )

@@ -5,6 +5,7 @@ import type { Lane } from '../../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../../cluster/internals.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
+import type { ConsumerEvent } from '../group-events.ts'
 import { ClassicMembership, type ClassicStep } from './classic-membership.ts'
 import { untilLeft } from './leave-group.ts'
 
@@ -34,6 +35,7 @@ export interface ClassicWork {
   release(isLeaving: boolean): Promise<void>
   /** Called when the group has removed this member: its partitions may already have other owners. */
   lost(): Promise<void>
+  readonly onEvent?: ((event: ConsumerEvent) => void) | undefined
 }
 
 const protocolType = 'consumer'
@@ -52,7 +54,7 @@ export class ClassicMember {
   readonly #lane: Lane
   readonly #state: ClassicMembership
   #membership: Membership | null = null
-  #isLeader = false
+  #leaderId = ''
   #mustRejoin = false
   #isSuspended = false
   #isClosed = false
@@ -87,7 +89,11 @@ export class ClassicMember {
 
   /** Whether this member assigned the partitions in the last rebalance. */
   get isLeader(): boolean {
-    return this.#isLeader
+    return this.#leaderId === this.#state.memberId
+  }
+
+  get leaderId(): string {
+    return this.#leaderId
   }
 
   run(): Promise<void> {
@@ -150,7 +156,13 @@ export class ClassicMember {
     const { generationId, memberId } = this.#state
     const membership = { groupId, generationId, memberId, groupInstanceId }
     this.#membership = membership
-    const heartbeats = new Heartbeats(this.#cluster, this.#state, membership, this.#options)
+    const heartbeats = new Heartbeats(
+      this.#cluster,
+      this.#state,
+      membership,
+      this.#options,
+      this.#work.onEvent,
+    )
     try {
       const isOver = await this.#work.assigned(assignment, membership, assignor)
       const isInterrupted = () => this.#isClosed || this.#mustRejoin || this.#isSuspended
@@ -194,9 +206,9 @@ export class ClassicMember {
     const names = protocols.map(({ name }) => name).join("' or '")
     if (!(await this.#mayGoOn(this.#state.joined(joined, names)))) return null
     const { generationId, memberId } = this.#state
-    this.#isLeader = joined.leader === memberId
+    this.#leaderId = joined.leader
     const assignor = joined.protocolName ?? ''
-    const mustAssign = this.#isLeader && !joined.skipAssignment
+    const mustAssign = this.isLeader && !joined.skipAssignment
     const synced = await this.#cluster.coordinator(
       'group',
       groupId,
@@ -259,7 +271,9 @@ class Heartbeats {
   readonly #membership: Membership
   readonly #options: Required<GroupMemberOptions>
   readonly #rebalance = Promise.withResolvers<void>()
+  readonly #onEvent: ClassicWork['onEvent']
   #timer: Timer | null = null
+  #isRebalancing = false
   #isOver = false
   isLost = false
   /** An error that cannot be solved by trying again. */
@@ -270,7 +284,9 @@ class Heartbeats {
     state: ClassicMembership,
     membership: Membership,
     options: Required<GroupMemberOptions>,
+    onEvent: ClassicWork['onEvent'],
   ) {
+    this.#onEvent = onEvent
     this.#cluster = cluster
     this.#state = state
     this.#membership = membership
@@ -306,7 +322,12 @@ class Heartbeats {
       )
       if (this.#isOver) return
       const step = this.#state.heard(code)
-      if (step !== 'work') this.#rebalance.resolve()
+      if (!this.#isRebalancing)
+        this.#onEvent?.({ type: step === 'work' ? 'heartbeat' : 'rebalancing', membership: this.#membership })
+      if (step !== 'work') {
+        this.#isRebalancing = true
+        this.#rebalance.resolve()
+      }
       if (step === 'lose') return this.#end()
     } catch (error) {
       if (this.#isOver) return

@@ -1,5 +1,5 @@
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
-import { KafkaError, ServerError } from '../../common/errors.ts'
+import { ServerError } from '../../common/errors.ts'
 
 /**
  * The next thing to do for a member of a classic group: join, get its assignment, work until the next rebalance, prepare for
@@ -27,8 +27,10 @@ export class ClassicMembership {
       return 'join'
     }
     if (code === errorCode.INCONSISTENT_GROUP_PROTOCOL)
-      throw new KafkaError(
-        `group ${this.#groupId} has members of another kind (their assignor is not '${assignors}'); choose another group id or stop them`,
+      throw new ServerError(
+        code,
+        `membership in group ${this.#groupId}`,
+        `its members do not offer the assignor '${assignors}'; offer one of theirs, or choose another group id`,
       )
     if (code !== errorCode.NONE) return this.#startOver(code)
     this.memberId = memberId

@@ -37,6 +37,20 @@ export interface Attempt {
   readonly failures: number
 }
 
+/** An attempt of `eachBatch`. A handler that works through its records one by one can end early with it. */
+export interface BatchAttempt extends Attempt {
+  /** The offset to commit after these records. It is beyond the transaction markers and aborted records that follow them. */
+  readonly nextOffset: number
+  /** The partition's high watermark. */
+  readonly endOffset: number
+  /** Whether the partition is being revoked, was paused or has moved to another offset, or the consumer is closing. */
+  readonly isInterrupted: boolean
+  /** Marks only the records before `offset` as processed when the handler returns. The others are delivered again. */
+  stopAt(offset: number): void
+  /** Restarts `maxPollIntervalMs`. Returns a promise to await if the event loop needs a turn, for example to send heartbeats. */
+  keepAlive(): Promise<void> | null
+}
+
 const optionNames: OptionNames<ProcessingOptions> = {
   concurrency: true,
   retries: true,

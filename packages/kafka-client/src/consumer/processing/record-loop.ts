@@ -6,14 +6,14 @@ import type { ReceivedRecord } from '../../common/records.ts'
 import { defaultMaxPollIntervalMs } from '../consumer-options.ts'
 import type { GroupReader } from '../group-reader.ts'
 import type { Batch } from '../inbox.ts'
-import { hangs, type Work } from '../poll-watchdog.ts'
 import type { Position } from '../progress/positions.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { ExactlyOnce } from './exactly-once.ts'
 import { Failures, type Prospect } from './failures.ts'
-import type { Attempt, ProcessingOptions } from './options.ts'
+import type { BatchAttempt, ProcessingOptions } from './options.ts'
+import { type Loop, RunningAttempt } from './running-attempt.ts'
 
-export type Processor = (records: ReceivedRecord<unknown, unknown>[], attempt: Attempt) => unknown
+export type Processor = (records: ReceivedRecord<unknown, unknown>[], attempt: BatchAttempt) => unknown
 
 const pollMs = 1_000
 const schemaRetryMs = 1_000
@@ -31,6 +31,7 @@ export class RecordLoop {
   readonly #deadLetters: DeadLetters | null
   readonly #transactions: ExactlyOnce | null
   readonly #workers = new Set<Promise<void>>()
+  readonly #view: Loop
   #onEnd: (() => void) | null = null
   #isStopping = false
   #isAbandoned = false
@@ -55,6 +56,11 @@ export class RecordLoop {
     this.#reader = reader
     this.#process = process
     this.#isSingle = isSingle
+    this.#view = {
+      reader,
+      isTransactional: exactlyOnce !== undefined,
+      mayGoOn: position => this.#mayGoOn(position),
+    }
     this.#concurrency = concurrency
     this.#failures = new Failures(retries, retryBackoffMs)
     this.#deadLetters =
@@ -169,7 +175,7 @@ export class RecordLoop {
         if (prospect.error !== null) this.#refuseHopeless(first)
         work.idleParts = 0
         const after = records[i + part.length]?.offset ?? end
-        const attempt = new RunningAttempt(this.#reader, position, prospect.failures, work)
+        const attempt = new RunningAttempt(this.#view, position, after, prospect.failures, work)
         try {
           const running =
             isPlain && prospect.error === null
@@ -185,8 +191,10 @@ export class RecordLoop {
         if (this.#isAbandoned) return
         if (this.#transactions === null) {
           if (attempt.isAborted) continue
-          this.#reader.finish(position, after)
-          this.#failures.clear(position, after)
+          const { processedOffset } = attempt
+          this.#reader.finish(position, processedOffset)
+          this.#failures.clear(position, processedOffset)
+          if (processedOffset < after) return this.#reader.giveBack(position, processedOffset)
         }
         // The dead letter has been reported, so the failure of a later record must not undo it.
         if (prospect.error !== null) await this.#transactions?.end()
@@ -233,7 +241,7 @@ export class RecordLoop {
     return this.#transactions.include(() => attempt.unlessAborted(work), part, position, next)
   }
 
-  #call(records: ReceivedRecord[], attempt: Attempt): unknown {
+  #call(records: ReceivedRecord[], attempt: BatchAttempt): unknown {
     const { options, events } = this.#reader
     const { decoder } = options
     const run = () =>
@@ -282,45 +290,6 @@ export class RecordLoop {
   async #backOff(ms: number, position: Position): Promise<void> {
     for (let left = ms; left > 0 && this.#mayGoOn(position) && !this.#cluster.isClosed; left -= stepMs)
       await this.#cluster.pause(Math.min(left, stepMs))
-  }
-}
-
-/** Makes the signal only for programs that use it, because most records need none. */
-class RunningAttempt implements Attempt {
-  readonly failures: number
-  readonly #reader: GroupReader
-  readonly #position: Position
-  readonly #work: Work
-  #signal: AbortSignal | null = null
-
-  constructor(reader: GroupReader, position: Position, failures: number, work: Work) {
-    this.#work = work
-    this.#reader = reader
-    this.#position = position
-    this.failures = failures
-  }
-
-  get signal(): AbortSignal {
-    this.#signal ??= this.#reader.signalOf(this.#position)
-    return this.#signal
-  }
-
-  /**
-   * Whether the handler may have given up because of its signal. A `seek` skips the records anyway. The outcome of a handler that was
-   * too slow counts, or its record would be retried for ever.
-   */
-  get isAborted(): boolean {
-    return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)
-  }
-
-  /** Runs work. If it is aborted, rejects with an error that ends the transaction without counting as a failure. */
-  async unlessAborted(work: () => unknown): Promise<void> {
-    try {
-      await work()
-    } catch (error) {
-      if (!this.isAborted) throw error
-    }
-    if (this.isAborted) throw new KafkaError('the handler was aborted', { isRetriable: true })
   }
 }
 

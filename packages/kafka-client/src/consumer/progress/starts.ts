@@ -15,10 +15,13 @@ export async function startsOf(
   partitions: readonly TopicPartition[],
   startAt: (topic: string) => 'earliest' | 'latest',
   topics: TopicWatch,
+  commitsAll: boolean,
 ): Promise<PartitionOffset[]> {
   const { earliest = [], latest = [] } = Object.groupBy(partitions, ({ topic }) => startAt(topic))
   const firsts = await offsetsOf(cluster, earliest, 'earliest')
-  return latest.length === 0 ? firsts : [...firsts, ...(await latestStarts(cluster, groupId, latest, topics))]
+  return latest.length === 0
+    ? firsts
+    : [...firsts, ...(await latestStarts(cluster, groupId, latest, topics, commitsAll))]
 }
 
 async function latestStarts(
@@ -26,8 +29,9 @@ async function latestStarts(
   groupId: string,
   partitions: readonly TopicPartition[],
   topics: TopicWatch,
+  commitsAll: boolean,
 ): Promise<PartitionOffset[]> {
-  const found = await beginnings(cluster, groupId, partitions)
+  const found = await beginnings(cluster, groupId, partitions, commitsAll)
   const began = (topic: string) => Math.min(found.get(topic)!, topics.firstCount(topic))
   const [added = [], others = []] = [true, false].map(isAdded =>
     partitions.filter(({ topic, partition }) => partition >= began(topic) === isAdded),
@@ -47,6 +51,7 @@ async function beginnings(
   cluster: Cluster,
   groupId: string,
   partitions: readonly TopicPartition[],
+  commitsAll: boolean,
 ): Promise<ReadonlyMap<string, number>> {
   const names = [...new Set(partitions.map(({ topic }) => topic))]
   const all = names.flatMap(topic =>
@@ -54,15 +59,15 @@ async function beginnings(
   )
   const committed = await committedOffsets(cluster, groupId, all, { awaitsTransactions: false })
   const byTopic = Map.groupBy(committed, ({ topic }) => topic)
-  return new Map(names.map(name => [name, beginningOf(byTopic.get(name) ?? [])]))
+  return new Map(names.map(name => [name, beginningOf(byTopic.get(name) ?? [], commitsAll)]))
 }
 
-function beginningOf(committed: readonly PartitionOffset[]): number {
+function beginningOf(committed: readonly PartitionOffset[], commitsAll: boolean): number {
   const told = committed.map(({ metadata }) => decodeBeginning(metadata)).filter(count => count !== null)
   if (told.length > 0) return told.reduce((a, b) => Math.min(a, b))
   // Java's client commits all partitions, so that one without an offset was added later. Others, such as kafkajs, leave out
   // partitions without records, which causes gaps.
   const count = committed.length
   const hasGaps = committed.some(({ partition }) => partition >= count)
-  return count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count
+  return !commitsAll || count === 0 || hasGaps ? Number.POSITIVE_INFINITY : count
 }

@@ -1,0 +1,40 @@
+import { MalformedBytesError } from '@vivarium/bytes'
+import { BatchCursor, batchHeaderBytes, compressionTypes } from '@vivarium/kafka-protocol'
+import { asError } from './errors.ts'
+
+export type Compression = (typeof compressionTypes)[number]
+
+/** Replaces a built-in compression codec. It must write the same format, because brokers and other clients read it. */
+export interface Codec {
+  compress(records: Buffer): Buffer | Promise<Buffer>
+  decompress(compressed: Buffer): Buffer | Promise<Buffer>
+}
+
+export type Codecs = { readonly [Type in Exclude<Compression, 'none'>]?: Codec | undefined }
+
+/** The results of custom codecs, by the position of each batch in a response. */
+export type Decompressed = ReadonlyMap<number, Buffer | MalformedBytesError>
+
+export function codecOf(codecs: Codecs | undefined, compression: Compression | undefined): Codec | undefined {
+  return compression === 'none' || compression === undefined ? undefined : codecs?.[compression]
+}
+
+/** Decompresses the batches that have a custom codec. A failure counts as damage when a reader gets to its batch. */
+export async function decompressAll(bytes: Buffer, codecs: Codecs): Promise<Decompressed> {
+  const results = new Map<number, Buffer | MalformedBytesError>()
+  for (const batch = new BatchCursor(bytes); batch.next(); ) {
+    const compression = compressionTypes[batch.compression]
+    const codec = batch.isLegacy ? undefined : codecOf(codecs, compression)
+    if (codec === undefined) continue
+    const { start, sizeBytes } = batch
+    try {
+      results.set(start, await codec.decompress(bytes.subarray(start + batchHeaderBytes, start + sizeBytes)))
+    } catch (error) {
+      results.set(
+        start,
+        new MalformedBytesError(`the ${compression} codec failed: ${asError(error).message}`),
+      )
+    }
+  }
+  return results
+}

@@ -1,0 +1,79 @@
+import { checkOffset } from '../../common/checks.ts'
+import { KafkaError } from '../../common/errors.ts'
+import type { GroupReader } from '../group-reader.ts'
+import { hangs, type Work } from '../poll-watchdog.ts'
+import type { Position } from '../progress/positions.ts'
+import type { BatchAttempt } from './options.ts'
+
+/** The loop as its attempts see it. */
+export interface Loop {
+  readonly reader: GroupReader
+  readonly isTransactional: boolean
+  mayGoOn(position: Position): boolean
+}
+
+/** Makes the signal only for programs that use it, because most records need none. */
+export class RunningAttempt implements BatchAttempt {
+  readonly failures: number
+  readonly nextOffset: number
+  /** The records before this offset are processed if the handler returns. */
+  processedOffset: number
+  readonly #loop: Loop
+  readonly #position: Position
+  readonly #work: Work
+  #signal: AbortSignal | null = null
+
+  constructor(loop: Loop, position: Position, nextOffset: number, failures: number, work: Work) {
+    this.#work = work
+    this.#loop = loop
+    this.nextOffset = nextOffset
+    this.processedOffset = nextOffset
+    this.#position = position
+    this.failures = failures
+  }
+
+  get signal(): AbortSignal {
+    this.#signal ??= this.#loop.reader.signalOf(this.#position)
+    return this.#signal
+  }
+
+  get endOffset(): number {
+    return Math.max(this.#loop.reader.endOffsetOf(this.#position) ?? 0, this.nextOffset)
+  }
+
+  get isInterrupted(): boolean {
+    return !this.#loop.mayGoOn(this.#position)
+  }
+
+  stopAt(offset: number): void {
+    checkOffset('stopAt', { offset })
+    if (this.#loop.isTransactional)
+      throw new KafkaError('stopAt cannot be used with exactlyOnce, where a batch is processed as a whole')
+    this.processedOffset = Math.min(Math.max(offset, this.#position.done), this.nextOffset)
+  }
+
+  keepAlive(): Promise<void> | null {
+    const { watch, timeSlicer } = this.#loop.reader
+    if (watch.isStuck) watch.rest(this.#work)
+    this.#work.idleParts = 0
+    return timeSlicer.next()
+  }
+
+  /**
+   * Whether the handler may have given up because of its signal. A `seek` skips the records anyway. The outcome of a handler that was
+   * too slow counts, or its record would be retried for ever.
+   */
+  get isAborted(): boolean {
+    return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)
+  }
+
+  /** Runs work. If it is aborted, rejects with an error that ends the transaction without counting as a failure. */
+  async unlessAborted(work: () => unknown): Promise<void> {
+    try {
+      await work()
+    } catch (error) {
+      if (!this.isAborted) throw error
+    }
+    if (this.isAborted) throw new KafkaError('the handler was aborted', { isRetriable: true })
+  }
+}
