@@ -30,6 +30,7 @@ const mayImport: Record<string, readonly string[]> = {
     'streams',
   ],
   streams: ['platform', 'kafka-client'],
+  kafkajs: ['kafka-client'],
   registry: ['platform', 'kafka-protocol', 'kafka-client'],
   testing: [
     'bytes',

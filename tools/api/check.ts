@@ -13,7 +13,7 @@ import { findRemovals, reportSurfaces } from './surfaces.ts'
 const folder = join(root, 'api')
 
 /** In these packages, programs also use the classes that they only get as results. Elsewhere, those are the parts of a server. */
-const libraries = /-client$|-protocol$|^(streams|testing|platform|bytes)$/
+const libraries = /-client$|-protocol$|^(kafkajs|streams|testing|platform|bytes)$/
 
 function declarations(): Report {
   const packages = publishedPackages()

@@ -7,6 +7,7 @@ import { join } from 'node:path'
 import { commitFolder } from './branch.ts'
 import { packClients } from './clients.ts'
 import { type Architecture, buildExecutable } from './executable/build.ts'
+import { packKafkajs } from './kafkajs.ts'
 import { buildPackage } from './package.ts'
 import { publishedPackages, root } from './published.ts'
 import { pack, releasedManifest } from './tarball.ts'
@@ -29,6 +30,7 @@ using types = new Types(publishedPackages())
 await buildPackage(join(built, 'lib'), types)
 const tarball = pack(built, releasedManifest(), 'README.md', into)
 const clients = await packClients(work, types, into)
+await packKafkajs(types, into)
 const executables = await Promise.all(
   architectures.map(async architecture => {
     const file = join(into, `vivarium-${version}-linux-${architecture}`)

@@ -1,0 +1,18 @@
+import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
+import { keyOf } from './metadata.ts'
+
+/** Looks up an offset in each partition, in their order. One without records since a timestamp gets its end. */
+export async function offsetsAt(
+  cluster: Cluster,
+  partitions: readonly TopicPartition[],
+  at: 'earliest' | 'latest' | number,
+  isReadCommitted = true,
+): Promise<PartitionOffset[]> {
+  const admin = new Admin(cluster)
+  // The ends come first: a record that arrives between the two requests must not be skipped.
+  const ends =
+    typeof at === 'number' ? await admin.listOffsets(partitions, 'latest', { isReadCommitted }) : []
+  const found = await admin.listOffsets(partitions, at, { isReadCommitted })
+  const byKey = new Map([...ends, ...found].map(offset => [keyOf(offset), offset]))
+  return partitions.map(partition => byKey.get(keyOf(partition))!)
+}

@@ -1,0 +1,85 @@
+// kafkajs declares these as enums. Each is an object here, with a type of the same name for its values.
+
+export type ValueOf<T> = T[keyof T]
+
+export const logLevel = { NOTHING: 0, ERROR: 1, WARN: 2, INFO: 4, DEBUG: 5 } as const
+export type logLevel = ValueOf<typeof logLevel>
+
+export const CompressionTypes = { None: 0, GZIP: 1, Snappy: 2, LZ4: 3, ZSTD: 4 } as const
+export type CompressionTypes = ValueOf<typeof CompressionTypes>
+
+export const ConfigResourceTypes = { UNKNOWN: 0, TOPIC: 2, BROKER: 4, BROKER_LOGGER: 8 } as const
+export type ConfigResourceTypes = ValueOf<typeof ConfigResourceTypes>
+
+export const ConfigSource = {
+  UNKNOWN: 0,
+  TOPIC_CONFIG: 1,
+  DYNAMIC_BROKER_CONFIG: 2,
+  DYNAMIC_DEFAULT_BROKER_CONFIG: 3,
+  STATIC_BROKER_CONFIG: 4,
+  DEFAULT_CONFIG: 5,
+  DYNAMIC_BROKER_LOGGER_CONFIG: 6,
+} as const
+export type ConfigSource = ValueOf<typeof ConfigSource>
+
+export const AclResourceTypes = {
+  UNKNOWN: 0,
+  ANY: 1,
+  TOPIC: 2,
+  GROUP: 3,
+  CLUSTER: 4,
+  TRANSACTIONAL_ID: 5,
+  DELEGATION_TOKEN: 6,
+} as const
+export type AclResourceTypes = ValueOf<typeof AclResourceTypes>
+
+export const AclOperationTypes = {
+  UNKNOWN: 0,
+  ANY: 1,
+  ALL: 2,
+  READ: 3,
+  WRITE: 4,
+  CREATE: 5,
+  DELETE: 6,
+  ALTER: 7,
+  DESCRIBE: 8,
+  CLUSTER_ACTION: 9,
+  DESCRIBE_CONFIGS: 10,
+  ALTER_CONFIGS: 11,
+  IDEMPOTENT_WRITE: 12,
+} as const
+export type AclOperationTypes = ValueOf<typeof AclOperationTypes>
+
+export const AclPermissionTypes = { UNKNOWN: 0, ANY: 1, DENY: 2, ALLOW: 3 } as const
+export type AclPermissionTypes = ValueOf<typeof AclPermissionTypes>
+
+export const ResourcePatternTypes = { UNKNOWN: 0, ANY: 1, MATCH: 2, LITERAL: 3, PREFIXED: 4 } as const
+export type ResourcePatternTypes = ValueOf<typeof ResourcePatternTypes>
+
+/** The names of each client's events. */
+export const adminEvents = sharedEvents('admin')
+export const producerEvents = sharedEvents('producer')
+export const consumerEvents = {
+  HEARTBEAT: 'consumer.heartbeat',
+  COMMIT_OFFSETS: 'consumer.commit_offsets',
+  GROUP_JOIN: 'consumer.group_join',
+  FETCH: 'consumer.fetch',
+  FETCH_START: 'consumer.fetch_start',
+  START_BATCH_PROCESS: 'consumer.start_batch_process',
+  END_BATCH_PROCESS: 'consumer.end_batch_process',
+  STOP: 'consumer.stop',
+  CRASH: 'consumer.crash',
+  REBALANCING: 'consumer.rebalancing',
+  RECEIVED_UNSUBSCRIBED_TOPICS: 'consumer.received_unsubscribed_topics',
+  ...sharedEvents('consumer'),
+} as const
+
+function sharedEvents<Client extends string>(client: Client) {
+  return {
+    CONNECT: `${client}.connect`,
+    DISCONNECT: `${client}.disconnect`,
+    REQUEST: `${client}.network.request`,
+    REQUEST_TIMEOUT: `${client}.network.request_timeout`,
+    REQUEST_QUEUE_SIZE: `${client}.network.request_queue_size`,
+  } as const
+}

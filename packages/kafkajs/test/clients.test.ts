@@ -1,0 +1,196 @@
+// The places where the adapter must do more than kafkajs. tools/interop/kafkajs-differential.test.ts compares the rest.
+import assert from 'node:assert/strict'
+import { after, before, type TestContext, test } from 'node:test'
+import { setTimeout as delay } from 'node:timers/promises'
+import { connect } from 'node:tls'
+import { startCluster, type TestCluster } from '@vivarium/testing'
+import { until } from '../../test-support/src/until.ts'
+import { CompressionTypes, type ConsumerConfig, Kafka, type KafkaConfig, logLevel } from '../src/index.ts'
+
+let cluster: TestCluster
+let scenes = 0
+before(async () => {
+  cluster = await startCluster({ brokerSettings: { 'auto.create.topics.enable': 'true' } })
+})
+after(() => cluster.stop())
+
+const waitFor = (isSo: () => boolean | Promise<boolean>) => until(isSo, () => `still not true: ${isSo}`)
+const numbered = (count: number, partition = 0) =>
+  Array.from({ length: count }, (_, i) => ({ partition, value: `${i}` }))
+
+/** A producer, and a way to make consumers, for a new topic whose name is also the group id. */
+async function scene(t: TestContext, partitions = 1) {
+  const topic = `topic-${++scenes}`
+  await cluster.createTopic(topic, { partitions })
+  const kafka = new Kafka({
+    brokers: cluster.bootstrapServers,
+    logLevel: logLevel.NOTHING,
+    connectionTimeout: 60_000,
+  })
+  const [producer, admin] = [kafka.producer(), kafka.admin()]
+  await producer.connect()
+  t.after(() => Promise.all([producer.disconnect(), admin.disconnect()]))
+  const subscribe = async (config: Partial<ConsumerConfig> = {}, fromBeginning = true) => {
+    const consumer = kafka.consumer({ groupId: topic, heartbeatInterval: 50, maxWaitTimeInMs: 50, ...config })
+    t.after(consumer.disconnect)
+    await consumer.subscribe({ topics: [topic], fromBeginning })
+    return consumer
+  }
+  const committed = async () =>
+    (await admin.fetchOffsets({ groupId: topic, topics: [topic] }))[0]!.partitions.map(({ offset }) => offset)
+  return { topic, kafka, producer, admin, subscribe, committed }
+}
+
+test('a send whose response is lost is written once', async t => {
+  const { topic, producer, admin } = await scene(t)
+  cluster.broker(1).inject('Produce', { loseAnswer: true, times: 1 })
+  await producer.send({ topic, messages: numbered(3), compression: CompressionTypes.ZSTD })
+  assert.equal((await admin.fetchTopicOffsets(topic))[0]!.high, '3')
+})
+
+test('sends that create their topic keep their order, and disconnect waits for them', async t => {
+  const { producer } = await scene(t)
+  const sends = numbered(20).map(message => producer.send({ topic: 'created', messages: [message] }))
+  await producer.disconnect()
+  assert.deepEqual(
+    (await Promise.all(sends)).map(([result]) => result!.baseOffset),
+    numbered(20).map(({ value }) => value),
+  )
+})
+
+test('a rebalance in the middle of a batch repeats no message', async t => {
+  const { topic, producer, subscribe, committed } = await scene(t, 2)
+  await producer.send({ topic, messages: [...numbered(20, 0), ...numbered(20, 1)] })
+  const [first, second] = [await subscribe(), await subscribe()]
+  const rebalancing = new Promise(resolve => first.on(first.events.REBALANCING, resolve))
+  const seen: string[] = []
+  for (const consumer of [first, second]) {
+    await consumer.run({
+      eachMessage: async ({ partition, message }) => {
+        if (seen.push(`${partition} ${message.value}`) === 5) await rebalancing
+      },
+    })
+    await waitFor(() => seen.length >= 5)
+  }
+  await waitFor(async () => `${await committed()}` === '20,20')
+  assert.deepEqual([seen.length, new Set(seen).size], [40, 40])
+})
+
+test('a handler can disconnect its consumer, which commits its message', async t => {
+  const { topic, producer, subscribe, committed } = await scene(t)
+  await producer.send({ topic, messages: numbered(3) })
+  const consumer = await subscribe()
+  const disconnected = new Promise(resolve => consumer.on(consumer.events.DISCONNECT, resolve))
+  await consumer.run({ eachMessage: () => consumer.disconnect() })
+  await disconnected
+  assert.deepEqual(await committed(), ['1'])
+})
+
+test('a consumer restarts after a crash with the message that failed, unless it is told not to', async t => {
+  const { topic, producer, subscribe, committed } = await scene(t)
+  await producer.send({ topic, messages: numbered(2) })
+  const restarts: boolean[] = []
+  const consumer = await subscribe({
+    retry: { retries: 1, initialRetryTime: 1, restartOnFailure: async () => restarts.length === 0 },
+  })
+  consumer.on(consumer.events.CRASH, ({ payload }) => restarts.push(payload.restart))
+  const seen: string[] = []
+  await consumer.run({
+    eachMessage: async ({ message: { offset } }) => {
+      if (seen.push(offset) > 1) throw new Error('no')
+    },
+  })
+  await waitFor(() => restarts.length === 2)
+  assert.deepEqual([restarts, seen, await committed()], [[true, false], ['0', '1', '1', '1', '1'], ['1']])
+})
+
+test('a group that was reset to the earliest offset starts there without fromBeginning', async t => {
+  const { topic, producer, admin, subscribe } = await scene(t)
+  await producer.send({ topic, messages: numbered(2) })
+  await admin.resetOffsets({ groupId: topic, topic, earliest: true })
+  const consumer = await subscribe({}, false)
+  const first = await new Promise(resolve =>
+    consumer.run({ eachMessage: async ({ message }) => resolve(message.offset) }),
+  )
+  assert.equal(first, '0')
+})
+
+test('aborted messages are hidden, and the committed offset passes them', async t => {
+  const { topic, kafka, subscribe, committed } = await scene(t)
+  const producer = kafka.producer({ transactionalId: topic })
+  t.after(producer.disconnect)
+  await producer.connect()
+  const seen: string[] = []
+  await (await subscribe()).run({ eachMessage: async ({ message }) => void seen.push(`${message.value}`) })
+  for (const end of ['commit', 'abort'] as const) {
+    const transaction = await producer.transaction()
+    await transaction.send({ topic, messages: [{ value: end }] })
+    await transaction[end]()
+  }
+  await waitFor(async () => `${await committed()}` === '4')
+  assert.deepEqual(seen, ['commit'])
+})
+
+test('TLS and SASL work with a socket factory and a custom mechanism, and a wrong password is final', async () => {
+  await using secure = await startCluster({ secure: true })
+  const { username, password, ca } = secure.access!
+  const mechanism = 'plain'
+  const brokersOf = async (config: Partial<KafkaConfig>) => {
+    const admin = new Kafka({
+      brokers: async () => secure.bootstrapServers,
+      ssl: { ca },
+      logLevel: logLevel.NOTHING,
+      ...config,
+    }).admin()
+    return (await admin.describeCluster().finally(admin.disconnect)).brokers.length
+  }
+  const message = Buffer.from(`\0\0\0\0\0${username}\0${password}`)
+  message.writeInt32BE(message.length - 4)
+  let sockets = 0
+  const custom: Partial<KafkaConfig> = {
+    socketFactory: ({ host, port, ssl, onConnect }) => {
+      sockets++
+      return connect({ host, port, ...ssl }, onConnect)
+    },
+    sasl: {
+      mechanism,
+      authenticationProvider: ({ saslAuthenticate }) => ({
+        authenticate: async () => {
+          const response = { decode: (raw: Buffer) => raw, parse: (data: Buffer) => data.readInt32BE() }
+          assert.equal(await saslAuthenticate({ request: { encode: () => message }, response }), 0)
+        },
+      }),
+    },
+  }
+  assert.equal(await brokersOf(custom), 1)
+  assert.ok(sockets > 0)
+  assert.equal(await brokersOf({ sasl: { mechanism, username, password } }), 1)
+  await assert.rejects(brokersOf({ sasl: { mechanism: 'scram-sha-512', username, password: 'wrong' } }), {
+    name: 'KafkaJSSASLAuthenticationError',
+    message: /^SASL SCRAM SHA512 authentication failed/,
+  })
+})
+
+test('a user who may not write idempotently still can write, as with kafkajs', async t => {
+  const { topic, producer } = await scene(t)
+  cluster.broker(1).inject('InitProducerId', { error: 'CLUSTER_AUTHORIZATION_FAILED', times: 1 })
+  assert.equal((await producer.send({ topic, messages: numbered(1) }))[0]!.baseOffset, '0')
+})
+
+test('heartbeat ends a batch that holds up a rebalance, and its resolved messages are committed', async t => {
+  const { topic, producer, subscribe, committed } = await scene(t)
+  await producer.send({ topic, messages: numbered(2) })
+  const firstOffsets: string[] = []
+  for (const consumer of [await subscribe(), await subscribe()]) {
+    await consumer.run({
+      eachBatch: async ({ batch, resolveOffset, heartbeat }) => {
+        if (firstOffsets.push(batch.firstOffset()!) > 1) return
+        resolveOffset('0')
+        for (;;) await Promise.all([heartbeat(), delay(50)])
+      },
+    })
+    await waitFor(() => firstOffsets.length > 0)
+  }
+  await waitFor(async () => `${await committed()}` === '2')
+  assert.deepEqual(firstOffsets, ['0', '1'])
+})
