@@ -1,7 +1,8 @@
 // Reads records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs it.
 import { Consumer } from '@platformatic/kafka'
 import { Cluster, GroupConsumer } from '@vivarium/kafka-client'
-import { Kafka, logLevel } from 'kafkajs'
+import * as adapter from '@vivarium/kafkajs'
+import kafkajs from 'kafkajs'
 
 type Take = (value: Buffer | null | undefined) => void
 
@@ -26,21 +27,24 @@ const readers: Record<string, (take: Take) => Promise<unknown>> = {
       })
     return consumer.eachRecord(({ value }) => take(value))
   },
-  async kafkajs(take) {
-    const consumer = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING }).consumer({ groupId })
-    await consumer.connect()
-    await consumer.subscribe({ topic, fromBeginning: true })
-    if (!isBatch) return consumer.run({ eachMessage: async ({ message }) => take(message.value) })
-    return consumer.run({
-      eachBatch: async ({ batch }) => {
-        for (const { value } of batch.messages) take(value)
-      },
-    })
-  },
+  kafkajs: take => readWith(kafkajs as unknown as typeof adapter, take),
+  adapter: take => readWith(adapter, take),
   async '@platformatic/kafka'(take) {
     const consumer = new Consumer({ groupId, clientId: 'bench', bootstrapBrokers: [broker] })
     for await (const { value } of await consumer.consume({ topics: [topic], mode: 'earliest' })) take(value)
   },
+}
+
+async function readWith({ Kafka, logLevel }: typeof adapter, take: Take): Promise<void> {
+  const consumer = new Kafka({ brokers: [broker], logLevel: logLevel.NOTHING }).consumer({ groupId })
+  await consumer.connect()
+  await consumer.subscribe({ topic, fromBeginning: true })
+  if (!isBatch) return consumer.run({ eachMessage: async ({ message }) => take(message.value) })
+  return consumer.run({
+    eachBatch: async ({ batch }) => {
+      for (const { value } of batch.messages) take(value)
+    },
+  })
 }
 
 const count = Number(records)

@@ -1,7 +1,8 @@
 // Writes records with one client, and prints the CPU time for each record in µs. benchmarks/clients.ts runs it.
 import { Producer as PlatformaticProducer, stringSerializers } from '@platformatic/kafka'
 import { Cluster, Producer } from '@vivarium/kafka-client'
-import { Kafka, logLevel } from 'kafkajs'
+import * as adapter from '@vivarium/kafkajs'
+import kafkajs from 'kafkajs'
 
 interface Message {
   key: string
@@ -22,11 +23,8 @@ const senders: Record<string, () => Promise<Send>> = {
     const producer = new Producer(new Cluster({ bootstrapServers: broker }))
     return messages => producer.send(messages.map(({ key, value }) => ({ topic, key, value })))
   },
-  async kafkajs() {
-    const producer = new Kafka({ brokers: [broker], logLevel: logLevel.ERROR }).producer()
-    await producer.connect()
-    return messages => producer.send({ topic, messages })
-  },
+  kafkajs: () => senderOf(kafkajs as unknown as typeof adapter),
+  adapter: () => senderOf(adapter),
   async '@platformatic/kafka'() {
     const producer = new PlatformaticProducer({
       clientId: 'bench',
@@ -35,6 +33,12 @@ const senders: Record<string, () => Promise<Send>> = {
     })
     return messages => producer.send({ messages: messages.map(({ key, value }) => ({ topic, key, value })) })
   },
+}
+
+async function senderOf({ Kafka, logLevel }: typeof adapter): Promise<Send> {
+  const producer = new Kafka({ brokers: [broker], logLevel: logLevel.ERROR }).producer()
+  await producer.connect()
+  return messages => producer.send({ topic, messages })
 }
 
 /**

@@ -59,6 +59,18 @@ const workloads: readonly Workload[] = [
       },
     })),
   ),
+  ...shapes.map(({ called, recordsPerCall, calls }) => ({
+    name: `kafkajs API: write 100 bytes, ${called}`,
+    clients: {
+      ours: writes('adapter', 100, recordsPerCall, calls),
+      kafkajs: writes('kafkajs', 100, recordsPerCall, calls),
+    },
+  })),
+  ...['record', 'batch'].map(shape => ({
+    name: `kafkajs API: read 100 bytes, one ${shape} a call`,
+    reads: 100,
+    clients: { ours: reads('adapter', 100, shape), kafkajs: reads('kafkajs', 100, shape) },
+  })),
   ...[
     { name: 'read 1000 bytes alone, elapsed time', idle: 0 },
     { name: 'read 1000 bytes beside three idle consumers, elapsed time', idle: 3 },
@@ -139,7 +151,8 @@ export const method = `CPU time that a program takes for each record that it wri
 Settings have their defaults. Readers are members of a group and look at each value. Writers send strings and await their calls of \`send\`:
 ${shapes.map(({ called, calls }) => `${calls} at a time with ${called}`).join(', ')}. \`ratio\` is Vivarium's value divided by that of
 the better of kafkajs and @platformatic/kafka. librdkafka is written in C; its column shows its own program \`rdkafka_performance\`,
-which writes values without keys. The rows of elapsed time show that idle consumers on the same \`Cluster\` do not slow a busy one.`
+which writes values without keys. In the rows "kafkajs API", the same program runs on \`vivarium/kafkajs\` and on kafkajs.
+The rows of elapsed time show that idle consumers on the same \`Cluster\` do not slow a busy one.`
 
 /** Measures all clients in turn on the same broker, which is Vivarium's, because it is faster. */
 export async function measure(only: string): Promise<Record<string, Figure[]>> {

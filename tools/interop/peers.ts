@@ -155,6 +155,20 @@ const sources = {
       await run('npm', ['install', ...options, ...testRunners, ...others])
     },
   },
+  'kafkajs-libraries': {
+    what: 'NestJS, OpenTelemetry and other libraries that are built on kafkajs',
+    fetch: async (into: string) => {
+      mkdirSync(into, { recursive: true })
+      writeFileSync(join(into, 'package.json'), '{}')
+      await run('npm', [
+        ...['install', '--prefix', into, '--no-audit', '--no-fund', '--ignore-scripts', '--legacy-peer-deps'],
+        ...['@nestjs/common@12.7.2', '@nestjs/core@12.7.0', '@nestjs/microservices@12.6.3'],
+        ...['reflect-metadata@0.2.2', 'rxjs@7.8.2', '@kafkajs/confluent-schema-registry@4.1.0'],
+        ...['@opentelemetry/api@1.10.0', '@opentelemetry/sdk-trace-node@2.12.2'],
+        ...['@opentelemetry/instrumentation-kafkajs@0.32.0', 'kafkajs-snappy@1.1.0'],
+      ])
+    },
+  },
   'oldest-node': {
     what: 'Node 24.6.0, the oldest that runs the examples as they stand',
     fetch: async (into: string) => {
