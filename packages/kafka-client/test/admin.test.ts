@@ -76,7 +76,7 @@ test('a topic is created on chosen brokers, once', async () => {
   )
 })
 
-test('settings of topics and brokers are changed, described and removed', async () => {
+test('configurations of topics and brokers are changed, described and removed', async () => {
   await createTopics(cluster, [{ name: 'set', partitions: 1 }])
   for (const [owner, key, value] of [
     [{ type: 'topic', name: 'set' }, 'retention.ms', '1000'],
@@ -91,7 +91,7 @@ test('settings of topics and brokers are changed, described and removed', async 
   }
   await assert.rejects(
     changeConfigs(cluster, { type: 'topic', name: 'set' }, { 'retention.ms': 'long' }),
-    /settings of topic set: INVALID_CONFIG/,
+    /configuration of topic set: INVALID_CONFIG/,
   )
   const ofTopics = await describeTopicConfigs(cluster, ['set', 'absent'], ['segment.ms'])
   assert.deepEqual(

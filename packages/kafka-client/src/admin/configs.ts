@@ -33,7 +33,7 @@ export interface ConfigEntry extends ConfigValue {
   isSecret: boolean
   /** Explanation by the broker; empty if it has none. */
   about: string
-  /** All places where the value is set, the one that counts first. */
+  /** All sources of the value, the one that counts first. */
   synonyms: ConfigValue[]
 }
 
@@ -72,7 +72,7 @@ export async function describeConfigs(
     ? await cluster.retry(() => cluster.broker(Number(owner.name), describeConfigsApi, body))
     : await cluster.any(describeConfigsApi, body)
   const { errorCode: code, errorMessage, configs } = results[0]!
-  check(code, `settings of ${titleOf(owner)}`, errorMessage)
+  check(code, `configuration of ${titleOf(owner)}`, errorMessage)
   return entriesOf(owner, configs)
 }
 
@@ -89,7 +89,7 @@ export async function describeTopicConfigs(
     for (const { resourceName: name, errorCode: code, errorMessage, configs } of results) {
       if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) continue
       const owner = { type: 'topic', name } as const
-      check(code, `settings of ${titleOf(owner)}`, errorMessage)
+      check(code, `configuration of ${titleOf(owner)}`, errorMessage)
       found.set(name, entriesOf(owner, configs))
     }
   }
@@ -167,7 +167,7 @@ export async function alterConfigs(
         answer.responses.map(({ errorCode: code }) => code),
       )
   for (const { errorCode: code, errorMessage } of responses)
-    check(code, `settings of ${titleOf(owner)}`, errorMessage)
+    check(code, `configuration of ${titleOf(owner)}`, errorMessage)
   // The broker that answers sets the levels of its loggers itself.
   if (awaitsBrokers && !validateOnly && owner.type !== 'broker-logger')
     await untilReported(cluster, owner, changes)
@@ -179,11 +179,11 @@ function untilReported(
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
   const body = requestFor([owner], Object.keys(changes))
-  return untilPropagated(cluster, `the change to the settings of ${titleOf(owner)}`, async id => {
+  return untilPropagated(cluster, `the change to the configuration of ${titleOf(owner)}`, async id => {
     if (isSingleBroker(owner) && id !== Number(owner.name)) return true
     const { errorCode: code, configs } = (await cluster.broker(id, describeConfigsApi, body)).results[0]!
     if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return false
-    check(code, `settings of ${titleOf(owner)}`)
+    check(code, `configuration of ${titleOf(owner)}`)
     const own = entriesOf(owner, configs).filter(({ isOwn }) => isOwn)
     return Object.entries(changes).every(([name, wanted]) => {
       const entry = own.find(one => one.name === name)

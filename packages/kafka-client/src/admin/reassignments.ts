@@ -29,9 +29,9 @@ const types = { preferred: 0, unclean: 1 } as const
  */
 export async function reassignPartitions(
   cluster: Cluster,
-  moves: readonly PartitionReassignment[],
+  changes: readonly PartitionReassignment[],
 ): Promise<void> {
-  const topics = [...Map.groupBy(moves, ({ topic }) => topic)].map(([name, list]) => ({
+  const topics = [...Map.groupBy(changes, ({ topic }) => topic)].map(([name, list]) => ({
     name,
     partitions: list.map(({ partition, replicas }) => ({
       partitionIndex: partition,
@@ -43,10 +43,10 @@ export async function reassignPartitions(
     { topics, timeoutMs: cluster.requestTimeoutMs },
     ({ errorCode: code }) => [code],
   )
-  check(answer.errorCode, 'moving replicas', answer.errorMessage)
+  check(answer.errorCode, 'reassigning partitions', answer.errorMessage)
   const refusals = answer.responses.flatMap(({ name: topic, partitions }) =>
     partitions.flatMap(({ partitionIndex: partition, errorCode: code, errorMessage }) => {
-      const what = `moving replicas of ${topic}-${partition}`
+      const what = `reassigning ${topic}-${partition}`
       return code === 0 ? [] : [{ topic, partition, error: new ServerError(code, what, errorMessage) }]
     }),
   )

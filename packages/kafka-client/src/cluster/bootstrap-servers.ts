@@ -24,6 +24,6 @@ export function parseBootstrapServers(options: { bootstrapServers: string | read
 function parseAddress(entry: string): Address {
   const [, host, port] = /^(?:\w+:\/\/)?\[?([^[\]/@\s]+?)\]?:(\d{1,5})$/.exec(entry) ?? []
   if (host === undefined || Number(port) < 1 || Number(port) > 65_535)
-    throw new KafkaError(`'${entry}' is no broker address; it takes host:port`)
+    throw new KafkaError(`'${entry}' is not a valid broker address; it takes host:port`)
   return { host, port: Number(port) }
 }

@@ -90,10 +90,10 @@ export function decodeAssignment(bytes: Buffer): Assignment {
   return { partitions: flat(assignedPartitions), userData }
 }
 
-function byTopic(places: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  return [...Map.groupBy(places, ({ topic }) => topic)].map(([topic, list]) => ({
+function byTopic(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
+  return [...Map.groupBy(list, ({ topic }) => topic)].map(([topic, own]) => ({
     topic,
-    partitions: list.map(({ partition }) => partition),
+    partitions: own.map(({ partition }) => partition),
   }))
 }
 

@@ -44,7 +44,7 @@ export class TopicWatch {
 
   /** Numbers of partitions by topic. */
   async counts(): Promise<ReadonlyMap<string, number>> {
-    return this.#counts ?? (await this.#look())
+    return this.#counts ?? (await this.#refresh())
   }
 
   /** Number of partitions that a topic had when this program started to read; 0 if it was created later. */
@@ -58,7 +58,7 @@ export class TopicWatch {
   /** Notes which partitions this member has assigned to its group, which depends on it to notice new ones. None: another did. */
   assigned(counts: ReadonlyMap<string, number>): void {
     this.#assigned = counts
-    if (this.#counts !== null) this.#lookLater()
+    if (this.#counts !== null) this.#refreshLater()
   }
 
   close(): void {
@@ -66,7 +66,7 @@ export class TopicWatch {
     this.#timer?.cancel()
   }
 
-  async #look(): Promise<ReadonlyMap<string, number>> {
+  async #refresh(): Promise<ReadonlyMap<string, number>> {
     const names = [...new Set([...this.#named, ...this.#assigned.keys()])]
     const found = await this.#cluster.topics(this.#hasPattern ? null : names)
     const topics = found.filter(topic => this.#isWanted(topic))
@@ -74,7 +74,7 @@ export class TopicWatch {
     const before = this.#counts
     this.#counts = counts
     if (before === null) this.#first = new Map(topics.map(topic => [topic.name, topic]))
-    this.#lookLater()
+    this.#refreshLater()
     if (before === null) return counts
     const hasOtherNames = before.size !== counts.size || [...before.keys()].some(name => !counts.has(name))
     const mustAssign = this.#isAssignmentOutdated() || hasOtherNames
@@ -101,7 +101,7 @@ export class TopicWatch {
     return this.#named.has(name) || (!isInternal && this.#patterns.some(pattern => name.search(pattern) >= 0))
   }
 
-  #lookLater(): void {
+  #refreshLater(): void {
     if (this.#isClosed) return
     this.#timer?.cancel()
     const isMissing = this.#named.values().some(topic => !this.#counts?.has(topic))
@@ -110,6 +110,6 @@ export class TopicWatch {
     const maxMs = isMissing ? missingTopicMs : mustHurry ? assigningMs : Number.POSITIVE_INFINITY
     const ms = Math.min(maxMs, this.#cluster.metadataMaxAgeMs)
     // If no broker answers, the next search finds the changes.
-    this.#timer = this.#cluster.clock.after(ms, () => void this.#look().catch(() => this.#lookLater()))
+    this.#timer = this.#cluster.clock.after(ms, () => void this.#refresh().catch(() => this.#refreshLater()))
   }
 }

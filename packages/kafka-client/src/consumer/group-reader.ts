@@ -140,11 +140,11 @@ export class GroupReader {
   /** Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`. */
   async take(timeoutMs: number, partitions = Number.POSITIVE_INFINITY): Promise<Batch[]> {
     this.#isInterrupted = false
-    const most = { records: this.options.maxRecords ?? Number.POSITIVE_INFINITY, partitions }
+    const max = { records: this.options.maxRecords ?? Number.POSITIVE_INFINITY, partitions }
     const deadlineMs = this.#cluster.clock.monotonicMs() + timeoutMs
     for (let isLate = false; ; ) {
       if (this.#failure !== null) throw this.#failure
-      const batches = this.#isAssigning ? [] : this.#inbox.take(most)
+      const batches = this.#isAssigning ? [] : this.#inbox.take(max)
       for (const { position, records } of batches) this.events.consumed(position, records.length)
       if (batches.length > 0 || isLate || this.#isClosing || this.#isInterrupted) return batches
       // The program is busy with these records, so no more are fetched yet.

@@ -62,16 +62,16 @@ export class Inbox {
    * Turns records into objects. Keeps those of partitions that are being given up, are paused, or are still being processed.
    * Throws DamagedRecordsError if records are damaged in the log, not only in transit.
    */
-  take(most: Portion): Batch[] {
+  take(max: Portion): Batch[] {
     if (this.#failure !== null) {
       const failure = this.#failure
       this.#failure = null
       throw failure
     }
     const batches: Batch[] = []
-    let left = most.records
+    let left = max.records
     for (const [key, parts] of this.#fetched) {
-      if (left === 0 || batches.length >= most.partitions || this.#failure !== null) break
+      if (left === 0 || batches.length >= max.partitions || this.#failure !== null) break
       const position = this.#positions.get(parts[0]!.topic, parts[0]!.partition)
       if (position === undefined || position.state === 'gone') this.#fetched.delete(key)
       if (position?.state !== 'owned' || position.isPaused || position.done !== position.next) continue
@@ -94,18 +94,18 @@ export class Inbox {
         if (from < position.next) this.#onSkipped(position, from)
       }
     }
-    return this.#failure !== null && batches.length === 0 ? this.take(most) : batches
+    return this.#failure !== null && batches.length === 0 ? this.take(max) : batches
   }
 
-  /** Takes up to `most` records of one partition out of `parts`. */
-  #unpack(position: Position, parts: Fetched[], most: number): ReceivedRecord[] {
+  /** Takes up to `max` records of one partition out of `parts`. */
+  #unpack(position: Position, parts: Fetched[], max: number): ReceivedRecord[] {
     const records: ReceivedRecord[] = []
     for (let part = parts[0]; part !== undefined; part = parts[0]) {
       // The offsets in a batch must ascend.
       if (part.isRewind === true && records.length > 0) break
       position.epochs = part.epochs ?? position.epochs
       try {
-        if (!unpack(part, position, records, most - records.length)) break
+        if (!unpack(part, position, records, max - records.length)) break
         parts.shift()
       } catch (error) {
         if (this.#suspects.get(position) === position.next)
@@ -119,14 +119,14 @@ export class Inbox {
   }
 }
 
-/** Appends up to `most` records to a list. Returns whether there are no more. */
+/** Appends up to `max` records to a list. Returns whether there are no more. */
 function unpack(
   { topic, partition, records: cursor }: Fetched,
   position: Position,
   records: ReceivedRecord[],
-  most: number,
+  max: number,
 ): boolean {
-  for (let left = most; left > 0; left--) {
+  for (let left = max; left > 0; left--) {
     if (!cursor.next()) {
       position.next = cursor.nextOffset
       return true

@@ -29,7 +29,7 @@ export function stringifyExact(value: unknown): string {
 export function refuseHidden(name: string, part: unknown): unknown {
   if (typeof part !== 'object') return part
   const place = name === '' ? '' : ` in '${name}'`
-  if (part instanceof Promise) throw new TypeError(`the promise${place} is no JSON; await it first`)
+  if (part instanceof Promise) throw new TypeError(`the promise${place} is not valid JSON; await it first`)
   if ((part instanceof Map || part instanceof Set) && part.size > 0)
     throw new TypeError(
       `JSON would lose the entries of the ${part.constructor.name}${place}; use an array or a plain object, or a format of your own`,

@@ -32,7 +32,9 @@ export const text: Format<string> = {
   name: 'text',
   serialize: value => {
     if (typeof value !== 'string')
-      throw new TypeError(`${inspect(value)} is no text; name a format for keys and values of other types`)
+      throw new TypeError(
+        `${inspect(value)} is not a string; name a format for keys and values of other types`,
+      )
     return Buffer.from(value, 'utf8')
   },
   deserialize: (bytes, start, end) => bytes.toString('utf8', start, end),
@@ -120,7 +122,7 @@ export function json<T>(schema?: Schema<T>): Format<T> {
       const written = value instanceof Promise ? undefined : JSON.stringify(value)
       if (written === undefined)
         throw new TypeError(
-          `${inspect(value)} is no JSON; steps give their results at once, and null for none`,
+          `${inspect(value)} is not valid JSON; steps give their results at once, and null for none`,
         )
       if (written.includes('{}')) JSON.stringify(value, refuseHidden)
       return Buffer.from(written, 'utf8')

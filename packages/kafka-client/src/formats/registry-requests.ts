@@ -35,13 +35,13 @@ export class RegistryRequests {
     this.#ca = ca
     this.#instances = urls.split(',').map(url => {
       const { origin, pathname, username, password } = new URL(url.trim())
-      const login = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`)
+      const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`)
       return {
         base: `${origin}${pathname.replace(/\/$/, '')}`,
         headers: {
           'content-type': 'application/vnd.schemaregistry.v1+json',
           'confluent-accept-unknown-properties': 'true',
-          ...(username !== '' && { authorization: `Basic ${login.toString('base64')}` }),
+          ...(username !== '' && { authorization: `Basic ${credentials.toString('base64')}` }),
           ...headers,
         },
       }

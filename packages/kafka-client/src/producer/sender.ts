@@ -25,7 +25,7 @@ export interface Terms {
   /** Requests an identity for an idempotent producer. */
   identify(): Promise<Identity>
   /** Whether records for a partition may be sent. If not, `prepare` is called first. */
-  isPrepared(place: TopicPartition): boolean
+  isPrepared(partition: TopicPartition): boolean
   prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>
 }
 

@@ -78,7 +78,7 @@ export const cooperativeSticky: Assignor = {
   assign(members, partitionCounts) {
     const owners = ownersOf(members, partitionCounts)
     const shares = new Map<string, TopicPartition[]>([...members.keys()].map(id => [id, []]))
-    for (const { id, ...place } of owners.values()) shares.get(id)!.push(place)
+    for (const { id, ...partition } of owners.values()) shares.get(id)!.push(partition)
     const subscribers = subscribersOf(members)
     const least = (ids: readonly string[]) =>
       ids.reduce((a, b) => (shares.get(b)!.length < shares.get(a)!.length ? b : a))
