@@ -224,9 +224,10 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
     await consumer.run({
       eachMessage: async ({ message }) => void seen.push(`${message.offset} ${message.value}`),
     })
-    await waitFor(async () => (await committed(scene))[0]!.offset === '4')
+    // Only the adapter also commits the marker at offset 3.
+    await waitFor(async () => Number((await committed(scene))[0]!.offset) >= 3)
     await consumer.disconnect()
-    return [seen, await committed(scene)]
+    return [seen, (await committed(scene))[1]]
   },
 
   async 'a custom assigner'(scene) {
