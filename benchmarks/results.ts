@@ -1,6 +1,9 @@
 import { execFileSync } from 'node:child_process'
 import { cpus, release, totalmem } from 'node:os'
 import Table from 'cli-table3'
+import type { Cells } from './results-page.ts'
+
+export const defaultWarmUpSeconds = 240
 
 /** Options of a suite. */
 export interface Options {
@@ -104,26 +107,16 @@ function titleOf(side: string): string {
   return titles[side] ?? side
 }
 
-/** A section of results.md. `method` explains the measurement if the names of the rows do not. */
-export function asMarkdown(
-  suite: string,
-  rows: readonly Row[],
-  { rounds, only, stateMb }: Options,
-  method = '',
-): string {
+/** The rows as results.md shows them. */
+export function asCells(rows: readonly Row[], { rounds, warmUpSeconds }: Options): Cells[] {
   const sides = sidesOf(rows)
-  const lines = rows.map(row => `| ${cells(row, sides).join(' | ')} |`)
-  const [title, choice] = only === '' ? [suite, ''] : [`${suite}: ${only}`, ` --only '${only}'`]
-  const sizes = suite === 'Streams' ? ` --state-mb ${stateMb}` : ''
-  return `## ${title}
-
-${rounds === 1 ? 'One round' : `Medians of ${rounds} alternating rounds`}; \`npm run bench -- ${suite.toLowerCase()}${choice}${sizes} --rounds ${rounds}\`, ${new Date().toISOString().slice(0, 10)}, on
-${machine()}.
-${method === '' ? '' : `\n${method}\n`}
-| workload | unit | ${sides.map(titleOf).join(' | ')} | ratio | better is |
-|---|---|${'---:|'.repeat(sides.length)}---:|---|
-${lines.join('\n')}
-`
+  const columns = ['workload', 'unit', ...sides.map(titleOf), 'ratio', 'better is']
+  const warmUp = warmUpSeconds === defaultWarmUpSeconds ? '' : `, warm-up of ${warmUpSeconds} s at most`
+  const measured = `${new Date().toISOString().slice(0, 10)}, ${rounds} round${rounds === 1 ? '' : 's'}${warmUp}`
+  return rows.map(row => ({
+    ...Object.fromEntries(cells(row, sides).map((cell, i) => [columns[i], cell])),
+    measured,
+  }))
 }
 
 export function machine(): string {

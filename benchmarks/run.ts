@@ -10,8 +10,9 @@ import { compileLoadPrograms } from './load-program.ts'
 import * as pages from './pages.ts'
 import * as queues from './queues.ts'
 import {
-  asMarkdown,
+  asCells,
   asTable,
+  defaultWarmUpSeconds,
   type Figure,
   type Figures,
   machine,
@@ -19,6 +20,7 @@ import {
   type Row,
   summarise,
 } from './results.ts'
+import { withResults } from './results-page.ts'
 import * as scale from './scale.ts'
 import * as streams from './streams.ts'
 import * as zookeeper from './zookeeper.ts'
@@ -67,7 +69,12 @@ const command = new Command('npm run bench --')
     sizes,
     [1_000],
   )
-  .option('--warm-up-seconds <count>', 'longest warm-up of each side for a load of kafka', count, 240)
+  .option(
+    '--warm-up-seconds <count>',
+    'longest warm-up of each side for a load of kafka',
+    count,
+    defaultWarmUpSeconds,
+  )
   .option(
     '--partitions <count>',
     'how many partitions the rows "many partitions" of kafka use',
@@ -75,7 +82,7 @@ const command = new Command('npm run bench --')
     20_000,
   )
   .option('--json', 'print JSON')
-  .option('--save', 'write the results to benchmarks/results.md; those of --only get a section of their own')
+  .option('--save', 'update these rows in benchmarks/results.md')
   .addHelpText(
     'after',
     '\nExamples:\n  npm run bench\n  npm run bench -- zookeeper --rounds 1\n  npm run bench -- kafka --only tls --rounds 2',
@@ -107,8 +114,10 @@ for (const name of names) {
   const rows = summarise(await suites[name]!(options))
   results[name] = rows
   if (!json) console.log(`\n${name}\n${asTable(rows)}`)
-  if (save)
-    writeFileSync(resultsFile, withSection(name, rows, asMarkdown(name, rows, options, methods[name])))
+  if (!save) continue
+  const page = existsSync(resultsFile) ? readFileSync(resultsFile, 'utf8') : ''
+  const run = { suite: name, method: methods[name] ?? '', machine: machine(), rows: asCells(rows, options) }
+  writeFileSync(resultsFile, withResults(page, run))
 }
 if (json) {
   const flat = Object.entries(results).map(([name, rows]) => [
@@ -132,32 +141,6 @@ function eachRound(
     }
     return figures
   }
-}
-
-/** Returns the text of results.md with a new section, and without the earlier values of its rows. */
-function withSection(name: string, rows: readonly Row[], section: string): string {
-  const [, ...sections] = existsSync(resultsFile)
-    ? readFileSync(resultsFile, 'utf8').split(/^(?=## )/m)
-    : ['']
-  const isMeasured = (line: string) => rows.some(({ workload }) => line.startsWith(`| ${workload} |`))
-  const others = sections.flatMap(text => {
-    if (!text.startsWith(`## ${name}\n`) && !text.startsWith(`## ${name}: `)) return [text]
-    const lines = text.split('\n').filter(line => !isMeasured(line))
-    const hasRows = lines.findIndex(line => line.startsWith('|---')) < lines.findLastIndex(isRow)
-    return options.only !== '' && hasRows ? [lines.join('\n')] : []
-  })
-  const head = `# Vivarium compared with Apache\n\nBoth are measured in turn on the same machine, which also runs the load generators (written in C).\n\`ratio\` is Vivarium's value divided by Apache's: the median of the ratios of neighbouring measurements.\nRows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.\nIn the sections ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time.\n`
-  return [
-    head,
-    ...[...others, section]
-      .sort()
-      .reverse()
-      .map(text => `${text.trim()}\n`),
-  ].join('\n')
-}
-
-function isRow(line: string): boolean {
-  return line.startsWith('| ')
 }
 
 function rounds(text: string): number {

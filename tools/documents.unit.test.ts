@@ -59,6 +59,11 @@ test('the README links to every page of docs/', () => {
   assert.deepEqual(unlinked, [])
 })
 
+test('the figures of the README are the summary of the benchmarks', () => {
+  const firstTable = (page: string) => /^\| workload .*?\n\n/ms.exec(pages.get(page)!)![0]
+  assert.equal(firstTable('README.md'), firstTable('benchmarks/results.md'))
+})
+
 test('every path of a source file or folder exists', () => {
   /** Names in instructions, and what commands create. */
   const placeholder = /\b(NN|x|name|CONTENTS|NOTES)\b|^(data|dist|release|lib|node_modules|version-2)\//
