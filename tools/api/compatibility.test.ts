@@ -25,6 +25,9 @@ const compatible: Record<string, Change> = {
     'export declare function f(a: string): void',
     'export declare function f(a: string | number): void',
   ],
+  'a new key of a table': ['a: 1', 'a: 1; b: 2'].map(
+    keys => `declare const table: { ${keys} }\n${withResult('key: keyof typeof table')}`,
+  ) as unknown as Change,
   'a new option': [withOptions('a: 1'), withOptions('a: 1; b?: 2')],
   'a new field of a result': [withResult('a: 1'), withResult('a: 1; b: 2')],
   'a new field of an event': [withEvents('a: 1'), withEvents('a: 1; b: 2')],

@@ -126,7 +126,10 @@ function checksOf(
   // An object literal may name only known fields, so not even an optional field can go.
   const keepsFields = check(fits(`keyof ${before}${names}`, `keyof ${now}${names}`))
   if (isInput && !isOutput) return [keepsFields, check(accepts)]
-  const isUnion = node.typeAnnotation?.type === 'TSUnionType'
+  // The keys of a table, such as the settings, are a union, too.
+  const isUnion =
+    node.typeAnnotation?.type === 'TSUnionType' ||
+    statement.text.slice(node.start, node.end).includes('keyof typeof')
   // A result may get new fields, and a union new cases. A type that goes both ways may change as either does.
   return [keepsFields, isOutput && !isInput && !isUnion ? check(delivers) : check(delivers, accepts)]
 }
