@@ -21,8 +21,8 @@ test('docs/settings.md describes every setting as declared', () => {
     section('ZooKeeper servers', 'zoo.cfg', serverKeys),
     section('Brokers', 'server.properties', brokerKeys),
     section('Schema registry', 'schema-registry.properties', registryKeys),
-    `## Topics\n\nA topic without a value of its own has that of the broker’s key.\n\n${topicTable()}`,
-    `## Groups\n\nConsumer groups of the new kind (KIP-848) and share groups can have settings of their own.\n\n${groupTable()}`,
+    `## Topics\n\nA topic without an override uses the broker’s setting.\n\n${topicTable()}`,
+    `## Groups\n\nGroups that use the consumer protocol (KIP-848) and share groups can override these settings.\n\n${groupTable()}`,
   ]
   checkGenerated('settings.md', parts.join('\n'))
 })

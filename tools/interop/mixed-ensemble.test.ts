@@ -377,7 +377,7 @@ test('a Vivarium server with a damaged log gets no log records from Apache’s s
     await writer.stop()
   }
   assert.match(ensemble.output(1), /Server [23] sent no log records: it closed the connection/)
-  assert.match(ensemble.output(1), /Damaged data has been replaced by the leader’s: this server votes again/)
+  assert.match(ensemble.output(1), /Corrupt data has been replaced by the leader’s: this server votes again/)
   await assertKept(ensemble.port(1), writer.acknowledged)
   await assertDigestsAgree(ensemble, [1, 2, 3])
 })

@@ -105,7 +105,10 @@ describe('on Windows', { skip: without('wine') }, () => {
     await outputOf(vivarium('topics delete orders'))
     await until(() => !existsSync(join(cwd, 'data', 'broker-0', 'orders-0')), undefined, timeoutMs)
     await down(second)
-    assert.doesNotMatch(readFileSync(join(cwd, 'data', 'logs', 'broker-0.log'), 'utf8'), /ERROR|unclean stop/)
+    assert.doesNotMatch(
+      readFileSync(join(cwd, 'data', 'logs', 'broker-0.log'), 'utf8'),
+      /ERROR|unclean shutdown/,
+    )
   })
 
   async function vivariumOutput(line: string): Promise<string> {

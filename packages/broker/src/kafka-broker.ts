@@ -50,7 +50,7 @@ import { guarded } from './requests/guarded-handlers.ts'
 import { informed } from './requests/informed-handlers.ts'
 import { metered } from './requests/metered-handlers.ts'
 import { Security } from './security/security.ts'
-import { declarationOf, passwordEncryption, putInForce } from './settings/live-settings.ts'
+import { applyDynamicConfig, declarationOf, passwordEncryption } from './settings/live-settings.ts'
 import { usesRemoteStorage } from './settings/log-config.ts'
 import { readLogDirs } from './settings/log-dirs.ts'
 import { openStore } from './settings/open-store.ts'
@@ -63,8 +63,8 @@ import { ProducerIds } from './transactions/producer-ids.ts'
 import { TransactionVerification } from './transactions/verification.ts'
 
 /**
- * A Kafka broker that keeps its metadata in ZooKeeper. There is no global state, so one process can run several. This class
- * only puts the parts together; each has its own folder.
+ * A Kafka broker that keeps its metadata in ZooKeeper. There is no global state, so one process can run several. This class only
+ * wires the parts together; each has its own directory.
  */
 export class KafkaBroker implements Broker {
   readonly settings: BrokerSettings
@@ -108,7 +108,7 @@ export class KafkaBroker implements Broker {
   #isStarted = false
   #isStopped = false
 
-  /** `onFailure` is called once if the broker cannot continue, for example after a disk error. The process must then end. */
+  /** `onFailure` is called once if the broker cannot continue, for example after a disk error. The process must then exit. */
   constructor(settings: BrokerSettings, world: BrokerWorld, onFailure: (error: Error) => void) {
     this.settings = settings
     this.clock = world.clock
@@ -202,7 +202,7 @@ export class KafkaBroker implements Broker {
     return prometheusText(brokerMetrics, { broker: this, phase: this.#phase, ...use }, only)
   }
 
-  /** Reasons why the broker should get no clients now. Empty if it is ready. */
+  /** Reasons why the broker is not ready for clients. Empty if it is. */
   notReadyBecause(): string[] {
     if (this.#isStopped && this.#isStarted) return [stoppingProgress(this)]
     return notReadyBecause(this.#phase, this)
@@ -222,7 +222,7 @@ export class KafkaBroker implements Broker {
     } catch (error) {
       this.#isStopped = true
       await this.#close().catch(secondary =>
-        this.log.warn(`Closing everything after the failed start failed, too: ${secondary}`),
+        this.log.warn(`Cleaning up after the failed startup also failed: ${secondary}`),
       )
       throw this.#explain(error as Error)
     }
@@ -244,15 +244,15 @@ export class KafkaBroker implements Broker {
     return failed
   }
 
-  /** Adds a fix to an error that a missing login or a problem of the disk may have caused. */
+  /** Adds a suggested fix to an error that missing credentials or a disk problem may have caused. */
   #explain(error: Error): Error {
     if (error instanceof ZooKeeperError && error.code === zooKeeperErrorCode.NOAUTH)
       return new ConfigError({
         key: 'zookeeper.connect',
         value: this.settings.values['zookeeper.connect'],
         where: this.settings.given.get('zookeeper.connect')?.where ?? this.settings.file,
-        problem: `holds a cluster whose znodes belong to another login (${error.message})`,
-        fix: 'give this broker the login or the certificate of the others, or another path such as /kafka at the end',
+        problem: `holds a cluster whose znodes belong to another principal (${error.message})`,
+        fix: 'give this broker the same credentials or certificate as the others, or use another chroot path such as /kafka',
       })
     const cause = error.cause instanceof Error ? error.cause : error
     const explained = explainDiskError(cause, this.#directories)
@@ -298,7 +298,7 @@ export class KafkaBroker implements Broker {
     this.#registration = registration
     losses.onNoted = () =>
       background(registration.update(), error =>
-        log.warn(`Controllers are told once more that records may be missing: ${error.message}`),
+        log.warn(`Controllers will be told again that records may be missing: ${error.message}`),
       )
     await registration.vacancy()
     this.#listeners.open()
@@ -329,11 +329,11 @@ export class KafkaBroker implements Broker {
       value: false,
       where: this.settings.given.get('remote.log.storage.system.enable')?.where ?? this.settings.file,
       problem: `would lose old records of the topic ${topic}, which are only in remote storage`,
-      fix: 'set it to true, or set remote.storage.enable=false for all topics before',
+      fix: 'set it to true, or set remote.storage.enable=false for all topics first',
     })
   }
 
-  /** Encrypts the passwords in ZooKeeper again after the operator has changed `password.encoder.secret`. */
+  /** Re-encrypts the passwords in ZooKeeper after the operator has changed `password.encoder.secret`. */
   async #renewPasswords(): Promise<void> {
     const { values, stored } = this.settings
     const encryption = passwordEncryption(values)
@@ -345,12 +345,12 @@ export class KafkaBroker implements Broker {
     await this.configs.write('brokers', String(this.#id), config)
   }
 
-  /** Applies the settings that ZooKeeper holds for brokers. */
+  /** Applies the dynamic broker configuration. */
   #applyStoredSettings(): void {
     const log = this.log.named('kafka.server.DynamicConfigManager')
     const stored = { own: this.configs.brokerTexts(), shared: this.configs.brokerDefaultTexts() }
-    for (const note of putInForce(this.settings, stored)) log.info(note)
-    // Topics without a value of their own have the broker's.
+    for (const note of applyDynamicConfig(this.settings, stored)) log.info(note)
+    // Topics without an override use the broker's value.
     this.configs.brokerDefaultsChanged(this.metadata.topics())
   }
 
@@ -366,7 +366,9 @@ export class KafkaBroker implements Broker {
     return generateBrokerId(this.zookeeper, this.settings.values['reserved.broker.max.id'])
   }
 
-  /** Moves partition leaders to other brokers, closes everything gracefully, and marks the logs as cleanly closed. */
+  /**
+   * Shuts down gracefully: moves partition leadership to other brokers, closes everything, and marks the logs as cleanly closed.
+   */
   async stop(): Promise<void> {
     if (this.#isStopped) return
     this.#isStopped = true
@@ -402,7 +404,7 @@ export class KafkaBroker implements Broker {
     this.features.stop()
     this.channels.close()
     this.controlChannels.close()
-    // Close ZooKeeper before the replicas: if the ensemble is gone, their last requests would wait for ever.
+    // Close ZooKeeper before the replicas: if the ensemble is gone, their last requests would wait forever.
     await this.zookeeper.close()
     await this.replicas.stop()
   }

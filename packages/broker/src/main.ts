@@ -44,7 +44,7 @@ const log = createLog({
 })
 
 function die(error: Error): never {
-  // The message of an operator's mistake says what to do. A bug needs its stack.
+  // An operator error's message says what to do. A bug needs its stack trace.
   const isOperatorError =
     error instanceof ConfigError || ['LogDirectoryError', 'DataError', 'KerberosError'].includes(error.name)
   log.error(error.message, isOperatorError ? undefined : error)
@@ -91,7 +91,7 @@ async function main(): Promise<void> {
     await broker.stop()
     await zookeeper?.stop()
   }, die)
-  // Serve the pages first, because opening large logs after a crash takes a while.
+  // Start the HTTP endpoints first, because recovering large logs after a crash takes a while.
   const { 'vivarium.http.host': host, 'vivarium.http.port': port } = settings.values
   if (port !== null) await servePages(broker, settings, { host, port })
   await broker.start()
@@ -99,7 +99,7 @@ async function main(): Promise<void> {
 
 async function servePages(broker: KafkaBroker, settings: BrokerSettings, address: Address): Promise<void> {
   const tls = await pagesTls(settings, nodeDisk, (host, problem) =>
-    log.debug(`The pages refused the connection of ${host}: ${problem}`),
+    log.debug(`The HTTP server refused the connection from ${host}: ${problem}`),
   )
   const ofProcess = processMetrics()
   const use = { idleRatio: idleRatio(), diskBytes }
@@ -121,7 +121,7 @@ async function servePages(broker: KafkaBroker, settings: BrokerSettings, address
       key: 'vivarium.http.port',
       value: address.port,
       problem: `cannot be used: ${(error as Error).message}`,
-      fix: 'choose a free port of this machine, or remove the setting',
+      fix: 'choose a free port on this machine, or remove the setting',
     })
   }
 }

@@ -31,21 +31,21 @@ import { refuseMissingProtection } from './settings/protection.ts'
 import { type RemoteStore, readRemoteStore } from './settings/remote-store.ts'
 import { readZooKeeperAccess } from './settings/zookeeper-access.ts'
 
-/** Settings of brokers in ZooKeeper, as text by key. They can change while brokers run. */
+/** Dynamic broker configuration, as stored in ZooKeeper: strings by key. */
 export interface StoredSettings {
-  /** For this broker. */
+  /** Per-broker values. */
   own: ReadonlyMap<string, string>
-  /** For all brokers. */
+  /** Cluster-wide defaults. */
   shared: ReadonlyMap<string, string>
 }
 
-/** The settings of a broker, read and checked. `values` are those in force now. */
+/** A broker's parsed and validated settings. `values` are the ones currently in effect. */
 export interface BrokerSettings {
   file: string
   values: BrokerValues
   /** The entries of the file and of `--override`, by key. */
   given: ReadonlyMap<string, Property>
-  /** The settings that ZooKeeper holds. They are in `values` already. */
+  /** The dynamic configuration from ZooKeeper. Already applied to `values`. */
   stored: StoredSettings
   listeners: readonly ListenerSettings[]
   interBrokerListener: string
@@ -58,7 +58,7 @@ export interface BrokerSettings {
   jvmFlags?: ReadonlyMap<string, Property>
   /** How the broker connects to ZooKeeper. */
   zooKeeperAccess: ClientAccess
-  /** The data folder of the ZooKeeper server that a single KRaft node runs in its own process. */
+  /** The data directory of the ZooKeeper server that a single KRaft node runs in its own process. */
   embeddedZooKeeper?: string
   /** @internal Whether formatting may make it such a node, although it has `zookeeper.connect`. */
   mayBeStandalone?: boolean
@@ -70,8 +70,8 @@ export interface BrokerSettings {
 type LoginFile = ReadonlyMap<string, readonly JaasEntry[]>
 
 /**
- * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags`: those of KAFKA_OPTS. `ownName` looks up the name of
- * this machine, which clients get if the file names no address for them. Rejects with a ConfigError.
+ * Reads `server.properties` and applies `overrides`, given as `key=value`. `flags` are those of KAFKA_OPTS. `ownName` looks up the
+ * host name, which is advertised if the file has no address for clients. Rejects with a ConfigError.
  */
 export async function readSettings(
   disk: Disk,
@@ -99,7 +99,7 @@ export async function readSettings(
         key: '--override',
         value: override,
         problem: 'is not of the form key=value',
-        fix: 'write --override key=value',
+        fix: 'use --override key=value',
       })
     properties.set(override.slice(0, equals), { value: override.slice(equals + 1), where: '--override' })
   }
@@ -174,14 +174,14 @@ export function checkSettings(
   if (!values['zookeeper.connect'])
     throw missingKey('zookeeper.connect', 'host1:2181,host2:2181,host3:2181', file, properties)
   const id = values['broker.id']
-  const least = values['broker.id.generation.enable'] ? -1 : 0
-  if (id < least || id > values['reserved.broker.max.id']) {
+  const minId = values['broker.id.generation.enable'] ? -1 : 0
+  if (id < minId || id > values['reserved.broker.max.id']) {
     throw new ConfigError({
       key: 'broker.id',
       value: id,
       where: properties.get('broker.id')?.where ?? file,
       problem: `is outside 0..${values['reserved.broker.max.id']}`,
-      fix: 'give each broker a number of its own in that range',
+      fix: 'give each broker a unique id in that range',
     })
   }
   refuseContradictions(file, values, properties)

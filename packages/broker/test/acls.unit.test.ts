@@ -59,7 +59,7 @@ test('a Deny wins over every Allow, but forbids only what it names', () => {
   check({ orders: ['Allow User:anna All', 'Deny User:anna Read'] }, 'anna Describe orders', true)
 })
 
-test('a Deny for all topics refuses requests that need any topic, even if topics without ACLs are open to everybody', () => {
+test('a Deny for all topics rejects requests that need access to any topic, even if topics without ACLs are open to everybody', () => {
   const set = new AclSet()
   const anna = { principal: 'User:anna', host: 'h', operation: 'Write', type: 'Topic' } as const
   set.set({ type: 'Topic', name: 'orders', patternType: 'Literal' }, [entry('Deny User:anna Write')])

@@ -75,7 +75,7 @@ test('quotas are kept and listed as in Kafka', async () => {
   assert.deepEqual(await list([], false), [])
 })
 
-test('a producer above its quota waits, and others do not', async () => {
+test('a producer above its quota is throttled, and others are not', async () => {
   await setQuota(clientId('eager'), 'producer_byte_rate', 10_000)
   const eager = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'eager', () => null)
   const records = buildBatch({ records: [{ key: null, value: Buffer.alloc(25_000), timestampMs: 0 }] })
@@ -97,7 +97,7 @@ test('a producer above its quota waits, and others do not', async () => {
   eager.close()
 })
 
-test('a consumer above its quota gets smaller responses, and waits', async () => {
+test('a consumer above its quota gets smaller responses, and is throttled', async () => {
   await setQuota(clientId('reader'), 'consumer_byte_rate', 5_000)
   const reader = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'reader', () => null)
   const topics = [
@@ -116,7 +116,7 @@ test('a consumer above its quota gets smaller responses, and waits', async () =>
   reader.close()
 })
 
-test('a client that creates too many partitions is told to try later', async () => {
+test('a client that creates too many partitions is told to retry later', async () => {
   await setQuota(clientId('test'), 'controller_mutation_rate', 1)
   const topics = ['first', 'second'].map(name => ({
     name,
@@ -154,7 +154,7 @@ test('the most specific quota of a client applies', () => {
   )
 })
 
-test('use within the window causes no delay, but use beyond it does', () => {
+test('usage within the window is not throttled, but usage beyond it is', () => {
   const limit = new RateLimit()
   assert.equal(limit.use(10_000, 1_000, 10_000, 0), 0)
   assert.equal(limit.isOpen(1_000, 10_000, 0), false)
@@ -163,7 +163,7 @@ test('use within the window causes no delay, but use beyond it does', () => {
   assert.equal(limit.isOpen(1_000, 10_000, 2_500), true)
 })
 
-test('a client that uses the broker for too long waits for one window of its quota at most', async () => {
+test('a client that exceeds its request quota is throttled for at most one quota window', async () => {
   await using other = await InspectableCluster.start(1, ['quota.window.size.seconds=3'])
   const ops = [{ key: 'request_percentage', value: 0.000001, remove: false }]
   const body = { entries: [{ entity: clientId('busy'), ops }], validateOnly: false }

@@ -12,7 +12,7 @@ const apacheVersions: Record<string, [number, number]> = JSON.parse(
   readFileSync(new URL('fixtures/apache-3.9-api-versions.json', import.meta.url), 'utf8'),
 )
 
-/** For new groups. Their members must be able to connect again after a broker of Apache's has joined. */
+/** For new groups. Their members must be able to connect again after an Apache Kafka broker has joined. */
 const groupVersions: typeof apacheVersions = {
   ...{ 68: [0, 1], 69: [0, 1], 74: [0, 1] },
   ...{ 76: [1, 1], 77: [1, 1], 78: [1, 2], 79: [1, 2] },
@@ -21,13 +21,13 @@ const groupVersions: typeof apacheVersions = {
 /** Clients may use these only while all brokers are Vivarium's. */
 const newVersions: typeof apacheVersions = { 0: [0, 12], 15: [0, 6], 26: [0, 5], 28: [0, 5] }
 
-test('a feature is in force at the highest level that all brokers support', () => {
+test('a feature is in effect at the highest level that all brokers support', () => {
   const upTo = (level: number) => ({ features: { 'group.version': { min_version: 1, max_version: level } } })
   assert.equal(commonLevels([upTo(1), upTo(7)]).get('group.version'), 1)
   assert.equal(commonLevels([upTo(1), { features: {} }]).get('group.version'), 0)
 })
 
-test('features are on until a broker of Apache’s joins, whose versions are then supported, and again after it has left', async () => {
+test('features are enabled until an Apache Kafka broker joins, whose versions are then advertised, and again after it has left', async () => {
   await using cluster = await InspectableCluster.start(2)
   const ask = async (id: number) => {
     const { apiKeys, finalizedFeatures, supportedFeatures, finalizedFeaturesEpoch } =

@@ -63,7 +63,7 @@ function world(partitionCounts: Record<string, number>) {
 /** For example `t 0`. */
 const partitions = (...names: string[]): Partitions => new Set(names.map(name => name.replace(/^\w+/, idOf)))
 
-test('a partition moves to a new member only after its owner has given it up', () => {
+test('a partition moves to a new member only after its owner has revoked it', () => {
   const { member, state } = world({ t: 2 })
   const first = member('a', joining)
   assert.deepEqual(first.assigned, partitions('t 0', 't 1'))
@@ -78,7 +78,7 @@ test('a partition moves to a new member only after its owner has given it up', (
   assert.equal(state(), 'Stable')
 })
 
-test('a member that missed the last answer may repeat its heartbeat; one with an unknown epoch is fenced', () => {
+test('a member that missed the last response may retry its heartbeat; one with an unknown epoch is fenced', () => {
   const { beat, member } = world({ t: 1 })
   const first = member('a', joining)
   member('b', joining)
@@ -125,7 +125,7 @@ test('the uniform assignor moves no more partitions than needed', () => {
   for (const id of ['a', 'b']) assert.ok(after.get(id)!.isSubsetOf(before.get(id)!))
 })
 
-test('the range assignor gives a member the same numbers of topics of the same size', () => {
+test('the range assignor co-partitions topics of the same size', () => {
   const counts = new Map([
     [idOf('orders'), 3],
     [idOf('payments'), 3],
@@ -149,7 +149,7 @@ test('no partition ever has two owners, and in the end each has one', () => {
     const store = (before: ConsumerGroup) => {
       for (const { key, value } of changesBetween('g', before, group())) stored = replayed(stored, key, value)
     }
-    /** The epoch and the partitions that each client believes to have. */
+    /** The epoch and the partitions that each client believes it has. */
     const clients = new Map<string, { epoch: number; owned: Partitions }>()
     const act = (id: string, lossRate: number) => {
       const client = clients.get(id)!

@@ -9,7 +9,7 @@ import { checkSettings } from '../src/settings.ts'
 
 const timeoutMs = 15_000
 
-test('the controller has its own listener and login, and clients cannot delay its requests', async () => {
+test('the controller has its own listener and credentials, and clients cannot delay its requests', async () => {
   const login = 'org.apache.kafka.common.security.plain.PlainLoginModule required'
   await using cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,CONTROLLER://127.0.0.1:0',
@@ -48,7 +48,7 @@ test('the controller has its own listener and login, and clients cannot delay it
   for (const { metrics } of [controller, other]) assert.ok(metrics.connectionsOf('CONTROLLER').opened > 0)
 })
 
-test('the controller’s listener must exist, and must not be that between brokers', () => {
+test('the control plane listener must exist, and must not be the inter-broker listener', () => {
   const check = (name: string) => {
     const given = {
       'zookeeper.connect': 'a:1',

@@ -100,7 +100,7 @@ function knowledgeAfter(requests: readonly ControlRequest[]): Knowledge {
   return knowledge
 }
 
-test('leaving out requests that later ones replace leads a broker to the same state', () => {
+test('dropping superseded requests leads a broker to the same state', () => {
   for (let seed = 0; seed < 500; seed++) {
     const chance = new Chance(seed)
     const all = history(chance, chance.between(2, 120))

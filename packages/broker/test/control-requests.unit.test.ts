@@ -46,7 +46,7 @@ function request(brokerEpoch: number, controllerEpoch = 1): LeaderAndIsrRequest 
   } as unknown as LeaderAndIsrRequest
 }
 
-test('a request for an earlier run is refused, even if it arrives before the broker is registered again', async () => {
+test('a request with a stale broker epoch is rejected, even if it arrives before the broker has re-registered', async () => {
   const { control, register, roles } = broker()
   const answers = [control.applyLeaderAndIsr(request(100)), control.applyLeaderAndIsr(request(200))]
   await new Promise(resolve => setImmediate(resolve))

@@ -326,7 +326,7 @@ test('a new controller does not report a partition without a leader if another r
   }
 })
 
-test('brokers get blocks of producer ids that follow each other, also when another broker takes one in between', () => {
+test('brokers get consecutive blocks of producer ids, even when another broker takes one in between', () => {
   const { world, context } = cluster()
   world.put('/latest_producer_id_block', null)
   const epochOf = (id: number) => context.brokers.get(id)!.epoch
@@ -360,7 +360,7 @@ test('the last in-sync replica does not lead if its machine went down while anot
   assert.deepEqual({ leader, isr, eligibleLeaders }, { leader: 2, isr: [2], eligibleLeaders: [] })
 })
 
-test('the last in-sync replica leads at once if only its process was killed, and another complete replica leads if it stays down', () => {
+test('the last in-sync replica leads immediately if only its process was killed, and another complete replica leads if it stays down', () => {
   const { world, context } = cluster({ minIsr: 2 })
   kill(world, context, 3, 2)
   kill(world, context, 1)
@@ -378,7 +378,7 @@ test('a leader is told that a follower has left the ISR, even if the connection 
   const { world, context } = cluster()
   world.znodes.delete(paths.broker(3))
   world.beforeWrite = write => {
-    // The first attempt has succeeded, and the same write is repeated.
+    // The first attempt has succeeded, and the same write is retried.
     world.beforeWrite = null
     if (write.op === 'set') world.put(write.path, write.data)
   }

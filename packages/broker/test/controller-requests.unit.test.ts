@@ -56,7 +56,7 @@ function answerStops(world: World, context: ControllerContext, codes: Record<num
       )
 }
 
-test('moves that an old tool has written to ZooKeeper are carried out, and leave its list when they are done', () => {
+test('reassignments that an old tool has written to ZooKeeper are executed, and leave its list when they are done', () => {
   const { world, context } = cluster()
   world.broker(4)
   world.run(brokersChanged(context))
@@ -135,7 +135,7 @@ test('a leader that asks about an unknown topic gets the error of its version', 
   assert.equal(code(2), errorCode.UNKNOWN_TOPIC_ID)
 })
 
-test('if another client has changed a partition’s state, its leader must ask again, and all brokers learn the state', () => {
+test('if another client has changed a partition’s state, its leader must retry, and all brokers learn the state', () => {
   const { world, context } = cluster()
   world.beforeWrite = write => {
     world.beforeWrite = null
@@ -149,7 +149,7 @@ test('if another client has changed a partition’s state, its leader must ask a
   )
 })
 
-test('a broker that stops waits for none of its partitions that nobody else has', () => {
+test('a controlled shutdown does not wait for partitions without another replica', () => {
   const { world, context } = cluster()
   world.topic('single', { 0: [1] })
   world.run(topicsChanged(context))

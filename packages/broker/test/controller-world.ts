@@ -77,7 +77,7 @@ export class World {
     return znode === undefined ? null : readPartitionState(topic, partition, znode.data)
   }
 
-  /** Carries out all steps of a decision and returns its result. */
+  /** Executes all steps of a decision and returns its result. */
   run<T>(deciding: Deciding<T>): T {
     let step = deciding.next()
     for (let count = 0; step.done !== true; count++) {
@@ -87,7 +87,7 @@ export class World {
     return step.value
   }
 
-  /** Carries out the first steps of a decision, like a controller that stops then. Returns whether that was the whole decision. */
+  /** Executes the first steps of a decision, like a controller that stops then. Returns whether that was the whole decision. */
   runPart(deciding: Deciding<unknown>, count: number): boolean {
     let step = deciding.next()
     for (let done = 0; step.done !== true && done < count; done++)

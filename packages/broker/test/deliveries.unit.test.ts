@@ -54,7 +54,7 @@ test('members get whole batches, or exactly as many records as they ask for', ()
   assert.deepEqual(state(all), { start: 0, end: 20, nextOffset: 16 })
 })
 
-test('the start moves past records that are done, without gaps', () => {
+test('the start offset advances past finished records, without gaps', () => {
   const all = deliveries()
   take(all, 'a', log([0, 9]))
   acknowledge(all, 'a', 5, 9, accept)
@@ -64,7 +64,7 @@ test('the start moves past records that are done, without gaps', () => {
   assert.deepEqual(state(all), { start: 10, end: 10, nextOffset: 10 })
 })
 
-test('released records come again, and after their last delivery nobody gets them', () => {
+test('released records are redelivered, and archived after their last delivery attempt', () => {
   const all = deliveries(0, [], 2)
   take(all, 'a', log([0, 1]))
   acknowledge(all, 'a', 0, 1, release)
@@ -73,7 +73,7 @@ test('released records come again, and after their last delivery nobody gets the
   assert.deepEqual(state(all), { start: 1, end: 2, nextOffset: 2 })
 })
 
-test('a member acknowledges only what it has, and all of a request or nothing', () => {
+test('a member can acknowledge only records that it has acquired, and a request applies entirely or not at all', () => {
   const all = deliveries()
   take(all, 'a', log([0, 4]))
   take(all, 'b', log([5, 9]))
@@ -104,7 +104,7 @@ test('an acknowledgement counts once it is stored; otherwise the records stay wi
   assert.equal(all.start, 5)
 })
 
-test('locks end unless they are renewed', () => {
+test('acquisition locks expire unless they are renewed', () => {
   const all = deliveries()
   take(all, 'a', log([0, 4]))
   acknowledge(all, 'a', 0, 1, renew)
@@ -116,7 +116,7 @@ test('locks end unless they are renewed', () => {
   assert.deepEqual([all.nextTimeoutMs, all.nextOffset], [200, 2])
 })
 
-test('records that fail often come in smaller portions, and alone for the last time', () => {
+test('records that fail often are delivered in smaller batches, and alone on the last attempt', () => {
   const all = deliveries()
   const portions: string[][] = []
   for (let attempt = 0; attempt < 6; attempt++) {
@@ -126,7 +126,7 @@ test('records that fail often come in smaller portions, and alone for the last t
   assert.deepEqual(portions, [['0–7×1'], ['0–7×2'], ['0–7×3'], ['0–3×4'], ['0–0×5'], ['1–1×5']])
 })
 
-test('only so many records are out at a time, but released ones can always be taken', () => {
+test('in-flight records are limited, but released ones can always be acquired', () => {
   const all = deliveries(0, [], 5, 10)
   assert.deepEqual(take(all, 'a', log([0, 9], [10, 19])), ['0–9×1'])
   assert.equal(all.nextOffset, null)
@@ -168,7 +168,7 @@ test('a new leader continues with the stored state; records between the batches 
   assert.deepEqual(take(all, 'a', log([10, 19])), ['12–14×1', '17–17×3', '18–19×1'])
 })
 
-test('records that retention has deleted are forgotten, whoever has them', () => {
+test('records that retention has deleted are dropped, whoever has acquired them', () => {
   const all = deliveries()
   take(all, 'a', log([0, 9]))
   all.moveStart(5)
@@ -178,7 +178,7 @@ test('records that retention has deleted are forgotten, whoever has them', () =>
   assert.deepEqual(state(all), { start: 50, end: 50, nextOffset: 50 })
 })
 
-test('records that are given up are done only when the dead-letter topic has them', () => {
+test('records are archived only when the dead-letter topic has them', () => {
   const all = deliveries(0, [], 2, 100, true)
   take(all, 'a', log([0, 2]))
   acknowledge(all, 'a', 0, 0, reject)
@@ -187,20 +187,20 @@ test('records that are given up are done only when the dead-letter topic has the
   assert.deepEqual(take(all, 'a', log([0, 2])), ['1–1×2'])
   all.expire(100)
   assert.deepEqual(state(all), { start: 0, end: 3, nextOffset: 3 })
-  const { letters, change } = all.bury()!
+  const { letters, change } = all.sendToDeadLetters()!
   assert.deepEqual(letters, [
     { first: 0, last: 0, deliveryCount: 1, isRejected: true },
     { first: 1, last: 1, deliveryCount: 2, isRejected: false },
   ])
-  assert.equal(all.bury(), null)
+  assert.equal(all.sendToDeadLetters(), null)
   all.settle(change, false)
-  assert.deepEqual([all.start, all.bury()?.letters.length], [0, 2])
+  assert.deepEqual([all.start, all.sendToDeadLetters()?.letters.length], [0, 2])
 })
 
-test('a new leader goes on with dead letters that the last one has not written', () => {
+test('a new leader writes the dead letters that the previous one has not written', () => {
   const batch = { firstOffset: 3, lastOffset: 4, deliveryState: recordState.archiving, deliveryCount: 5 }
   const all = deliveries(3, [batch], 5, 100, true)
-  const { letters, change } = all.bury()!
+  const { letters, change } = all.sendToDeadLetters()!
   assert.deepEqual(letters, [{ first: 3, last: 4, deliveryCount: 5, isRejected: false }])
   all.settle(change, true)
   assert.equal(all.start, 5)

@@ -18,9 +18,9 @@ async function earlyRequests(topics: { exist: boolean | Error }) {
   return { world, requests }
 }
 
-test('clients are not served before the controller names the topics, however long that takes', async () => {
+test('clients are not served before the controller sends the topics, however long that takes', async () => {
   const { world, requests } = await earlyRequests({ exist: true })
-  requests.told(onlyBrokers)
+  requests.onMetadataUpdate(onlyBrokers)
   const tooEarly = assert.rejects(requests.wait(100), /no controller has sent the cluster metadata/)
   await world.pass(60_000)
   await tooEarly
@@ -28,14 +28,14 @@ test('clients are not served before the controller names the topics, however lon
 
   const inTime = requests.wait(100)
   const partition = { topicName: 'orders', topicId: '', partitionStates: [] }
-  requests.told({ ...onlyBrokers, topicStates: [partition] })
+  requests.onMetadataUpdate({ ...onlyBrokers, topicStates: [partition] })
   await inTime
 })
 
-test('clients are served if the topics were deleted before the controller named them', async () => {
+test('clients are served if the topics were deleted before the controller sent them', async () => {
   const topics: { exist: boolean | Error } = { exist: true }
   const { world, requests } = await earlyRequests(topics)
-  requests.told(onlyBrokers)
+  requests.onMetadataUpdate(onlyBrokers)
   topics.exist = new Error('ZooKeeper is away')
   await world.pass(9_000)
   assert.equal(requests.isClusterKnown, false)
@@ -45,14 +45,14 @@ test('clients are served if the topics were deleted before the controller named 
   await waiting
 })
 
-test('clients of a new cluster are served as soon as the controller has named the brokers', async () => {
+test('clients of a new cluster are served as soon as the controller has sent the brokers', async () => {
   const { requests } = await earlyRequests({ exist: false })
   const waiting = requests.wait(100)
-  requests.told(onlyBrokers)
+  requests.onMetadataUpdate(onlyBrokers)
   await waiting
 })
 
-test('a broker that shuts down disconnects waiting clients at once', async () => {
+test('a broker that shuts down disconnects waiting clients immediately', async () => {
   const { requests } = await earlyRequests({ exist: true })
   const before = assert.rejects(requests.wait(100), /shutting down/)
   requests.stop()

@@ -82,7 +82,7 @@ function batch(): Buffer {
   return buildBatch({ baseOffset: 0, records: [{ key: null, value, timestampMs: 1_000, headers: [] }] })
 }
 
-test('every API answers in every version that the broker announces', async () => {
+test('every API responds in every version that the broker advertises', async () => {
   await using cluster = await InspectableCluster.start(1)
   const address = cluster.address(0)
   await cluster.client.requestTo(

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { group, twoMembers } from './group-in-virtual-time.ts'
 
-// Rarer turns in the life of a classic consumer group.
+// Edge cases of classic consumer groups.
 
 test('an empty group takes no member without a protocol', () => {
   const g = group()
@@ -12,7 +12,7 @@ test('an empty group takes no member without a protocol', () => {
   assert.equal(g.machine.members.size, 0)
 })
 
-test('each new member extends the first delay, up to the rebalance timeout', () => {
+test('each new member extends the initial rebalance delay, up to the rebalance timeout', () => {
   const g = group({ initialDelayMs: 3000 })
   const first = g.join('a', { rebalanceTimeoutMs: 5000 })
   g.elapse(2000)
@@ -26,14 +26,14 @@ test('each new member extends the first delay, up to the rebalance timeout', () 
   assert.equal(first.result!.members.length, 3)
 })
 
-test('a follower that joins again unchanged gets its place again, and nobody rebalances', () => {
+test('a follower that rejoins unchanged gets its assignment again, without a rebalance', () => {
   const g = twoMembers()
   const again = g.join('b', { memberId: g.follower.memberId }).result!
   assert.deepEqual([again.errorCode, again.generationId], [errorCode.NONE, 2])
   assert.equal(g.machine.state, 'Stable')
 })
 
-test('a follower that joins again with another subscription starts a rebalance; so does the leader in any case', () => {
+test('a follower that rejoins with another subscription starts a rebalance; so does the leader in any case', () => {
   const changed = twoMembers()
   const protocols = [{ name: 'range', metadata: Buffer.from('b, with more topics') }]
   assert.equal(changed.join('b', { memberId: changed.follower.memberId, protocols }).result, null)
@@ -75,7 +75,7 @@ test('members that do not ask for their assignment in time are removed', () => {
   assert.equal(g.heartbeat(leader), errorCode.UNKNOWN_MEMBER_ID)
 })
 
-test('a static member that is away keeps its place during a rebalance, until its session ends', () => {
+test('a static member that is down stays in the group during a rebalance, until its session expires', () => {
   const g = group()
   const fixed = g.join('a', { groupInstanceId: 'one', sessionTimeoutMs: 60_000, rebalanceTimeoutMs: 5000 })
     .result!
@@ -107,7 +107,7 @@ test('when the leader leaves, another member leads', () => {
   assert.equal(other.machine.leader, other.follower.memberId)
 })
 
-test('programs without membership commit offsets only while the group is empty', () => {
+test('non-members can commit offsets only while the group is empty', () => {
   const empty = group()
   const busy = twoMembers()
   const check = (
@@ -140,7 +140,7 @@ test('an assignment that is stored after the next rebalance has begun is not giv
   assert.deepEqual([g.machine.state, again.generationId], ['CompletingRebalance', 2])
 })
 
-test('a restored group goes on with its members, and knows which topics they read', () => {
+test('a restored group continues with its members, and knows which topics they read', () => {
   const { machine, leader, follower } = twoMembers()
   const restored = group().machine
   const { generation, protocol, leader: led } = machine

@@ -63,7 +63,7 @@ export class Member {
   readonly id: string
   epoch = 0
   partitions: number[] = []
-  /** The pause between heartbeats that the coordinator asks for. */
+  /** The heartbeat interval that the coordinator asks for. */
   heartbeatMs = 0
   readonly #fields: Fields
 
@@ -73,7 +73,7 @@ export class Member {
     this.#fields = fields
   }
 
-  /** Returns the error code. Takes over the partitions that it is given, and gives up the others. */
+  /** Returns the error code. Takes over the partitions that it is given, and revokes the others. */
   async beat(fields: Fields = {}, memberEpoch = this.epoch): Promise<number> {
     const cluster = this.#cluster
     const answer = await cluster.client.requestTo(

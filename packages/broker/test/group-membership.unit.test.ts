@@ -51,7 +51,7 @@ test('a member that does not rejoin in time is removed from the group', () => {
   assert.equal(g.heartbeat(g.leader), errorCode.UNKNOWN_MEMBER_ID)
 })
 
-test('when a member leaves, the others rebalance at once', () => {
+test('when a member leaves, the others rebalance immediately', () => {
   const g = twoMembers()
   assert.equal(g.machine.leave(g.follower.memberId, null, g.now()), errorCode.NONE)
   assert.equal(g.heartbeat(g.leader), errorCode.REBALANCE_IN_PROGRESS)

@@ -17,7 +17,7 @@ import type { InspectableCluster } from '../../test-support/src/inspectable-clus
 import { until } from '../../test-support/src/until.ts'
 import { all, Member, start, timeoutMs } from './group-members.ts'
 
-/** A consumer with the classic protocol. It gives up its partitions before it joins again. */
+/** A consumer with the classic protocol. It revokes its partitions before it rejoins. */
 class ClassicMember {
   readonly #cluster: InspectableCluster
   readonly #sessionTimeoutMs: number
@@ -121,7 +121,7 @@ async function share(cluster: InspectableCluster, ...members: (Member | ClassicM
   )
 }
 
-test('consumers change to the new protocol one by one, and back, while the group works', async () => {
+test('consumers migrate to the consumer protocol one by one, and back, while the group works', async () => {
   await using cluster = await start()
   const [old, other] = [new ClassicMember(cluster), new ClassicMember(cluster)]
   await old.join()

@@ -68,7 +68,7 @@ test('a replica that had lost records rejoins the ISR, even if it catches up bef
   assert.deepEqual(proposals, ['1', '1,2'])
 })
 
-test('a complete replica stays in sync when a record comes after a long time, also while another replica is away', async () => {
+test('a caught-up replica stays in sync when a record comes after a long time, even while another replica is down', async () => {
   const { world, proposals, fetch, append } = leader([1, 2, 3])
   fetch(10)
   await world.pass(10.25 * lagLimitMs)

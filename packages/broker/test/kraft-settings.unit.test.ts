@@ -45,7 +45,7 @@ test('KRaft’s authorizer and its large node ids work', () => {
   )
 })
 
-test('a node that is not alone never gets a ZooKeeper server of its own', () => {
+test('a node of a multi-node cluster never gets an embedded ZooKeeper server', () => {
   const others = [
     { 'controller.quorum.bootstrap.servers': 'kafka-1:9093' },
     { 'controller.quorum.bootstrap.servers': 'localhost:9093,localhost:9094' },

@@ -47,7 +47,7 @@ test('a requested election says whether it was needed and possible', () => {
   assert.equal(ask('preferred'), errorCode.UNKNOWN_TOPIC_OR_PARTITION)
 })
 
-test('leadership returns to preferred replicas when a broker lacks more than the allowed share', () => {
+test('leadership returns to preferred replicas when a broker’s leader imbalance exceeds the limit', () => {
   for (const [misplaced, left] of [
     [1, 1],
     [2, 0],
@@ -58,7 +58,7 @@ test('leadership returns to preferred replicas when a broker lacks more than the
   }
 })
 
-test('leadership does not return to replicas that are out of sync, move or are deleted', () => {
+test('leadership does not return to replicas that are out of sync, being reassigned or being deleted', () => {
   const outOfSync = imbalanced(5, [2])
   outOfSync.world.run(rebalanceLeaders(outOfSync.context))
   assert.equal(outOfSync.misplacedNow(), 5)
@@ -149,7 +149,7 @@ test('a lost follower changes nothing for the last in-sync replica and for compl
   assert.deepEqual(summary(), { leader: 1, isr: [1], eligibleLeaders: [] })
 })
 
-test('an election ends, and says why, if others change the state again and again', () => {
+test('an election gives up, and says why, if the state keeps changing concurrently', () => {
   const { world, context } = cluster()
   world.beforeWrite = write => {
     if (write.op === 'set') world.put(write.path, stateOf(1, [1, 2, 3]))
@@ -157,7 +157,7 @@ test('an election ends, and says why, if others change the state again and again
   kill(world, context, 1)
   assert.match(
     world.notes.join(),
-    /Could not elect a leader for orders-0: others changed its state \d+ times/,
+    /Could not elect a leader for orders-0: its state was changed concurrently \d+ times/,
   )
 })
 

@@ -59,7 +59,7 @@ async function described(
   return found === undefined ? null : [found.value, found.configSource]
 }
 
-test('settings change while a broker runs; its own override those for all, and both override server.properties', async () => {
+test('dynamic configs apply at runtime; per-broker values override cluster-wide ones, and both override server.properties', async () => {
   await using cluster = await InspectableCluster.start(1, ['log.retention.ms=1000'])
   const { values } = cluster.brokers.get(0)!.settings
   const key = 'log.retention.ms'
@@ -131,7 +131,7 @@ test('a running broker refuses values out of range and settings that need a rest
   assert.equal(refused.errorCode, errorCode.INVALID_REQUEST)
   assert.match(refused.errorMessage!, /Invalid value 3 for configuration log\.segment\.bytes/)
   const fixed = await alter(cluster, broker, '0', { 'log.dirs': '/elsewhere' })
-  assert.match(fixed.errorMessage!, /log\.dirs cannot change while a broker runs: .* restart the broker/)
+  assert.match(fixed.errorMessage!, /log\.dirs cannot be updated dynamically: .* restart the broker/)
   const stranger = await alter(cluster, broker, '7', { 'log.segment.bytes': '3000' })
   assert.match(stranger.errorMessage!, /Unexpected broker id, expected 0/)
 })
@@ -164,7 +164,7 @@ test('compaction, idle producers and the refresh of tokens follow their settings
   const refresh = { 'sasl.login.refresh.buffer.seconds': '60' }
   assert.equal((await alter(cluster, broker, '0', refresh)).errorCode, errorCode.NONE)
   assert.equal(values['sasl.login.refresh.buffer.seconds'], 60)
-  assert.match((await alter(cluster, broker, '', refresh)).errorMessage!, /one broker at a time/)
+  assert.match((await alter(cluster, broker, '', refresh)).errorMessage!, /only be updated per broker/)
   // ZooKeeper keeps them, as after a migration from Apache's brokers.
   await cluster.stopBroker(0)
   const again = (await cluster.startBroker(0)).settings.values
@@ -189,7 +189,7 @@ test('log levels change while a broker runs, for one logger and for all below an
   assert.match((await alter(cluster, logger, '0', { nobody: 'INFO' })).errorMessage!, /does not exist/)
 })
 
-test('a topic without a setting of its own follows its broker', async () => {
+test('a topic without an override follows its broker', async () => {
   await using cluster = await InspectableCluster.start(1)
   const { replicas } = cluster.brokers.get(0)!
   await cluster.createTopic('orders')
@@ -201,7 +201,7 @@ test('a topic without a setting of its own follows its broker', async () => {
   )
 })
 
-test('a group of the new kind has timeouts of its own, within the bounds of its broker', async () => {
+test('a consumer-protocol group can have its own timeouts, within the bounds of its broker', async () => {
   await using cluster = await start([
     'group.consumer.min.session.timeout.ms=1000',
     'group.consumer.min.heartbeat.interval.ms=1000',
@@ -240,7 +240,7 @@ test('a group of the new kind has timeouts of its own, within the bounds of its 
   assert.equal(member.heartbeatMs, 5000)
 })
 
-test('groups have no settings while the new protocol is off', async () => {
+test('groups have no configs while the consumer protocol is disabled', async () => {
   await using cluster = await InspectableCluster.start(1, ['group.coordinator.rebalance.protocols=classic'])
   const { errorMessage } = await alter(cluster, group, 'readers', { 'consumer.session.timeout.ms': '50000' })
   assert.match(errorMessage!, /Resource type 32 is not supported/)

@@ -51,7 +51,7 @@ test('a replica moves to the log directory that a client names, with all its rec
     async () => (await directoryOf())[0] === to,
     () => `the replica stays in ${from}:\n${cluster.log()}`,
   )
-  // The last moment of a move refuses records, and producers send them again.
+  // The last step of a move rejects records, and producers retry them.
   let baseOffset = -1
   await until(
     async () => {

@@ -39,7 +39,7 @@ test('syncs of logs are counted, and partitions that cannot be compacted', async
   )
 })
 
-test('a log that nobody compacts is wholly dirty', async () => {
+test('a log that is never compacted is entirely dirty', async () => {
   await using servers = await InspectableCluster.start(1, [
     'log.cleanup.policy=compact',
     'log.cleaner.enable=false',

@@ -61,7 +61,7 @@ async function logIn(value: string): Promise<string> {
   }
 }
 
-test('clients log in with tokens of an OAuth provider', async () => {
+test('clients authenticate with tokens of an OAuth provider', async () => {
   assert.equal(await logIn(await provider.token()), 'fine')
 })
 
@@ -79,13 +79,13 @@ test('OAuth tokens that are unsigned, forged, expired or for others are refused'
   assert.match(await logIn(await provider.token({ issuer: 'others' })), /another issuer/)
 })
 
-/** A client that has logged in. */
+/** A client that has authenticated. */
 function client(sasl: Sasl): BrokerChannels {
   const network = securedNetwork(nodeNetwork, nodeClock, () => ({ tls: null, sasl }))
   return new BrokerChannels({ network, clock: nodeClock }, 'test', () => null)
 }
 
-test('a job logs in with a delegation token of its user, until the token ends', async () => {
+test('a job authenticates with a delegation token of its user, until the token expires', async () => {
   const anna = client({ mechanism: 'PLAIN', username: 'anna', password: 'a' })
   const request = { ownerPrincipalType: null, ownerPrincipalName: null, renewers: [], maxLifetimeMs: 0 }
   const created = await anna.requestTo(address(), createDelegationToken, 3, request, options)
@@ -116,7 +116,7 @@ test('a job logs in with a delegation token of its user, until the token ends', 
   for (const one of [anna, job, late]) one.close()
 })
 
-test('without a login, there are no delegation tokens', async () => {
+test('unauthenticated clients get no delegation tokens', async () => {
   const request = { owners: null }
   const answer = await cluster.client.requestTo(
     cluster.address(0),

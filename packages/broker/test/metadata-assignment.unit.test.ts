@@ -7,7 +7,7 @@ import { collidingTopics, topicNameProblem } from '../src/metadata/topic-names.t
 const start = { firstIndex: 0, shift: 0, firstPartition: 0 }
 const plain = (count: number) => Array.from({ length: count }, (_, id) => ({ id, rack: null }))
 
-test('leaders are assigned in turn, and followers shift by one after each round', () => {
+test('leaders are assigned round robin, and followers shift by one after each round', () => {
   assert.deepEqual(assignReplicas(plain(5), 10, 3, start), [
     [0, 1, 2],
     [1, 2, 3],
@@ -40,7 +40,7 @@ test('without racks, no two replicas of a partition share a machine', () => {
   assert.equal(leaders.size, 8)
 })
 
-test('racks that people have set count, not machines', () => {
+test('configured racks take precedence over machines', () => {
   const racks = ['x', 'y', 'x', 'y']
   const brokers = racks.map((rack, id) => ({ id, rack, machine: id < 2 ? 'a' : 'b' }))
   for (const replicas of assignReplicas(brokers, 12, 2, start))

@@ -75,7 +75,7 @@ test('znodes of older Kafka versions are understood', () => {
 test('an error about invalid data names the znode', () => {
   const check = (read: () => unknown, words: RegExp) =>
     assert.throws(read, (error: Error) => error instanceof ZnodeError && words.test(error.message))
-  check(() => readTopic('t', bytes('{')), /\/brokers\/topics\/t is not JSON/)
+  check(() => readTopic('t', bytes('{')), /\/brokers\/topics\/t is not valid JSON/)
   check(() => readTopic('t', null), /\/brokers\/topics\/t is empty/)
   check(() => readTopic('t', bytes('{"partitions":{"0":["a"]}}')), /partition 0/)
   check(() => readPartitionState('t', 0, bytes('{"leader":1}')), /leader_epoch/)

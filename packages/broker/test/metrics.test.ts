@@ -84,7 +84,7 @@ test('records, bytes and requests are counted by topic and in total', async () =
   assert.ok(read(refused) > 2 ** 21)
 })
 
-test('the broker tells who has written to a topic, and counts only acknowledged records', async () => {
+test('the broker reports who has written to a topic, and counts only acknowledged records', async () => {
   await cluster.createTopic('refunds')
   await send('refunds')
   await send('refunds', ['x'.repeat(2 ** 21)])
@@ -114,7 +114,7 @@ test('the broker tells who has written to a topic, and counts only acknowledged 
   assert.ok(metricOf(broker, 'vivarium_topic_acknowledge_seconds_total{topic="refunds"}') > 0)
 })
 
-test('only Vivarium’s client is told of DescribeProducerTraffic', async () => {
+test('DescribeProducerTraffic is advertised only to Vivarium’s client', async () => {
   const isTold = async (clientSoftwareName: string) => {
     const request = { clientSoftwareName, clientSoftwareVersion: '1' }
     const { apiKeys } = await cluster.client.requestTo(cluster.address(0), apiVersions, 3, request, {
@@ -125,7 +125,7 @@ test('only Vivarium’s client is told of DescribeProducerTraffic', async () => 
   assert.deepEqual([await isTold('vivarium'), await isTold('apache-kafka-java')], [true, false])
 })
 
-test('a read that waits for new records is no work', async () => {
+test('time that a fetch waits for new records does not count as processing time', async () => {
   const p99 = (name: string) =>
     metricOf(broker, `kafka_network_requestmetrics_${name}{request="FetchConsumer",quantile="0.99"}`)
   await cluster.createTopic('quiet')

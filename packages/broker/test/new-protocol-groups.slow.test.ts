@@ -5,7 +5,7 @@ import { until } from '../../test-support/src/until.ts'
 import { registerApacheBroker } from './apache-broker.ts'
 import { all, coordinated, createTopic, describe, Member, settle, start, timeoutMs } from './group-members.ts'
 
-// Consumer groups of the new kind (KIP-848), as clients see them.
+// The consumer protocol (KIP-848), as clients see it.
 
 test('members share the partitions, commit, and continue at their offsets after a restart of the coordinator', async () => {
   await using cluster = await start()
@@ -61,7 +61,7 @@ test('the partitions of a member that leaves or falls silent go to the others', 
   assert.equal(await b.beat(), errorCode.UNKNOWN_MEMBER_ID)
 })
 
-test('a static member that pauses finds its partitions again', async () => {
+test('a static member that leaves temporarily gets its partitions back', async () => {
   await using cluster = await start()
   const [a, b] = [new Member(cluster, 'a', { instanceId: 'one' }), new Member(cluster, 'b')]
   await settle(cluster, a, b)
@@ -141,7 +141,7 @@ test('a group can be deleted once it is empty, and does not come back after a re
   assert.deepEqual(cluster.brokers.get(0)!.groups.groups(), [])
 })
 
-test('when a broker of Apache’s joins, existing members stay, but no new ones can join', async () => {
+test('when an Apache Kafka broker joins, existing members stay, but no new ones can join', async () => {
   await using cluster = await start()
   const a = new Member(cluster, 'a')
   await settle(cluster, a)

@@ -32,8 +32,8 @@ after(async () => {
   provider?.[Symbol.dispose]()
 })
 
-// A broker closes connections whose login has ended (KIP-368).
-test('brokers and clients get new tokens and connections before the old ones end', async () => {
+// A broker closes connections whose SASL session has expired (KIP-368).
+test('brokers and clients get new tokens and connections before the old ones expire', async () => {
   const assignments = [{ partitionIndex: 0, brokerIds: [0, 1] }]
   const topic = { name: 'copied', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
   const options = { timeoutMs: 15_000 }
@@ -57,7 +57,7 @@ test('brokers and clients get new tokens and connections before the old ones end
   )
   await producer.close()
   assert.equal(cluster.brokers.get(1)!.replicas.partition('copied', 0)!.log.logEndOffset, written)
-  assert.doesNotMatch(cluster.log(), /login has expired/)
+  assert.doesNotMatch(cluster.log(), /SASL session has expired/)
 })
 
 test('ids and secrets can contain any character', async () => {

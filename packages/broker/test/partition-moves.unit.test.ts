@@ -58,7 +58,7 @@ const moveTo =
   context =>
     reassign(context, context.partition('orders', 0), target)
 
-test('wherever a controller stops while it moves a partition, the next one tells the leader which replicas there are', () => {
+test('wherever a controller stops while it reassigns a partition, the next one tells the leader which replicas there are', () => {
   const changes: Record<string, Step[]> = {
     start: [moveTo([4, 1, 2])],
     'other target': [moveTo([4, 1, 2]), moveTo([5, 1, 2])],
@@ -82,7 +82,7 @@ test('wherever a controller stops while it moves a partition, the next one tells
       }
 })
 
-test('a new controller tells the leader of a move that an Apache controller had only stored when it stopped', () => {
+test('a new controller tells the leader of a reassignment that an Apache controller had only stored when it stopped', () => {
   const { world, context } = cluster()
   world.broker(4)
   const { topicId } = context.topics.get('orders')!
@@ -92,7 +92,7 @@ test('a new controller tells the leader of a move that an Apache controller had 
   assert.deepEqual(replicasKnownAfter(world.sent), [4, 1, 2, 3])
 })
 
-test('a program’s move replaces the one that an old tool has written to ZooKeeper, also for the next controller', () => {
+test('a reassignment through the API replaces the one that an old tool has written to ZooKeeper, for the next controller too', () => {
   const { world, context } = cluster()
   for (const id of [4, 5]) world.broker(id)
   world.run(brokersChanged(context))
@@ -106,7 +106,7 @@ test('a program’s move replaces the one that an old tool has written to ZooKee
   assert.deepEqual(successor.partition('orders', 0)!.target, [1, 5])
 })
 
-test('a move goes on undisturbed when its target is named again', () => {
+test('a reassignment continues undisturbed when its target is submitted again', () => {
   const { world, context } = cluster()
   world.broker(4)
   world.run(brokersChanged(context))
@@ -116,7 +116,7 @@ test('a move goes on undisturbed when its target is named again', () => {
   assert.equal(world.state('orders', 0)!.leaderEpoch, leaderEpoch)
 })
 
-/** A cluster in which `orders` moves from brokers 1,2,3 to 4,5,1, and only 4 has copied everything. */
+/** A cluster in which `orders` is being reassigned from brokers 1,2,3 to 4,5,1, and only 4 has caught up. */
 function movingCluster(): ReturnType<typeof cluster> {
   const { world, context } = cluster()
   for (const id of [4, 5]) world.broker(id)
@@ -126,7 +126,7 @@ function movingCluster(): ReturnType<typeof cluster> {
   return { world, context }
 }
 
-test('another replica leads when the cancellation of a move takes the leader away', () => {
+test('another replica leads when the cancellation of a reassignment takes the leader away', () => {
   const { world, context } = movingCluster()
   kill(world, context, 1)
   assert.equal(world.state('orders', 0)!.leader, 4)
@@ -136,7 +136,7 @@ test('another replica leads when the cancellation of a move takes the leader awa
   assert.ok(world.drain().includes('StopReplica→4 orders-0 delete'))
 })
 
-test('if a controller stops while it cancels a move, the next one replaces a leader that is no longer a replica', () => {
+test('if a controller stops while it cancels a reassignment, the next one replaces a leader that is no longer a replica', () => {
   const { world, context } = movingCluster()
   kill(world, context, 1)
   world.topic('orders', { 0: [1, 2, 3] })
@@ -145,7 +145,7 @@ test('if a controller stops while it cancels a move, the next one replaces a lea
   assert.deepEqual({ leader, isr }, { leader: 2, isr: [2, 3] })
 })
 
-test('a move cannot be cancelled while only its new replicas are in sync', () => {
+test('a reassignment cannot be cancelled while only its new replicas are in sync', () => {
   const { world, context } = movingCluster()
   kill(world, context, 1, 2, 3)
   const { errorCode: code } = world.run(reassign(context, context.partition('orders', 0), null))

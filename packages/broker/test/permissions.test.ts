@@ -114,7 +114,7 @@ const refused = new RegExp(
 const lists = new Set(['ListGroups', 'ListTransactions', 'DescribeDelegationToken'])
 const restricted = handlers.filter(({ permission }) => !isForEverybody(permission))
 
-test('only logins and queries about the cluster itself need no permission', () => {
+test('only SASL requests and queries about the cluster itself need no permission', () => {
   const free = handlers.filter(({ permission }) => isForEverybody(permission)).map(({ api }) => api.name)
   assert.deepEqual(free, [
     'SaslHandshake',
@@ -135,7 +135,7 @@ for (const { api } of restricted) {
   })
 }
 
-/** Allows or denies `member` these rights on all resources named `known`. */
+/** Allows or denies `member` these permissions on all resources named `known`. */
 async function grant(rights: readonly Right[], permissionType: 2 | 3): Promise<void> {
   const creations = rights.map(right => {
     const [operation, type] = partsOf(right)
@@ -177,7 +177,7 @@ const disruptive = new Set(['ControlledShutdown', 'CreateDelegationToken', 'Dele
 
 for (const { api, permission } of restricted) {
   if (disruptive.has(api.name)) continue
-  test(`${api.name} is allowed with the rights that it declares, and each of them is needed`, async () => {
+  test(`${api.name} is allowed with the permissions that it declares, and each of them is needed`, async () => {
     const { needs = [], inHandler = [], listed } = permission
     const checked = [...needs, ...(listed === undefined ? [] : [listed.right])]
     await revokeAll()
@@ -225,7 +225,7 @@ test('the configuration of a group needs permissions on the group, not on the cl
   assert.deepEqual(await codesWith(['AlterConfigs Group']), [NONE, NONE])
 })
 
-test('a producer without transactions needs the right to write to any topic', async () => {
+test('a producer without transactions needs permission to write to some topic', async () => {
   await revokeAll()
   const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, 'LOGIN')!
   const body = { transactionalId: null, transactionTimeoutMs: 1000 }
@@ -237,7 +237,7 @@ test('a producer without transactions needs the right to write to any topic', as
 })
 
 // CVE-2018-1288: clients that called themselves a broker could interfere with replication.
-test('the right to read a topic is not enough to fetch as a follower', async () => {
+test('permission to read a topic is not enough to fetch as a follower', async () => {
   await revokeAll()
   await grant(['Read Topic'], 3)
   const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, 'LOGIN')!
@@ -251,7 +251,7 @@ test('the right to read a topic is not enough to fetch as a follower', async () 
   assert.equal(await errorAs(1), errorCode.TOPIC_AUTHORIZATION_FAILED)
 })
 
-// CVE-2018-17196: the broker believed the head of the request, which need not tell what the batches are.
+// CVE-2018-17196: the broker trusted the request header, which need not match the batches.
 test('records of a transaction need permission for it, even if only their batch marks them as transactional', async () => {
   await revokeAll()
   await grant(['Write Topic'], 3)
@@ -295,7 +295,7 @@ test('ACLs that another broker writes take effect', async () => {
   )
 })
 
-test('refusals are in the audit log', () => {
+test('denials are in the audit log', () => {
   assert.match(
     cluster.log(),
     /Principal = User:\w+ is Denied operation = \w+ from host = 127.0.0.1 on resource = \w+:LITERAL:/,

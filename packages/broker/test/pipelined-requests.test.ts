@@ -55,7 +55,7 @@ function production(acks: number, keys: (string | null)[] = [null]): Sent {
   return { api: produce, version: 9, body }
 }
 
-/** Sends all requests at once on one connection. Returns the responses in the order in which they come. */
+/** Sends all requests together on one connection. Returns the responses in arrival order. */
 async function sendTogether(cluster: InspectableCluster, requests: readonly Sent[], count: number) {
   const connection = await nodeNetwork.connect(cluster.address(leaderOf(cluster)!), { timeoutMs })
   const decoder = new FrameDecoder(1_000_000)

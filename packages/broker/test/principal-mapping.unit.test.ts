@@ -10,7 +10,7 @@ test('rules convert the names in certificates to user names', () => {
   check('RULE:^CN=(.*?),.*$/$1@x/L, DEFAULT', 'CN=App,O=Example', 'app@x')
   check('RULE:^CN=(.*?),.*$/$1/U', 'CN=App,O=Example', 'APP')
   check('RULE:^CN=(.*?),OU=Ops.*$/$1/', 'CN=App,O=Example', null)
-  // A rule must match the whole name. Otherwise a part of a stranger's name would suffice.
+  // A rule must match the whole name. Otherwise a part of someone else's name would suffice.
   check('RULE:CN=admin/admin/,DEFAULT', 'CN=admin2', 'CN=admin2')
   assert.throws(() => parsePrincipalMapping('RULE:^CN=(.*)'), /is not a list of/)
 })

@@ -43,7 +43,7 @@ test('the rate is that of the last seconds, and zero half a minute after the las
   assert.equal(traffic.of('orders', 1_000_000)[0]!.idleMs, 800_100)
 })
 
-test('ever new client ids displace idle producers only, and the broker knows up to when', () => {
+test('a flood of new client ids evicts only idle producers, and the broker knows up to when', () => {
   const traffic = new ProducerTraffic()
   const steady = sender('steady')
   traffic.add('orders', sender('once'), 1, 1, 0)

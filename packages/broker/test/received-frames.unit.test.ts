@@ -103,7 +103,7 @@ test('large frames are not copied, and memory stays within the limit plus one bl
   const limitBytes = 1_000_000
   const memory = new BlockPool(limitBytes)
   const waiting = new Set<number>()
-  let mostBytes = 0
+  let maxBytes = 0
   const receivers = Array.from(
     { length: 100 },
     (_, index) =>
@@ -120,7 +120,7 @@ test('large frames are not copied, and memory stays within the limit plus one bl
     for (const [index, receiver] of receivers.entries()) {
       if (waiting.has(index) || sent[index] === stream.length) continue
       const room = receiver.room()
-      mostBytes = Math.max(mostBytes, memory.usedBytes)
+      maxBytes = Math.max(maxBytes, memory.usedBytes)
       if (waiting.has(index)) continue
       const count = stream.copy(room, 0, sent[index])
       sent[index]! += count
@@ -131,7 +131,7 @@ test('large frames are not copied, and memory stays within the limit plus one bl
       }
     }
   }
-  assert.ok(mostBytes < limitBytes + 300_000, `${mostBytes} bytes`)
+  assert.ok(maxBytes < limitBytes + 300_000, `${maxBytes} bytes`)
 })
 
 test('an impossible length is reported before memory is allocated for it', () => {
@@ -153,7 +153,7 @@ test('an impossible length is reported before memory is allocated for it', () =>
   }
 })
 
-test('a follower’s large answers use the same memory again, although each has another size', () => {
+test('a follower’s large responses reuse the same memory, although each has a different size', () => {
   const memory = new BlockPool(64_000_000)
   const used = new Set<Buffer>()
   for (const megabytes of [6, 5.9, 2.1, 7, 6, 6.9, 3]) {

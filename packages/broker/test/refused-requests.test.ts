@@ -99,7 +99,7 @@ const cases: readonly (readonly [
   ['part of a batch', produce, 9, write(transactional.subarray(0, -1)), 'INVALID_RECORD'],
 ]
 
-test('requests with a mistake get the same errors as from Apache’s brokers', async () => {
+test('invalid requests get the same errors as from Apache’s brokers', async () => {
   await using cluster = await InspectableCluster.start(1, [
     'transaction.state.log.num.partitions=1',
     'transaction.state.log.replication.factor=1',

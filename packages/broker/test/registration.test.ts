@@ -52,7 +52,7 @@ class BrokerProcess implements AsyncDisposable {
   }
 }
 
-test('a killed broker can register again at once, even if its old session would last ten more minutes', async () => {
+test('a killed broker can register again immediately, even if its old session would last ten more minutes', async () => {
   await using cluster = await InspectableCluster.start(0)
   const settings = await cluster.writeSettings(7, [
     `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`,

@@ -79,7 +79,7 @@ test('the state of a segment only moves forward, so events may come twice', () =
   assert.equal(log.size, 0)
 })
 
-test('events survive the way through the topic', () => {
+test('events survive a round trip through the topic', () => {
   const one = segment('0-9@1', { id: 'adh9f8BMS4anaUnD8KWfWg' })
   assert.deepEqual(readEvent(writeSegment(one)), { kind: 'segment', segment: one, state: 'copying' })
   const { id, topicId, partition } = one
@@ -94,7 +94,7 @@ test('an offset is found in the segment that has the log’s own history', () =>
   assert.deepEqual(found, ['0-9@1', '0-9@1', '10-15@3', '14-19@3', '14-19@3', undefined])
 })
 
-test('the disk keeps everything behind a gap in remote storage', () => {
+test('the disk keeps everything after a gap in remote storage', () => {
   const { leaderEpochs } = localLog({ 1: 0 }, [0])
   const endFrom = (offset: number, ...segments: string[]) =>
     remoteLog(...segments).endFrom(offset, leaderEpochs)
@@ -214,7 +214,7 @@ async function lineagesOf(
 }
 
 test('a lineage has only segments of one history, whatever else has the same offsets', async () => {
-  // The replica of epoch 1 was away during epoch 2, and then won an unclean election.
+  // The replica of epoch 1 was down during epoch 2, and then won an unclean election.
   const histories = { 1: { 1: 0 }, 2: { 2: 0 }, 3: { 1: 0, 3: 10 } }
   assert.deepEqual(
     await lineagesOf(histories, '0-9@1', '10-19@1', '0-9@2', '10-19@3', '12-15@3', '30-39@3'),

@@ -33,7 +33,7 @@ test('a broker that is asked to encrypt remote segments does not start', () => {
   assert.deepEqual(settingsWith([...tiered, 'rsm.config.encryption.enabled=false']).warnings, [])
 })
 
-test('a shared folder that is missing is not created, and does not count as empty', async t => {
+test('a shared directory that is missing is not created, and does not count as empty', async t => {
   const root = join(await folderFor(t), 'mount', 'segments')
   const store = await openStore(
     nodeDisk,
@@ -50,7 +50,7 @@ test('a shared folder that is missing is not created, and does not count as empt
   assert.equal(existsSync(root), false)
 })
 
-test('a shared folder that hangs does not hold up other files', async t => {
+test('a shared directory that hangs does not hold up other files', async t => {
   const root = await folderFor(t)
   // Opening a FIFO blocks until it has a writer.
   execFileSync('mkfifo', [join(root, 'object')])

@@ -95,10 +95,13 @@ test('a key store that would not work is refused, and the old one stays in use',
   }
   const key = 'listener.name.tls.ssl.keystore.location'
   assert.match(await refused({ [key]: broken }), /listener\.name\.tls\.ssl\.keystore\.location/)
-  assert.match(await refused({ [key]: broken }, { name: '' }), /only for one broker at a time/)
-  assert.match(await refused({ 'ssl.keystore.location': broken }), /only for one listener at a time/)
+  assert.match(await refused({ [key]: broken }, { name: '' }), /only be updated per broker/)
+  assert.match(await refused({ 'ssl.keystore.location': broken }), /only be updated per listener/)
   assert.match(await refused({ 'listener.name.other.ssl.keystore.location': broken }), /does not have/)
-  assert.match(await refused({ 'listener.name.tls.ssl.client.auth': 'none' }), /cannot change while a broker/)
+  assert.match(
+    await refused({ 'listener.name.tls.ssl.client.auth': 'none' }),
+    /cannot be updated dynamically/,
+  )
   assert.equal(await certificateName(cluster), 'first')
 
   // A file that is damaged later does not prevent changes of other settings.
@@ -153,7 +156,7 @@ test('without a secret for their encryption, brokers refuse passwords', async ()
   assert.match(errorMessage!, /set password\.encoder\.secret/)
 })
 
-test('brokers change to another authority only by trusting both for a while', () => {
+test('brokers change to another CA only by trusting both for a while', () => {
   const other = makeCertificate({ name: 'other authority', ...lifetime })
   const store = (signer: Certified, ...trusted: Certified[]): TlsIdentity => ({
     key: null,

@@ -155,7 +155,7 @@ test('a write is refused, and nothing stored, if fewer than min.insync.replicas 
   assert.deepEqual(await readAll(cluster, leader, 'strict'), ['kept'])
 })
 
-test('a broker stops cleanly while the ensemble is down, and has its records when both are back', async () => {
+test('a broker shuts down gracefully while the ensemble is down, and has its records when both are back', async () => {
   await using cluster = await InspectableCluster.start(2)
   await createTopic(cluster, 'kept', 2, 1)
   const leader = leaderOf(cluster.brokers.get(0)!, 'kept')!

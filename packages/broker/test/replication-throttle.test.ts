@@ -36,7 +36,7 @@ async function fill(cluster: InspectableCluster, name: string): Promise<void> {
 }
 
 for (const side of ['leader', 'follower'] as const) {
-  test(`a replica that is being moved is slowed down by the ${side}’s throttle until that is removed, and does not count as missing meanwhile`, async () => {
+  test(`a replica that is being reassigned is slowed down by the ${side}’s throttle until that is removed, and does not count as missing in the meantime`, async () => {
     await using cluster = await InspectableCluster.start(2, ['replica.fetch.max.bytes=1000'])
     await fill(cluster, 'slow')
     await fill(cluster, 'fast')

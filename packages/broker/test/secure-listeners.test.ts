@@ -118,7 +118,7 @@ for (const mechanism of mechanisms) {
   const isPlain = mechanism === 'PLAIN'
   const login = (password: string) =>
     ({ mechanism: mechanism.toLowerCase(), username: isPlain ? 'anna' : 'ben', password }) as SASLOptions
-  test(`kafkajs logs in with ${mechanism}, with and without TLS`, async () => {
+  test(`kafkajs authenticates with ${mechanism}, with and without TLS`, async () => {
     const password = isPlain ? 'a' : 'secret'
     assert.equal(await exchange('LOGIN', login(password)), 'stored from offset string')
     assert.equal(
@@ -145,7 +145,7 @@ for (const mechanism of mechanisms) {
   })
 }
 
-test('brokers replicate over TLS with a login', async () => {
+test('brokers replicate over TLS with SASL', async () => {
   const assignments = [{ partitionIndex: 0, brokerIds: [0, 1] }]
   const topic = { name: 'copied', numPartitions: -1, replicationFactor: -1, assignments, configs: [] }
   const options = { timeoutMs: 15_000 }
@@ -176,13 +176,13 @@ const frame = (hex: string) => {
   return Buffer.concat([head, body])
 }
 
-test('nothing is answered before the login', async () => {
+test('no request is served before authentication', async () => {
   const metadata = frame('000300010000000100017800000000')
   assert.equal((await send('LOGIN', metadata)).length, 0)
-  assert.match(cluster.log(), /it sent Metadata without having logged in/)
+  assert.match(cluster.log(), /it sent Metadata without authenticating/)
 })
 
-test('no memory is taken for the length that a stranger announces', async () => {
+test('no memory is allocated for the length that an unauthenticated client announces', async () => {
   const huge = Buffer.from([0x7f, 0xff, 0xff, 0xff])
   assert.equal((await send('LOGIN', huge)).length, 0)
   assert.match(cluster.log(), /its message length 2147483647 is outside 0..524288/)

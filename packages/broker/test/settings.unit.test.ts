@@ -111,32 +111,35 @@ function read(key: string, value: string) {
   )
 }
 
-test('a broker refuses to start with less protection than its settings ask for', () => {
+test('a broker refuses to start with weaker security than its settings require', () => {
   assert.throws(() => read('authorizer.class.name', 'com.example.OwnAuthorizer'), {
     name: 'ConfigError',
     message:
-      /^server\.properties:2: authorizer\.class\.name=\S+ names a Java class .*\. Fix: use \S+\.AclAuthorizer, remove the line if/,
+      /^server\.properties:2: authorizer\.class\.name=\S+ names a Java authorizer class.*\. Fix: use \S+\.AclAuthorizer, remove the line if/,
   })
   assert.throws(() => read('zookeeper.ssl.crl.enable', 'true'), /revocation lists/)
-  assert.throws(() => read('listener.name.x.ssl.engine.factory.class', 'com.example.Own'), /loads? none/)
+  assert.throws(
+    () => read('listener.name.x.ssl.engine.factory.class', 'com.example.Own'),
+    /cannot load Java classes/,
+  )
   read('authorizer.class.name', '')
   read('authorizer.class.name', 'kafka.security.authorizer.AclAuthorizer')
   read('zookeeper.ssl.crl.enable', 'false')
 })
 
-test('a broker refuses timeouts of the new group protocol outside of its own bounds, in Apache’s words', () => {
-  const least = 'must be greater than or equals to'
+test('a broker refuses timeouts of the consumer protocol outside its own bounds, in Apache’s words', () => {
+  const minKey = 'must be greater than or equals to'
   for (const [key, value, problem] of [
-    ['session.timeout.ms', 44_999, `${least} group.consumer.min.session.timeout.ms`],
+    ['session.timeout.ms', 44_999, `${minKey} group.consumer.min.session.timeout.ms`],
     ['session.timeout.ms', 60_001, 'must be less than or equals to group.consumer.max.session.timeout.ms'],
-    ['max.session.timeout.ms', 44_999, `${least} group.consumer.min.session.timeout.ms`],
-    ['heartbeat.interval.ms', 4_999, `${least} group.consumer.min.heartbeat.interval.ms`],
+    ['max.session.timeout.ms', 44_999, `${minKey} group.consumer.min.session.timeout.ms`],
+    ['heartbeat.interval.ms', 4_999, `${minKey} group.consumer.min.heartbeat.interval.ms`],
     [
       'heartbeat.interval.ms',
       15_001,
       'must be less than or equals to group.consumer.max.heartbeat.interval.ms',
     ],
-    ['max.heartbeat.interval.ms', 4_999, `${least} group.consumer.min.heartbeat.interval.ms`],
+    ['max.heartbeat.interval.ms', 4_999, `${minKey} group.consumer.min.heartbeat.interval.ms`],
   ] as const) {
     const message = `server.properties:2: group.consumer.${key}=${value} ${problem}. Fix: change one of the two settings`
     assert.throws(() => read(`group.consumer.${key}`, `${value}`), { name: 'ConfigError', message })
@@ -224,7 +227,7 @@ async function advertised(lines: string, ownName = async () => 'kafka1.example.c
   return { hosts: listeners.map(one => `${one.name} ${one.advertisedHost}:${one.advertisedPort}`), warnings }
 }
 
-test('without an address for clients, a broker tells them the name of its machine', async () => {
+test('without an advertised address, a broker advertises its host name', async () => {
   const name = 'PLAINTEXT kafka1.example.com:9092'
   assert.deepEqual(await advertised(''), { hosts: [name], warnings: [] })
   assert.deepEqual(await advertised('listeners=PLAINTEXT://:9092'), { hosts: [name], warnings: [] })
@@ -254,7 +257,7 @@ test('advertised.listeners names only listeners of the broker, at addresses that
   assert.throws(() => read('advertised.listeners', 'SSL://a:9092'), /names SSL, which is not among listeners/)
 })
 
-test('folders for records are found in every encoding of the file, and never confused with others', async () => {
+test('log directories are found in every encoding of the file, and never confused with others', async () => {
   const folders = new Map([['/data/brÃ¶ker', ['orders-0']]])
   const start = (encoding: BufferEncoding, names = '/data/a, /data/bröker') => {
     const text = Buffer.from(

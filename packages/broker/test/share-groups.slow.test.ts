@@ -35,7 +35,7 @@ async function start(partitionCount = 1, settings: readonly string[] = []): Prom
 
 const values = (jobs: readonly Job[]) => jobs.map(({ value }) => value)
 
-test('each record goes to one worker, and accepted ones never come again', async () => {
+test('each record goes to one worker, and accepted ones are never redelivered', async () => {
   await using cluster = await start()
   const [a, b] = [new Worker(cluster, 'a'), new Worker(cluster, 'b')]
   await a.join()
@@ -53,7 +53,7 @@ test('each record goes to one worker, and accepted ones never come again', async
   assert.deepEqual(await b.fetch(), [])
 })
 
-test('a record that nobody acknowledges in time goes to another worker, and is given up after its last delivery', async () => {
+test('a record that nobody acknowledges in time goes to another worker, and is archived after its last delivery attempt', async () => {
   await using cluster = await start(1, [
     'group.share.record.lock.duration.ms=1000',
     'group.share.min.record.lock.duration.ms=1000',
@@ -73,7 +73,7 @@ test('a record that nobody acknowledges in time goes to another worker, and is g
   assert.deepEqual(values(await b.fetch({ maxWaitMs: 5_000 })), ['next'])
 })
 
-test('the records of a worker that dies go to others at once', async () => {
+test('the records of a worker that dies go to others immediately', async () => {
   await using cluster = await start()
   const [a, b] = [new Worker(cluster, 'a'), new Worker(cluster, 'b')]
   await a.join()
@@ -87,7 +87,7 @@ test('the records of a worker that dies go to others at once', async () => {
   assert.deepEqual(await waiting, [{ ...two!, deliveryCount: 2 }])
 })
 
-test('after a restart of the broker, workers go on where they were', async () => {
+test('after a restart of the broker, workers continue where they were', async () => {
   await using cluster = await start(2)
   const a = new Worker(cluster, 'a')
   await a.join()
@@ -169,7 +169,7 @@ test('records that are deleted before they are done, or run out of deliveries, a
   assert.match(cluster.log(), /workers is archiving offsets 3 to 3 of jobs-0 after 2 delivery attempts/)
 })
 
-test('a record that is given up waits in the dead-letter topic, and a topic that cannot be used stops nobody', async () => {
+test('an archived record is in the dead-letter topic, and an unusable dead-letter topic blocks nobody', async () => {
   await using cluster = await start(1, ['errors.deadletterqueue.auto.create.topics.enable=true'])
   const copies = { 'errors.deadletterqueue.copy.record.enable': 'true' }
   const keepIn = (topic: string) =>
@@ -210,7 +210,7 @@ test('a record that is given up waits in the dead-letter topic, and a topic that
   )
 })
 
-test('a group can have its own limits, and forbid its members to keep records for longer', async () => {
+test('a group can have its own limits, and forbid its members to renew locks', async () => {
   await using cluster = await start()
   const refused = await configure(cluster, { 'share.delivery.count.limit': '11' })
   assert.equal(
@@ -290,7 +290,7 @@ test('a group reads a topic that was deleted and created again from its first re
   assert.deepEqual(values(await a.fetch({ maxWaitMs: 5_000 })), ['first of the new topic'])
 })
 
-test('operators see how many records are in hand, and how often they were tried', async () => {
+test('operators see how many records are acquired, and their delivery counts', async () => {
   await using cluster = await start()
   const a = new Worker(cluster, 'a')
   await a.join()
@@ -310,7 +310,7 @@ test('operators see how many records are in hand, and how often they were tried'
   assert.equal(read(`${acknowledged}{ackType="Release"}`), 2)
 })
 
-test('when a broker of Apache’s joins the cluster, workers keep their jobs, and new ones wait until it has left', async () => {
+test('when an Apache Kafka broker joins the cluster, workers keep their jobs, and new ones wait until it has left', async () => {
   await using cluster = await start()
   const [a, b] = [new Worker(cluster, 'a'), new Worker(cluster, 'b')]
   await a.join()
@@ -330,7 +330,7 @@ test('when a broker of Apache’s joins the cluster, workers keep their jobs, an
   await b.join()
 })
 
-test('a group can begin some time ago', async () => {
+test('a group can start at a time in the past', async () => {
   assert.deepEqual(offsetResetOf('by_duration:P1DT2H30M1.5S'), { ageMs: 95_401_500 })
   await using cluster = await start()
   const startAt = async (value: string) =>
@@ -345,7 +345,7 @@ test('a group can begin some time ago', async () => {
   assert.deepEqual(values(await a.fetch({ maxWaitMs: 5_000 })), ['new'])
 })
 
-test('with a limit on records, a member locks no more of a batch than it asked for, also if it waited for it', async () => {
+test('with a limit on records, a member locks no more of a batch than it asked for, even if it waited for it', async () => {
   await using cluster = await start()
   const [a, b] = [new Worker(cluster, 'a'), new Worker(cluster, 'b')]
   for (const worker of [a, b]) {

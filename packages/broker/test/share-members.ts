@@ -75,7 +75,7 @@ export class Worker {
     assert.notDeepEqual(this.partitions, [])
   }
 
-  /** Fetches records, and tells what became of earlier ones. */
+  /** Fetches records, and acknowledges earlier ones. */
   async fetch(
     fields: Partial<ShareFetchRequest> = {},
     acknowledged: readonly (readonly [Job, number])[] = [],
@@ -128,7 +128,7 @@ export class Worker {
     }
   }
 
-  /** Says what became of records, and returns the error code. */
+  /** Acknowledges records, and returns the error code. */
   async acknowledge(jobs: readonly Job[], type: number, sessionEpoch = this.sessionEpoch): Promise<number> {
     const answer = await this.#channels.requestTo(
       this.#cluster.address(0),
@@ -152,7 +152,7 @@ export class Worker {
     return codes.find(code => code !== errorCode.NONE) ?? errorCode.NONE
   }
 
-  /** Ends all connections, as a worker does that is killed. */
+  /** Closes all connections, like a worker that is killed. */
   die(): void {
     this.#channels.close()
   }

@@ -9,7 +9,7 @@ import { ResponseMemory } from '../src/requests/response-memory.ts'
 
 const socketBytes = 100_000
 
-/** Sends a megabyte over a socket that takes `socketBytes` at once, and has room again after `drainMs`. */
+/** Sends a megabyte over a socket that takes `socketBytes` at a time, and has room again after `drainMs`. */
 async function send(drainMs: number): Promise<{ fromFile: number; releasedMs: number }> {
   const world = new World(1)
   const { clock } = world.machine('10.0.0.1').start()

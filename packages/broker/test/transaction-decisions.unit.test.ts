@@ -20,7 +20,7 @@ function ongoing(): Transaction {
   return stored(decide.addPartitions(first, first, ['orders 0'], 0, 10))
 }
 
-test('each new producer gets the next epoch; when they are used up, a new producer id', () => {
+test('each new producer gets the next epoch; when they are exhausted, a new producer id', () => {
   const first = stored(initialize(null))
   assert.deepEqual([first.producerId, first.producerEpoch], [900, 0])
   assert.equal(stored(initialize(first)).producerEpoch, 1)
@@ -30,7 +30,7 @@ test('each new producer gets the next epoch; when they are used up, a new produc
   assert.deepEqual([renewed.producerId, renewed.producerEpoch], [900, 0])
 })
 
-test('a producer that continues after an error may repeat its request; an older one is fenced (KIP-360)', () => {
+test('a producer that continues after an error may retry its request; an older one is fenced (KIP-360)', () => {
   const first = stored(initialize(null))
   const continued = stored(initialize(first, first))
   assert.equal(continued.producerEpoch, 1)
@@ -76,7 +76,7 @@ test('a partition is added once, and the timeout counts from the first', () => {
   assert.equal(decide.hasTimedOut(more, 11 + timeoutMs), true)
 })
 
-test('in protocol 2 the producer continues with a new epoch, and may repeat its request if it gets no answer (KIP-890)', () => {
+test('in protocol 2 the producer continues with a new epoch, and may retry if it gets no response (KIP-890)', () => {
   const open = ongoing()
   const end = (state: Transaction, producer: ProducerIdentity, isCommit: boolean) =>
     decide.endWithNewEpoch(state, producer, isCommit, -1, 20)

@@ -21,8 +21,8 @@ import { registerApacheBroker } from './apache-broker.ts'
 
 // Producers of Kafka 4 announce no partitions, and get a new epoch with the end of each transaction (KIP-890).
 
-const patience = { timeoutMs: 30_000 }
-const passing: ReadonlySet<number> = new Set([
+const timeout = { timeoutMs: 30_000 }
+const retriable: ReadonlySet<number> = new Set([
   errorCode.CONCURRENT_TRANSACTIONS,
   errorCode.NOT_COORDINATOR,
   errorCode.COORDINATOR_NOT_AVAILABLE,
@@ -45,7 +45,7 @@ before(async () => {
     await succeed(
       repeat(async () => {
         const body = { key: 'any', keyType }
-        return (await servers.client.requestTo(servers.address(0), findCoordinator, 3, body, patience))
+        return (await servers.client.requestTo(servers.address(0), findCoordinator, 3, body, timeout))
           .errorCode
       }),
     )
@@ -70,7 +70,7 @@ class NewProducer {
     const producer = new NewProducer(transactionalId)
     const body = { transactionalId, transactionTimeoutMs: 60_000 }
     await repeat(async () => {
-      const answer = await servers.client.requestTo(servers.address(0), initProducerId, 5, body, patience)
+      const answer = await servers.client.requestTo(servers.address(0), initProducerId, 5, body, timeout)
       producer.#goOnAs(answer)
       return answer.errorCode
     })
@@ -105,7 +105,7 @@ class NewProducer {
       const batch = buildBatch({ records, ...identity, baseSequence, isTransactional: true })
       const topicData = [{ name: topic, partitionData: [{ index: 0, records: batch }] }]
       const body = { transactionalId, acks: -1, timeoutMs: 10_000, topicData }
-      const answer = await servers.client.requestTo(servers.address(0), produce, 12, body, patience)
+      const answer = await servers.client.requestTo(servers.address(0), produce, 12, body, timeout)
       return answer.responses[0]!.partitionResponses[0]!.errorCode
     })
   }
@@ -115,7 +115,7 @@ class NewProducer {
     const topics = [{ name: topic, partitions }]
     const body = { ...this.#identity, groupId, generationIdOrMemberEpoch: -1, memberId: '', topics }
     return repeat(async () => {
-      const answer = await servers.client.requestTo(servers.address(0), txnOffsetCommit, 5, body, patience)
+      const answer = await servers.client.requestTo(servers.address(0), txnOffsetCommit, 5, body, timeout)
       return answer.topics[0]!.partitions[0]!.errorCode
     })
   }
@@ -123,7 +123,7 @@ class NewProducer {
   end(committed: boolean): Promise<number> {
     const body = { ...this.#identity, committed }
     return repeat(async () => {
-      const answer = await servers.client.requestTo(servers.address(0), endTxn, 5, body, patience)
+      const answer = await servers.client.requestTo(servers.address(0), endTxn, 5, body, timeout)
       if (answer.errorCode === errorCode.NONE) this.#goOnAs(answer)
       return answer.errorCode
     })
@@ -136,7 +136,7 @@ async function repeat(send: () => Promise<number>): Promise<number> {
     async () => {
       // The broker closes connections with requests of a disabled feature.
       code = await send().catch(() => errorCode.NOT_COORDINATOR)
-      return !passing.has(code)
+      return !retriable.has(code)
     },
     () => `a request fails with ${errorName(code)} again and again:\n${servers.log()}`,
   )
@@ -168,7 +168,7 @@ async function storedState(transactionalId: string) {
   return { version: newest.readInt16BE(0), ...decodeStored(transactionLogValue, newest).value }
 }
 
-test('records and offsets join the transaction of a new producer by themselves', async () => {
+test('records and offsets join a protocol 2 producer’s transaction implicitly', async () => {
   await createTopics(cluster, [{ name: 'joined', partitions: 1 }])
   const producer = await NewProducer.start('joiner')
   const values = Array.from({ length: 20 }, (_, index) => `${index}`)

@@ -63,7 +63,7 @@ async function valuesOf(topic: string, isReadCommitted: boolean): Promise<string
   return values
 }
 
-/** The end for consumers of committed records moves when the markers have arrived. */
+/** The last stable offset advances when the markers have arrived. */
 async function committed(topic: string, values: readonly string[]): Promise<void> {
   await until(
     async () => `${await valuesOf(topic, true)}` === `${values}`,
@@ -237,7 +237,7 @@ test('tools see which partitions delay the end of a transaction', async () => {
   )
 })
 
-test('a transaction survives its coordinator, and a commit may be repeated', async () => {
+test('a transaction survives its coordinator, and a commit may be retried', async () => {
   await createTopics(cluster, [{ name: 'moved', partitions: 2 }])
   const producer = await start('traveller')
   await producer.send([{ topic: 'moved', partition: 0, value: 'a' }])
@@ -280,7 +280,7 @@ test('a transaction survives its coordinator, and a commit may be repeated', asy
   await producer.close()
 })
 
-test('a marker that arrives late, over a connection that its coordinator has given up, ends no transaction', async () => {
+test('a marker that arrives late, over a connection that its coordinator has abandoned, ends no transaction', async () => {
   await createTopics(cluster, [{ name: 'late', partitions: 1 }])
   const producer = await start('late')
   await producer.send([{ topic: 'late', value: 'open' }])

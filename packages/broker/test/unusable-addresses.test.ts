@@ -7,7 +7,7 @@ test('a broker that cannot listen names the listener, the reason and what to cha
   const taken = cluster.address(0)
   for (const [address, reason] of [
     // No DNS is asked for a name with an empty part.
-    ['no..name:0', /names a host that has no address\. Fix: correct listeners in/],
+    ['no..name:0', /names a host that does not resolve\. Fix: correct listeners in/],
     [`127.0.0.1:${taken.port}`, /is used by another program\. Fix: stop that program/],
     ['192.0.2.1:0', /names an address that this machine does not have/],
   ] as const) {

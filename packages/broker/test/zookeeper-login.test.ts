@@ -10,7 +10,7 @@ import { KafkaBroker, readSettings } from '../src/index.ts'
 const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
 const world = { clock: nodeClock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log: silentLog }
 
-test('a broker logs in at ZooKeeper with its JAAS file, and protects its znodes from others', async () => {
+test('a broker authenticates to ZooKeeper with its JAAS file, and protects its znodes from others', async () => {
   await using folder = await temporaryFolder()
   const users = join(folder.path, 'users.conf')
   await writeFile(users, `Server { ${digest} user_kafka="secret"; };`)
@@ -51,13 +51,16 @@ test('a broker logs in at ZooKeeper with its JAAS file, and protects its znodes 
   })
   await assert.rejects(
     another.start(),
-    /whose znodes belong to another login .*Fix: give this broker the login/,
+    /whose znodes belong to another principal .*Fix: give this broker the same credentials/,
   )
 
   const wrong = await brokerWith(`Client { ${digest} username=kafka password="guess"; };`)
-  await assert.rejects(wrong.start(), /cannot log in as kafka: the server refused the login/)
+  await assert.rejects(wrong.start(), /cannot authenticate as kafka: the server rejected the credentials/)
   const login = `Client { ${digest} username=kafka password="secret"; };`
-  await assert.rejects(brokerWith(login, '-Dzookeeper.sasl.client=false'), /it tells ZooKeeper no user/)
+  await assert.rejects(
+    brokerWith(login, '-Dzookeeper.sasl.client=false'),
+    /does not authenticate to ZooKeeper/,
+  )
   const kerberos = 'Client { com.sun.security.auth.module.Krb5LoginModule required; };'
   await assert.rejects(brokerWith(kerberos), /section Client of .* has neither a keytab nor a ticket cache/)
 })

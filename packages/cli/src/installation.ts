@@ -3,8 +3,7 @@ import { delimiter, dirname, join, resolve } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 
-// Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the same depth of
-// folders.
+// Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the same directory depth.
 const kind = isSea() ? 'executable' : import.meta.url.endsWith('.js') ? 'package' : 'clone'
 const clone = kind === 'clone' ? fileURLToPath(new URL('../../../', import.meta.url)) : ''
 const configFolder =
@@ -19,17 +18,17 @@ export function readInstalled(name: 'zoo.cfg' | 'server.properties' | 'alerts.js
     : readFileSync(join(configFolder, name))
 }
 
-/** Default folder for a cluster's data. */
+/** Default directory for a cluster's data. */
 export const defaultDataDirectory: string = kind === 'clone' ? join(clone, 'data') : resolve('data')
 
-/** Default folder for the user's configuration. */
+/** Default directory for the user's configuration. */
 export const defaultConfigDirectory: string = kind === 'clone' ? configFolder : resolve('vivarium-config')
 
 /** The installation's own file with alert rules and receivers. Beside the single executable, there need not be one. */
 export const installedAlertsFile: string =
   kind === 'executable' ? resolve('alerts.json') : join(configFolder, 'alerts.json')
 
-/** The built page of the dashboard. Packages and the single executable always contain it. */
+/** The dashboard's built web app. Packages and the single executable always contain it. */
 export const dashboardPage: string | null =
   kind === 'clone' ? join(clone, 'packages', 'dashboard', 'dist', 'web', 'index.html') : null
 
@@ -47,7 +46,7 @@ function own(): string {
   return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx vivarium'
 }
 
-/** The vivarium command for scripts in any folder. */
+/** The vivarium command for scripts in any directory. */
 export const commandLine: string =
   kind === 'clone'
     ? join(clone, 'bin', 'vivarium')

@@ -29,7 +29,7 @@ export async function runWithNewerNode(): Promise<number | null> {
 /** Advice for users without a newer Node. The package fits one system, so it must not become a dependency that colleagues install. */
 export const howToGetOne = `Fix: upgrade Node, or run: npm install --no-save ${nodePackage}@26`
 
-/** The programs named `node` in npm's packages near this file and near the current folder, and in the folders of PATH. */
+/** The programs named `node` in npm's packages near this file and near the working directory, and in the directories in PATH. */
 function installedNodes(): string[] {
   const name = process.platform === 'win32' ? 'node.exe' : 'node'
   const near = [import.meta.url, join(process.cwd(), 'x')].flatMap(place =>

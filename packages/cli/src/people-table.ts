@@ -3,7 +3,7 @@ import { stripVTControlCharacters, styleText } from 'node:util'
 import Table from 'cli-table3'
 import type { CommandIo } from './io.ts'
 
-/** Shortens a path relative to the current folder for users. Programs that read the output get the whole path. */
+/** Shortens a path relative to the working directory for users. Programs that read the output get the whole path. */
 export function shownPath(path: string, { isTty }: CommandIo): string {
   const fromHere = relative(process.cwd(), path)
   return isTty && !fromHere.startsWith('..') ? fromHere : path
@@ -12,7 +12,7 @@ export function shownPath(path: string, { isTty }: CommandIo): string {
 type Row = readonly (string | number)[]
 
 /**
- * Formats a table for human readers. In a terminal that is too narrow for the borders, it has none; if it is still too wide, the last
+ * Formats a human-readable table. In a terminal that is too narrow for the borders, it has none; if it is still too wide, the last
  * column, which holds the longest texts, moves to separate lines.
  */
 export function peopleTable(headings: readonly string[], rows: readonly Row[], io: CommandIo): string {

@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
 
-/** Few new objects of a server survive, so 4 MB for them are as fast as Node's default of 16 MB, and save memory. */
+/** Few of a server's new objects survive, so a 4 MB semi-space is as fast as Node's default of 16 MB, and saves memory. */
 const memoryFlag = '--max-semi-space-size=4'
 
 /**

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 
-/** Notices Ctrl-C and SIGTERM, so that a command can finish gracefully. */
+/** Catches Ctrl-C and SIGTERM, so that a command can shut down gracefully. */
 export function untilSignal(): Disposable & { readonly isOver: boolean; wait(ms: number): Promise<void> } {
   const over = new AbortController()
   const end = () => over.abort()

@@ -2,7 +2,7 @@ import { existsSync, mkdirSync, readFileSync, renameSync, rmSync, writeFileSync 
 import { dirname } from 'node:path'
 import { retryWhileBusySync } from '@vivarium/platform/internal'
 
-/** Replaces a small file in one step: on a full disk or after a crash, the old one is still complete. */
+/** Replaces a small file atomically: on a full disk or after a crash, the old one is still complete. */
 export function writeWhole(path: string, text: string, options: { mode?: number } = {}): void {
   const temporary = `${path}.tmp`
   mkdirSync(dirname(path), { recursive: true })
@@ -15,7 +15,7 @@ export function writeWhole(path: string, text: string, options: { mode?: number 
   }
 }
 
-/** Does the same, unless the file already has this content. */
+/** Like `writeWhole`, unless the file already has this content. */
 export function writeIfNew(path: string, text: string, options: { mode?: number } = {}): void {
   if (!existsSync(path) || readFileSync(path, 'utf8') !== text) writeWhole(path, text, options)
 }

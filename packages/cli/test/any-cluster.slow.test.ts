@@ -42,11 +42,11 @@ test('a cluster can be given a name, which replaces its addresses', async () => 
   assert.match(both.stderr, /Only one of --cluster and --bootstrap-server/)
   process.env.VIVARIUM_CLUSTER = 'test'
   assert.equal(await output('kafka-topics', '--list'), 'orders\n')
-  assert.match(await output('doctor'), /✔ brokers: all 3 answer/)
+  assert.match(await output('doctor'), /✔ brokers: all 3 respond/)
   await output('clusters', 'remove', 'test')
   assert.match((await runCommand('kafka-topics', ['--list'])).stderr, /There is no cluster test/)
   delete process.env.VIVARIUM_CLUSTER
-  assert.match(await output('clusters'), /No cluster has a name yet/)
+  assert.match(await output('clusters'), /No clusters are saved yet/)
 })
 
 test('the Tab key completes commands, options, their values, topics and znodes', async () => {
@@ -88,7 +88,7 @@ test('work on a broker is announced to the monitor, and ended', async () => {
     '--note',
     'new disk',
   ])
-  assert.match(stdout, /^Until \d\d:\d\d, nobody is told that broker-1 is down\.\n$/)
+  assert.match(stdout, /^Alerts that broker-1 is down are silenced until \d\d:\d\d\.\n$/)
   assert.equal(
     await output('maintenance', 'broker-1', ...server, '--done'),
     'Alerts about broker-1 are sent again.\n',
@@ -179,7 +179,7 @@ test('the newest records are printed, also behind the end of a transaction, and 
   const recent = await consume('--since', '1h', '--max-messages', '3')
   assert.deepEqual(recent.trimEnd().split('\n').sort(), ['e', 'f', 'g'])
   const { stderr } = await runCommand('consume', ['news', ...server, '--format', '%x'])
-  assert.match(stderr, /^--format does not know %x\. It knows %t %p/)
+  assert.match(stderr, /^--format does not support %x\. It supports %t %p/)
 })
 
 test('the verifiable producer and consumer report the same records, and all replicas have them', async () => {
@@ -253,14 +253,14 @@ test('doctor explains configurations and directories', async () => {
   writeFileSync(join(data, 'myid'), 'one\n')
   writeFileSync(join(data, 'version-2', 'log.1'), 'garbage')
   const found = await examine(data)
-  assert.match(found, /✘ .*myid: holds "one", which is no server id\n {4}Fix: write the number/)
+  assert.match(found, /✘ .*myid: holds "one", which is not a server id\n {4}Fix: write the N/)
   assert.match(found, /✘ .*version-2: has transaction logs but no snapshot/)
   writeFileSync(join(data, 'myid'), '1\n')
   const members = 'server.1=localhost:2888:3888;2181\nserver.2=192.0.2.1:2888:3888;2181\n'
   writeFileSync(join(folder, 'zoo.cfg'), `dataDir=${data}\ninitLimit=10\nsyncLimit=5\n${members}`)
   assert.match(
     await examine(join(folder, 'zoo.cfg')),
-    /✘ .*localhost: is \S+ on this machine, where the other servers cannot reach it\n {4}Fix: set quorumListenOnAllIPs=true/,
+    /✘ .*localhost: resolves to \S+ on this machine, where the other servers cannot reach it\n {4}Fix: set quorumListenOnAllIPs=true/,
   )
   const config = join(folder, 'server.properties')
   writeFileSync(
@@ -274,7 +274,7 @@ test('doctor explains configurations and directories', async () => {
   }
   assert.match(
     await broker(1, '127.0.0.1:1', folder),
-    /✘ zookeeper\.connect=127\.0\.0\.1:1: no server answers/,
+    /✘ zookeeper\.connect=127\.0\.0\.1:1: no server responds/,
   )
   assert.match(
     await broker(2, cluster.zookeeperConnect, folder),

@@ -32,7 +32,7 @@ test('unreadable records are reported, and all others can be read', async () => 
   const topic = ['--topic', 'orders', '--from-beginning', '--max-messages', '2']
   const consumed = await runCommand('kafka-console-consumer', [...options, ...topic])
   assert.equal(consumed.stdout, 'a\nb\n')
-  assert.match(consumed.stderr, /orders-0: offsets 1 to 2 cannot be read and are left out/)
+  assert.match(consumed.stderr, /orders-0: offsets 1 to 2 cannot be read and are skipped/)
 
   await using client = new Cluster({ bootstrapServers: server! })
   const read = async (from: number) => {
@@ -65,7 +65,7 @@ test('doctor reports a group that cannot continue, and deleting the records help
   await using client = new Cluster({ bootstrapServers: server! })
   await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'billing' })
   const found = await doctor()
-  assert.match(found.stdout, /orders-0: no consumer can read offsets 1 to 2, so group billing cannot go on/)
+  assert.match(found.stdout, /orders-0: no consumer can read offsets 1 to 2, so group billing is stuck/)
   assert.match(found.stdout, /--group billing --topic orders:0 --reset-offsets --to-offset 3 --execute/)
   assert.equal(found.exitCode, 1)
 

@@ -71,7 +71,7 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
     /Nothing can be written to .*its disk is full/.test(cluster.output),
   )
   rmSync(filler)
-  await cluster.until('room is noticed', () => cluster.output.includes('can be written to again'))
+  await cluster.until('room is noticed', () => cluster.output.includes('is writable again'))
   const before = written.size
   await cluster.until('records are written again', () => written.size > before + 20)
   await writer.stop()

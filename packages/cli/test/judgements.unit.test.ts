@@ -32,16 +32,16 @@ test('doctor distinguishes offline, blocked, late and fragile partitions', () =>
   check({}, [])
   check({ leader: null, isr: [3] }, ['problem: 1 partition is offline: nobody can read or write t-0'])
   check({ isr: [1] }, [
-    'problem: 1 partition refuses writes with acks=all: fewer replicas than min.insync.replicas are in sync: t-0',
+    'problem: 1 partition rejects writes with acks=all: fewer replicas than min.insync.replicas are in sync: t-0',
   ])
-  const late = 'warning: 1 partition is under-replicated: some of their replicas are down or late: t-0'
+  const late = 'warning: 1 partition is under-replicated: some of their replicas are down or lagging: t-0'
   check({ isr: [1, 2] }, [late])
   check({ isr: [1, 2] }, [], ['t-0'])
-  const single = 'warning: 1 partition has a single replica: they are lost with the disk of their broker: t-0'
+  const single = "warning: 1 partition has a single replica: they are lost if their broker's disk fails: t-0"
   check({ replicas: [1], isr: [1], minIsr: 1 }, [single])
   check({ replicas: [1], isr: [1], minIsr: 2 }, [single])
   check({ replicas: [1, 2], isr: [1], minIsr: 3 }, [
-    'problem: 1 partition refuses writes with acks=all: fewer replicas than min.insync.replicas are in sync: t-0',
+    'problem: 1 partition rejects writes with acks=all: fewer replicas than min.insync.replicas are in sync: t-0',
   ])
 })
 
@@ -53,12 +53,12 @@ test('doctor warns of brokers whose disk is nearly full', () => {
   const brokers = [broker(1, 40), broker(2, 12), broker(3, 1)]
   const facts = { clusterId: 'c', controller: 1, brokers, partitions: [], moving: new Set<string>() }
   assert.deepEqual(texts(examineBrokers(facts)), [
-    'warning: broker 2: /data: 12.0 GB (12 %) of the disk are free',
-    'problem: broker 3: /data: 1.0 GB (1 %) of the disk are free',
+    'warning: broker 2: /data: 12.0 GB (12 %) of the disk is free',
+    'problem: broker 3: /data: 1.0 GB (1 %) of the disk is free',
   ])
 })
 
-test('doctor names the setting because of which consumer groups wait for ever', () => {
+test('doctor names the setting because of which consumer groups wait forever', () => {
   const brokers = [{ id: 1, address: 'b1:9092', error: null, clusterId: 'c' }]
   const partition = { name: '__consumer_offsets-0', leader: 1, replicas: [1], isr: [1], minIsr: 1 }
   const factors = new Map([
@@ -66,7 +66,7 @@ test('doctor names the setting because of which consumer groups wait for ever', 
     ['transaction.state.log.replication.factor', 1],
   ])
   assert.deepEqual(texts(examineInternalTopics({ brokers, partitions: [] }, factors)), [
-    'problem: __consumer_offsets: cannot be created, so consumer groups wait for ever: offsets.topic.replication.factor=3, but only 1 broker exists',
+    'problem: __consumer_offsets: cannot be created, so consumer groups wait forever: offsets.topic.replication.factor=3, but only 1 broker exists',
   ])
   assert.deepEqual(examineInternalTopics({ brokers, partitions: [partition] }, factors), [])
 })
@@ -76,7 +76,7 @@ test('doctor tells which records are on the disks, and which in remote storage',
   const [finding] = examineRemoteStorage([behind, { ...behind, name: 't-1', remoteEnd: 6_999 }], null)
   assert.equal(
     finding!.text,
-    '2 partitions use it. 10,000 records are there and on no disk; the newest 1,000 are not there yet, most of them in t-0',
+    '2 partitions use it. 10,000 records are only there; the newest 1,000 are not there yet, most of them in t-0',
   )
   const [charged] = examineRemoteStorage([behind], 1_234)
   assert.match(charged!.text, /in t-0\. Requests to it since the brokers were started: 1,234$/)
@@ -95,10 +95,10 @@ test('doctor names brokers that are down, unreachable or of another cluster', ()
   const brokers = [broker(1), broker(2, { error: 'ECONNREFUSED' }), broker(3, { clusterId: 'd' })]
   const facts = { clusterId: 'c', controller: null, brokers, partitions, moving: new Set<string>() }
   assert.deepEqual(texts(examineBrokers(facts)), [
-    'problem: broker 2 (b2:9092): is registered, but does not answer: ECONNREFUSED',
+    'problem: broker 2 (b2:9092): is registered, but is not responding: ECONNREFUSED',
     'problem: broker 3 (b3:9092): belongs to cluster d, the others to c',
     'problem: broker 4: holds replicas, but is not registered: it is down',
-    'problem: controller: no broker is the controller: nobody elects leaders or creates topics',
+    'problem: controller: no broker is the controller, so no leaders are elected and no topics are created',
   ])
 })
 
@@ -117,13 +117,13 @@ test('doctor reports a missing quorum, two leaders, and a quorum that cannot los
   }
   check(['leader', 'follower', 'follower'], [])
   check(['standalone'], [])
-  check(['down', null, 'down'], [/z1: does not answer/, /z2: serves nobody/, /z3: does not answer/])
-  check(['leader', 'leader'], [/z1 and z2 each lead an ensemble of their own/])
+  check(['down', null, 'down'], [/z1: is not responding/, /z2: is not serving/, /z3: is not responding/])
+  check(['leader', 'leader'], [/z1 and z2 each lead a separate ensemble/])
   check(
     ['leader', 'follower', 'down'],
-    [/z3: does not answer/, /the loss of one more server stops the ensemble/],
+    [/z3: is not responding/, /the loss of one more server stops the ensemble/],
   )
-  check(['leader', 'follower', 'follower', 'follower', 'down'], [/z5: does not answer/])
+  check(['leader', 'follower', 'follower', 'follower', 'down'], [/z5: is not responding/])
 })
 
 test('doctor does not take a server that expects TLS for dead', () => {
@@ -136,7 +136,7 @@ test('doctor does not take a server that expects TLS for dead', () => {
     wantsTls: true,
   }
   assert.deepEqual(texts(examineEnsemble([server])), [
-    'warning: ZooKeeper server z1:2281: runs, but only tells clients with TLS how it is',
+    'warning: ZooKeeper server z1:2281: is running, but reports its status only to TLS clients',
   ])
 })
 

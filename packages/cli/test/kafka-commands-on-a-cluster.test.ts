@@ -93,7 +93,7 @@ test('a topic is created, described, given more partitions, and deleted', async 
 
 test('a tool that asks ZooKeeper instead of a broker says so', async () => {
   const { stdout } = await runCommand('kafka-topics', ['--bootstrap-server', zookeeper, '--list'])
-  assert.match(stdout, / : 127\.0\.0\.1:\d+ is a ZooKeeper server\. Fix: name a broker/)
+  assert.match(stdout, / : 127\.0\.0\.1:\d+ is a ZooKeeper server\. Fix: use a broker/)
 })
 
 test('kafka-topics --zookeeper creates a topic', async () => {

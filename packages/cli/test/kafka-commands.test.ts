@@ -140,7 +140,7 @@ test('invalid combinations of options are refused before connecting', async () =
   await check(
     'kafka-console-producer',
     '--bootstrap-server a:1 --topic t --compression-codec rar',
-    /rar is none of the codecs/,
+    /rar is not one of the codecs/,
   )
 })
 

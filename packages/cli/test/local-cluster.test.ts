@@ -47,7 +47,7 @@ test('the installation supplies the files that a folder of --config lacks, and a
   const read = (path: string) => readBaseConfigs(path, assert.fail)
   assert.equal(read(folder.path).zookeeper, readFileSync('config/zoo.cfg', 'utf8'))
   writeFileSync(join(folder.path, 'server.properties'), '')
-  assert.throws(() => read(join(folder.path, 'server.properties')), /is a file\. Fix: name the folder/)
+  assert.throws(() => read(join(folder.path, 'server.properties')), /is a file\. Fix: pass the directory/)
   mkdirSync(join(folder.path, 'zoo.cfg'))
   assert.throws(() => read(folder.path), /cannot be used: EISDIR/)
 })

@@ -59,7 +59,7 @@ test('kafka-topics logs in at ZooKeeper, and uses TLS if its file says so', asyn
     ...create,
     'orders',
   ])
-  assert.match(plain.without.stdout, /the server demands a login/)
+  assert.match(plain.without.stdout, /the server requires authentication/)
   assert.equal(plain.with.stdout, 'Created topic orders.\n')
   assert.deepEqual(server.embedded.server.tree.nodes.get('/brokers/topics/orders')?.acl, [
     { perms: 31, id: { scheme: 'sasl', id: 'anna' } },
@@ -92,7 +92,7 @@ test('zkCli uses TLS with either of the options that Apache’s shells have for 
 test('doctor examines a protected ensemble, and says what to do if it is refused', async () => {
   const argv = ['--bootstrap-server', brokerAddress, '--zk-tls-config-file', server.tlsFile]
   const found = await withoutAndWithLogin('doctor', argv)
-  assert.match(found.without.stdout, /✘ ensemble: refuses this client: .*\n {4}Fix: name a JAAS file/)
+  assert.match(found.without.stdout, /✘ ensemble: refuses this client: .*\n {4}Fix: pass a JAAS file/)
   assert.match(found.with.stdout, /✔ clocks: brokers and ZooKeeper agree/)
 })
 

@@ -123,7 +123,7 @@ test('top, bench, streams and doctor use the login that is saved with a name', a
       'mine',
     ])
     assert.equal(exitCode, 0, `${command[0]}: ${stdout}${stderr}`)
-    if (command[0] === 'doctor') assert.match(stdout, /✔ ensemble: all 3 servers serve/)
+    if (command[0] === 'doctor') assert.match(stdout, /✔ ensemble: all 3 servers are serving/)
   }
   const status = await runCommand('status', ['--data', cluster.folder])
   assert.match(status.stdout, /leader/)
@@ -134,8 +134,8 @@ test('doctor does not take servers with TLS for dead', async () => {
   const zookeeper = ['--zookeeper', `127.0.0.1:${cluster.zookeeperPort + 100}`]
   const { exitCode, stdout } = await runCommand('doctor', [...servers, ...zookeeper])
   assert.equal(exitCode, 0, stdout)
-  assert.match(stdout, /! brokers: run, but only tell clients with TLS how they are/)
-  assert.match(stdout, /! ZooKeeper server .*: runs, but only tells clients with TLS/)
+  assert.match(stdout, /! brokers: are running, but report their status only to TLS clients/)
+  assert.match(stdout, /! ZooKeeper server .*: is running, but reports its status only to TLS/)
 })
 
 test('the monitor and the dashboard can connect to all servers', async () => {

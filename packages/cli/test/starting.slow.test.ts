@@ -61,12 +61,12 @@ test('one process is restarted gracefully, also after somebody has stopped it', 
   await says('Ready after')
   const restarted = await runCommand('restart', ['broker-0', ...data])
   assert.equal(restarted.exitCode, 0, restarted.stderr)
-  const [, pid] = /^broker-0 runs again \(process (\d+)\)\.\n$/.exec(restarted.stdout) ?? []
+  const [, pid] = /^broker-0 is running again \(process (\d+)\)\.\n$/.exec(restarted.stdout) ?? []
   assert.match(output(), /broker-0 exited \(exit code 0\); restarting it now/)
   process.kill(Number(pid), 'SIGTERM')
   await says('not restarting it. To start it: ')
   assert.ok(output().includes(`vivarium restart broker-0 ${data.join(' ')}.`))
-  assert.match((await runCommand('restart', ['broker-0', ...data])).stdout, /^broker-0 runs again/)
+  assert.match((await runCommand('restart', ['broker-0', ...data])).stdout, /^broker-0 is running again/)
   assert.deepEqual(await runCommand('restart', ['broker-9', ...data]), {
     exitCode: 3,
     stdout: '',
@@ -127,7 +127,7 @@ test('an invalid option is refused before any file is written', async () => {
   writeFileSync(file, '')
   const { exitCode, stderr } = await runCommand('up', ['--data', file])
   assert.equal(exitCode, 1)
-  assert.match(stderr, /Nothing can be written to .*: it is a file\. Fix: name a folder/)
+  assert.match(stderr, /Nothing can be written to .*: it is a file\. Fix: pass a directory/)
 })
 
 test('a start reports at once that the page of the dashboard was never built', () => {
@@ -153,7 +153,7 @@ test('if a port cannot be used, the start reports the reason and options that wo
   const problemAt = (host: string) => portProblem(host, plan)
   assert.equal(await problemAt('127.0.0.1'), null)
   // A name with an empty part is refused without a DNS query.
-  assert.match((await problemAt('no..name'))!, /^--host no\.\.name has no address\. Fix: /)
+  assert.match((await problemAt('no..name'))!, /^--host no\.\.name does not resolve\. Fix: /)
   assert.match((await problemAt('192.0.2.1'))!, /^--host 192\.0\.2\.1 is not an address of this machine/)
   const others = [election, dashboard].map(({ port }) => createServer().listen(port, '127.0.0.1'))
   t.after(() => {

@@ -56,7 +56,7 @@ test('tools use the login in the section KafkaClient of the file that KAFKA_OPTS
   ])
   assert.deepEqual(await clientSecurity(own), { sasl: { ...sasl, username: 'admin', password: 'secret' } })
   await writeFile(file, `KafkaServer { ${module} required username="bob" password="b"; };`)
-  await assert.rejects(clientSecurity(properties), /a section KafkaClient in KAFKA_OPTS/)
+  await assert.rejects(clientSecurity(properties), /a KafkaClient section in KAFKA_OPTS/)
 })
 
 test('doctor finds the data of a server in every encoding of its configuration', async () => {

@@ -16,5 +16,5 @@ test('the suggestions after a start fit the cluster', () => {
   assert.match(usual, /kill the leader: another server takes over, and an alert appears\n/)
   // The monitor writes that topic and raises the alerts.
   assert.doesNotMatch(suggested(3, false), /zookeeper-logs|alert/)
-  assert.match(suggested(1, true), /kill the leader: it starts again by itself, and an alert appears\n/)
+  assert.match(suggested(1, true), /kill the leader: it restarts automatically, and an alert appears\n/)
 })

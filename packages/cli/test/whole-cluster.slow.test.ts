@@ -89,7 +89,9 @@ test('after the supervisor was killed, the next start waits until the others hav
   await cluster.killSupervisor()
   const started = cluster.start()
   await cluster.until('it waits', () =>
-    /Waiting for processes of the last run, which are still stopping: .*broker-1/.test(cluster.output),
+    /Waiting for processes of the previous run, which are still shutting down: .*broker-1/.test(
+      cluster.output,
+    ),
   )
   process.kill(slow, 'SIGCONT')
   await started

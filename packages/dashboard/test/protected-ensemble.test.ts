@@ -27,5 +27,5 @@ test('the dashboard shows the znodes of an ensemble that requires TLS and a logi
   }
   assert.match(await ask({ tls, sasl }, secureAddress), /"name":"zookeeper"/)
   assert.match(await ask({ sasl }, address), /"name":"zookeeper"/)
-  assert.match(await ask(undefined, address), /the server demands a login/)
+  assert.match(await ask(undefined, address), /the server requires authentication/)
 })

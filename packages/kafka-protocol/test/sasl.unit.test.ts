@@ -92,7 +92,7 @@ test('a refused OAuth token ends the login, though the first reply of Apache’s
 })
 
 // CVE-2017-12610: users could log in as others.
-test('a user cannot log in as another one', async () => {
+test('a user cannot authenticate as another one', async () => {
   const as = { message: (text: string) => text.replace(/^n,,/, 'n,a=admin,') }
   assert.match(await logIn(scram(), {}, as), /different from username/)
   const plain = plainServer(user => (user === 'anna' ? 'secret' : null))

@@ -16,13 +16,13 @@ import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 import { WorkQueue } from './work-queue.ts'
 
 /**
- * A log that grows. The catalogue changes at once; the files are updated later, in the same order:
+ * The append path of a log. The catalogue changes synchronously; the files are updated later, in the same order:
  *
  * - the writer writes batches to the active segment and syncs in parallel,
- * - the upkeep queue does the work for which no response waits: it completes rolled segments, stores epochs and snapshots of
- *   producers, and deletes removed segments.
+ * - the maintenance queue does the work that no response waits for: it finalizes rolled segments, stores leader epochs and producer
+ *   snapshots, and deletes removed segments.
  *
- * Appended records get their offsets at once; `written` resolves when they are safe.
+ * Appended records get their offsets immediately; `written` resolves when they are as durable as `flush.messages` requires.
  */
 export class AppendableLog extends ReadableLog {
   readonly topic: string
@@ -37,11 +37,11 @@ export class AppendableLog extends ReadableLog {
   protected readonly writer: LogWriter
   protected readonly upkeep: WorkQueue
   readonly #inspections = new InspectionQueue()
-  /** Readers begin here or later, even after a crash. */
+  /** The checkpointed log start offset: readers start here or later, even after a crash. */
   storedStartOffset: number
   /** Start of the oldest leader epoch that is not in the checkpoint yet. */
   #unstoredEpochStart: number
-  /** The same for epochs that are being written to the checkpoint. */
+  /** Start of the oldest leader epoch whose checkpoint write is in progress. */
   #leavingEpochStart = Number.POSITIVE_INFINITY
   #willStoreEpochs = false
   /**
@@ -93,7 +93,7 @@ export class AppendableLog extends ReadableLog {
     const wasRemote = isRemote(this.#config)
     this.#config = config
     if (wasRemote && !isRemote(config)) {
-      // The topic has given up everything that is only in remote storage.
+      // The topic has discarded everything that is only in remote storage.
       this.catalogue.raiseStart(this.localLogStartOffset)
       this.upkeep.add(() => this.storeStart())
     }
@@ -110,7 +110,7 @@ export class AppendableLog extends ReadableLog {
 
   /**
    * Calls `append` when a client's batch may be appended: after all earlier batches, and after another thread has decompressed and
-   * inspected its records, if necessary. Usually that is at once.
+   * validated its records, if necessary. Usually that is immediately.
    */
   whenInspected(bytes: Buffer, append: (findings: Findings | null) => void): void {
     const { inspect, clock } = this.context
@@ -121,9 +121,9 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * A leader's append: assigns offsets and writes `leaderEpoch` into the batch, in place. `bytes` must not change before
-   * `written` resolves; after that the log does not use them any more. Without `findings` it inspects the records of clients
-   * itself. Throws a LogError.
+   * A leader's append: assigns offsets and writes `leaderEpoch` into the batch, in place. `bytes` must not change before `written`
+   * resolves; after that the log does not use them any more. Without `findings` it validates client records itself. Throws a
+   * LogError.
    */
   appendAsLeader(
     bytes: Buffer,
@@ -163,7 +163,7 @@ export class AppendableLog extends ReadableLog {
 
   /**
    * Appends batches as the leader stored them. They must not change until `written` resolves. Throws a LogError if they do not
-   * follow the end of this log, and a CorruptBatchError if one is damaged; the batches before it are appended.
+   * follow the log end offset, and a CorruptBatchError if one is corrupt; the batches before it are appended.
    */
   appendAsFollower(bytes: Buffer): { lastOffset: number } {
     this.assertUsable()
@@ -197,15 +197,15 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * After a deletion of records, the leader's log may begin inside a batch. This log then begins with the whole batch, in a segment
-   * with its base offset, and stores the log start offset separately.
+   * After DeleteRecords, the leader's log start offset may lie inside a batch. This log then starts with the whole batch, in a
+   * segment with its base offset, and stores the log start offset separately.
    */
   #beginWithin(batch: BatchCursor): void {
     const { logStartOffset, logEndOffset, sizeBytes } = this
     if (sizeBytes > 0) {
       throw new LogError(
         errorCode.UNKNOWN_SERVER_ERROR,
-        `a batch of ${batch.baseOffset}–${batch.lastOffset} overlaps the end, ${logEndOffset}`,
+        `a batch of ${batch.baseOffset}–${batch.lastOffset} overlaps the log end offset, ${logEndOffset}`,
       )
     }
     const empty = this.files.take(this.catalogue.segments)
@@ -216,15 +216,15 @@ export class AppendableLog extends ReadableLog {
   }
 
   /**
-   * Notes that a leader epoch begins at `startOffset`. It is stored with its first record, because a broker leads thousands of
-   * partitions after a start, and most of them get no record for a while.
+   * Records that a leader epoch starts at `startOffset`. It is checkpointed only with its first record, because a broker becomes
+   * leader of thousands of partitions at startup, and most of them get no record for a while.
    */
   noteEpoch(epoch: number, startOffset: number): void {
     if (epoch < 0 || !this.leaderEpochs.assign(epoch, startOffset)) return
     this.noteEpochChange(startOffset)
   }
 
-  /** Notes that leader epochs have changed from `offset` on, and are not in the checkpoint yet. */
+  /** Records that leader epochs have changed from `offset` on, and are not in the checkpoint yet. */
   protected noteEpochChange(offset: number): void {
     this.#unstoredEpochStart = Math.min(this.#unstoredEpochStart, offset)
   }
@@ -312,7 +312,7 @@ export class AppendableLog extends ReadableLog {
     return this.state !== 'closed'
   }
 
-  /** Call it after an error of the disk that holds this log, even if another log had the error. */
+  /** Call after an I/O error on the disk that holds this log, even if another log hit the error. */
   fail(error: Error): void {
     this.writer.fail(error)
   }

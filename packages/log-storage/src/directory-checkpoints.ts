@@ -6,7 +6,7 @@ import type { PartitionLog } from './partition-log.ts'
 import type { WorkQueue } from './work-queue.ts'
 
 /**
- * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again, for the next start.
+ * Each file holds one offset per log. For a log that did not open, `kept` returns the offset to write again, for the next startup.
  */
 const checkpoints = {
   recoveryPoints: {
@@ -86,7 +86,7 @@ export class DirectoryCheckpoints {
     for (const key of left) outdated.delete(key)
   }
 
-  /** Call it when a log has been removed. */
+  /** Call when a log has been removed. */
   remove(key: string): void {
     for (const outdated of this.#outdated.values()) outdated.add(key)
   }

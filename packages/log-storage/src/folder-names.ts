@@ -24,7 +24,7 @@ const foreign = new Set([
 ])
 const longestName = 255
 
-/** Returns null for a folder that does not belong in a log directory. */
+/** Returns null for a directory that does not belong in a log directory. */
 export function parseFolderName(name: string): FolderName | 'foreign' | null {
   if (foreign.has(name)) return 'foreign'
   const match = /^(.+)-(\d+)(?:\.[0-9a-f]{32}-(delete|future|stray))?$/.exec(name)
@@ -33,7 +33,7 @@ export function parseFolderName(name: string): FolderName | 'foreign' | null {
   return { topic: topic!, partition: Number(partition), kind: (kind ?? 'log') as FolderName['kind'] }
 }
 
-/** Returns the name of a folder that no longer, or not yet, serves its partition. `unique`: 32 hexadecimal digits. */
+/** Returns the name of a directory that no longer, or not yet, serves its partition. `unique`: 32 hexadecimal digits. */
 export function folderNameFor(
   topic: string,
   partition: number,

@@ -2,31 +2,31 @@ import { join } from 'node:path'
 import type { Disk } from '@vivarium/platform'
 import { LogDirectoryError } from './log-error.ts'
 
-/** Keeps the topics `Orders` and `orders` from sharing a folder where file names ignore case, as they do on Windows and macOS. */
+/** Keeps the topics `Orders` and `orders` from sharing a directory where file names ignore case, as they do on Windows and macOS. */
 export class FolderSpellings {
   readonly #path: string
-  /** The folders of partitions, by their names in lower case. Null if the file system tells cases apart. */
+  /** The directories of partitions, by their names in lower case. Null if the file system tells cases apart. */
   #names: Map<string, string> | null = null
 
   constructor(path: string) {
     this.#path = path
   }
 
-  /** Call it when the directory has its `meta.properties`. */
+  /** Call when the directory has its `meta.properties`. */
   async read(disk: Disk, partitions: readonly { topic: string; partition: number }[]): Promise<void> {
     if (!disk.mayIgnoreCase || (await disk.stat(join(this.#path, 'META.PROPERTIES'))) === null) return
     this.#names = new Map()
     for (const { topic, partition } of partitions) this.claim(topic, partition)
   }
 
-  /** Throws a LogDirectoryError if the folder belongs to another topic. */
+  /** Throws a LogDirectoryError if the directory belongs to another topic. */
   claim(topic: string, partition: number): void {
     const name = `${topic}-${partition}`
     const owner = this.#names?.get(name.toLowerCase()) ?? name
     if (owner !== name)
       throw new LogDirectoryError(
         join(this.#path, name),
-        `it is the folder of ${owner}, because this file system ignores case`,
+        `it is the directory of ${owner}, because this file system ignores case`,
         `delete the topic ${topic}, and choose a name that differs in more than case`,
       )
     this.#names?.set(name.toLowerCase(), name)

@@ -13,8 +13,8 @@ export class PageCache {
   }
 
   /**
-   * Returns a new range of keys for a file's pages. File names are no keys, because they are reused when a log is truncated or a
-   * topic is created again.
+   * Returns a new range of cache keys for a file's pages. File names cannot serve as keys, because they are reused when a log is
+   * truncated or a topic is re-created.
    */
   firstKey(): number {
     return this.#files++ * 2 ** 20
@@ -38,7 +38,7 @@ export class PageCache {
   }
 }
 
-/** Closes a file after its last user. */
+/** A reference-counted file, closed after its last user. */
 class SharedFile {
   readonly file: DiskFile
   #users = 1
@@ -59,11 +59,11 @@ class SharedFile {
 }
 
 /**
- * A file of sorted entries of one size, as Kafka's sparse indexes are. Entries are found by binary search in the file; only new
- * ones are kept in memory until `store`.
+ * A file of sorted, fixed-size entries, like Kafka's sparse indexes. Lookups are binary searches in the file; only new entries are
+ * kept in memory, until `store`.
  */
 export class IndexFile {
-  /** Changes when the file gets another name. */
+  /** Changes when the file is renamed. */
   path: string
   readonly #disk: Disk
   readonly #cache: PageCache
@@ -99,7 +99,7 @@ export class IndexFile {
   }
 
   /**
-   * The same for a caller that knows the size of the file.
+   * Like `load`, for a caller that knows the size of the file.
    * @internal
    */
   adopt(found: { sizeBytes: number } | null): boolean {

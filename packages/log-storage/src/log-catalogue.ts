@@ -17,7 +17,7 @@ export interface Dirtiness {
 
 /**
  * Decides when a log rolls, which segments retention deletes or compaction may clean, and where a truncation cuts. Changes
- * take effect at once and touch no file; the log then updates its files.
+ * take effect immediately and touch no file; the log then updates its files.
  *
  * Invariant: segments are in ascending order, and baseOffset ≤ offset < next baseOffset holds for every record.
  */
@@ -189,7 +189,7 @@ export class LogCatalogue {
     return true
   }
 
-  /** Replaces all segments with their copies in another folder. */
+  /** Replaces all segments with their copies in another directory. */
   relocate(segments: readonly SegmentInfo[]): void {
     assert(segments.at(-1)?.nextOffset === this.endOffset, 'a log loses nothing on its way to another folder')
     this.#segments = segments

@@ -15,7 +15,7 @@ import { Turns } from './turns.ts'
 import { WorkQueue } from './work-queue.ts'
 
 const cleanShutdownFile = '.kafka_cleanshutdown'
-/** Number of logs that are opened, closed or store their leader epochs at the same time. */
+/** Number of logs that are opened, closed or store their leader epochs concurrently. */
 const parallel = 8
 
 export interface LogDirectoryOptions {
@@ -25,7 +25,7 @@ export interface LogDirectoryOptions {
   configOf(topic: string): TopicLogConfig
   /** Called at the first disk error. From then on, writes to this directory cannot be trusted. */
   onFailure(error: Error): void
-  /** Called when a single log has failed. It is offline until the next start, and the others stay in use. */
+  /** Called when a single log has failed. It is offline until the next restart, and the others stay in use. */
   onLogFailure?(log: PartitionLog, error: Error): void
 }
 
@@ -36,7 +36,7 @@ export class LogDirectory {
   readonly #options: LogDirectoryOptions
   readonly #context: LogContext
   readonly #partitions = new Map<string, PartitionLog>()
-  /** Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next start. */
+  /** Logs that have failed or did not open, with their state for the checkpoints, which is kept for the next startup. */
   readonly #damaged = new Map<string, KnownState>()
   /** Partitions that were being moved here when the broker stopped. */
   readonly #expected: { topic: string; partition: number }[] = []
@@ -74,7 +74,7 @@ export class LogDirectory {
     }
   }
 
-  /** The first disk error. After it, the files cannot be trusted until the next start has checked them. */
+  /** The first disk error. After it, the files cannot be trusted until the next startup has checked them. */
   get failure(): Error | null {
     return this.#failure
   }
@@ -108,8 +108,8 @@ export class LogDirectory {
   }
 
   /**
-   * Opens the directory and all its partitions, which it checks after an unclean stop. If the disk fails, or has `failed` before,
-   * the directory is offline.
+   * Opens the directory and all its partitions, and recovers them after an unclean shutdown. If the disk fails, or has `failed`
+   * before, the directory is offline.
    */
   static async open(world: LogWorld, options: LogDirectoryOptions, failed?: Error): Promise<LogDirectory> {
     const directory = new LogDirectory(world, options)
@@ -137,11 +137,7 @@ export class LogDirectory {
       )
       const id = Number(properties.get('broker.id')?.value)
       if (!Number.isInteger(id))
-        throw new LogDirectoryError(
-          join(path, 'meta.properties'),
-          'it names no broker.id',
-          'restore the file',
-        )
+        throw new LogDirectoryError(join(path, 'meta.properties'), 'it has no broker.id', 'restore the file')
       return { brokerId: id, clusterId: properties.get('cluster.id')?.value ?? null }
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
@@ -163,14 +159,14 @@ export class LogDirectory {
       throw new LogDirectoryError(
         path,
         `it belongs to broker ${owner.brokerId}, and this is broker ${brokerId}`,
-        'give this broker its own log.dirs, or set its broker.id right',
+        'give this broker its own log.dirs, or correct its broker.id',
       )
     }
     if (owner.clusterId !== null && owner.clusterId !== clusterId) {
       throw new LogDirectoryError(
         path,
-        `it belongs to cluster ${owner.clusterId}, and the ensemble of zookeeper.connect holds cluster ${clusterId}`,
-        'check zookeeper.connect; a broker must not take the data of another cluster along',
+        `it belongs to cluster ${owner.clusterId}, but the ensemble in zookeeper.connect holds cluster ${clusterId}`,
+        'check zookeeper.connect; a broker must not bring data from another cluster',
       )
     }
   }
@@ -188,13 +184,13 @@ export class LogDirectory {
     await each(waiting, next => this.#openKnown(next.topic, next.partition, known(keyOf(next)), summaries))
     // Logs may be shorter than their recovery points say. New records there are not durable yet (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
-    // Nothing has been appended yet. So if this start fails earlier, for example on a full disk, the next one still need not check
-    // the logs.
+    // Nothing has been appended yet. So if this startup fails before then, for example on a full disk, the next one still need not
+    // recover the logs.
     await disk.remove(join(this.path, cleanShutdownFile))
     await summaries.remove()
-    // If a power loss restored these files, the next start would trust damaged logs.
+    // If a power loss restored these files, the next startup would trust corrupt logs.
     await disk.syncDirectory(this.path)
-    const how = isClean ? '' : ', checked after an unclean stop'
+    const how = isClean ? '' : ', recovered after an unclean shutdown'
     log.info(`Loaded ${count} logs of ${this.path}${how} in ${Math.round(clock.monotonicMs() - startedMs)}ms`)
   }
 
@@ -208,8 +204,8 @@ export class LogDirectory {
       if (folder === null) {
         throw new LogDirectoryError(
           path,
-          'it is no partition, and nothing else may stand here',
-          'move it away',
+          'it is not a partition directory, and a log directory may contain nothing else',
+          'move it elsewhere',
         )
       }
       if (folder === 'foreign') continue
@@ -224,7 +220,7 @@ export class LogDirectory {
     return found
   }
 
-  /** Opens a log. If it is damaged, the others still open, and replicas on other brokers have its records. */
+  /** Opens a log. If it is corrupt, the others still open, and replicas on other brokers have its records. */
   async #openKnown(
     topic: string,
     partition: number,
@@ -287,7 +283,7 @@ export class LogDirectory {
     if (this.isDamaged(topic, partition)) {
       throw new LogDirectoryError(
         join(this.path, `${topic}-${partition}`),
-        'its log is damaged',
+        'its log is corrupt',
         'see the earlier error about this partition',
       )
     }
@@ -305,7 +301,9 @@ export class LogDirectory {
     }
   }
 
-  /** Syncs the directory. One sync serves all calls that were made before it began, because thousands of logs may be created together. */
+  /**
+   * Syncs the directory. Calls made before a sync starts are coalesced into it, because thousands of logs may be created together.
+   */
   #syncNames(): Promise<void> {
     const sync = () => {
       this.#nextSync = null
@@ -322,7 +320,7 @@ export class LogDirectory {
     if (await this.#close(topic, partition)) await this.#removeFolder(topic, partition, uniqueName)
   }
 
-  /** Removes a partition, but keeps its files for the operator. Returns their folder; null if there is no such partition. */
+  /** Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no such partition. */
   async setAside(topic: string, partition: number, uniqueName: string): Promise<string | null> {
     if (!(await this.#close(topic, partition))) return null
     return this.#renameFolder(topic, partition, 'stray', uniqueName)
@@ -340,8 +338,8 @@ export class LogDirectory {
   }
 
   /**
-   * Takes over a log from another directory. `copy` copies it to the given folder, and then calls `enter`, which moves the copy to
-   * its place here. After a crash, the log is in the old directory before that moment, and here after it.
+   * Takes over a log from another directory. `copy` copies it to the given directory, and then calls `enter`, which moves the copy
+   * into place. After a crash, the log is in the old directory before that moment, and here after it.
    */
   async receive(
     log: PartitionLog,
@@ -362,8 +360,8 @@ export class LogDirectory {
     const home = join(this.path, `${topic}-${partition}`)
     let incomplete: string | null = folder
     const enter = async (onEntered?: () => void | Promise<void>) => {
-      // Store these offsets first, because a crash may follow the rename at once. Without them, deleted records would return, and
-      // the gaps of compaction would count as lost writes.
+      // Store these offsets first, because a crash may follow the rename immediately. Without them, deleted records would return,
+      // and the gaps of compaction would count as lost writes.
       this.#arriving.set(key, log)
       for (const name of ['startOffsets', 'cleanedOffsets', 'recoveryPoints'] as const)
         await this.#checkpoints.save(name)
@@ -381,7 +379,7 @@ export class LogDirectory {
       try {
         await onEntered?.()
       } finally {
-        // Only after the log has let go of its old files, because Windows renames no folder with open ones.
+        // Only after the log has released its old files, because Windows cannot rename a directory with open files.
         await from.#release(topic, partition, uniqueName)
       }
       return home
@@ -390,14 +388,14 @@ export class LogDirectory {
       await copy(this.#context, folder, enter)
     } catch (error) {
       if (this.#arriving.delete(key)) this.#checkpoints.remove(key)
-      // If the broker is stopping, the unfinished folder tells the next start to move the log here.
+      // If the broker is stopping, the unfinished future directory tells the next startup to move the log here.
       if (incomplete !== null && !(this.#isClosing && incomplete === folder))
         await disk.removeTree(incomplete)
       throw error
     }
   }
 
-  /** Gives up a log that another directory has taken over. A failure here must not reach that log. */
+  /** Releases a log that another directory has taken over. A failure here must not reach that log. */
   async #release(topic: string, partition: number, uniqueName: string): Promise<void> {
     this.#arriving.delete(keyOf({ topic, partition }))
     this.#checkpoints.remove(keyOf({ topic, partition }))
@@ -411,7 +409,9 @@ export class LogDirectory {
     })
   }
 
-  /** Renames the folder at once, so that a new partition of the same name does not find it, and removes it in the background. */
+  /**
+   * Renames the directory immediately, so that a new partition of the same name does not find it, and removes it in the background.
+   */
   async #removeFolder(topic: string, partition: number, uniqueName: string): Promise<void> {
     const { disk, log } = this.#world
     // Somebody may have removed it by hand.
@@ -436,19 +436,19 @@ export class LogDirectory {
 
   // ---- checkpoints ---------------------------------------------------------------------------------------------------------
 
-  /** Stores up to where each log is durable, and where it starts. */
+  /** Checkpoints each log's recovery point and log start offset. */
   async checkpoint(): Promise<void> {
     if (this.#failure !== null) return
     await this.#checkpoints.save('recoveryPoints')
     await this.checkpointStartOffsets()
   }
 
-  /** Stores where each log starts, so that deleted records do not return after a crash. */
+  /** Checkpoints each log start offset, so that deleted records do not reappear after a crash. */
   checkpointStartOffsets(): Promise<void> {
     return this.#checkpoints.save('startOffsets')
   }
 
-  /** Stores the high watermark of each log. */
+  /** Checkpoints each log's high watermark. */
   checkpointHighWatermarks(): Promise<void> {
     return this.#checkpoints.save('highWatermarks')
   }
@@ -464,13 +464,13 @@ export class LogDirectory {
     if (this.#failure !== null) return
     await this.checkpoint()
     await this.checkpointHighWatermarks()
-    // Without this file, the next start checks the logs.
+    // Without this clean-shutdown marker, the next startup recovers the logs.
     if (this.#damaged.size > 0) return
     const { disk, log } = this.#world
     await new SummaryFile(disk, this.path).write(this.#partitions.values()).catch(error => {
       if (!isDiskError(error)) throw error
       log.warn(
-        `The next start will be slower, because the logs of ${this.path} could not be summarised`,
+        `The next startup will be slower, because the logs of ${this.path} could not be summarised`,
         error,
       )
     })

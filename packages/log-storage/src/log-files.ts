@@ -127,7 +127,7 @@ export class LogFiles {
     this.#removals.add(timer)
   }
 
-  /** Call it when the segment is gone for good. It is not synced any more, and its files are closed after the last reader. */
+  /** Call when the segment is gone for good. It is not synced any more, and its files are closed after the last reader. */
   discard(files: SegmentFiles): void {
     files.isRetired = true
     this.#leaving.delete(files.info)
@@ -136,7 +136,7 @@ export class LogFiles {
     )
   }
 
-  /** Continues the log with copies of its segments in another folder. Current readers finish with the old files. */
+  /** Continues the log with copies of its segments in another directory. Current readers finish with the old files. */
   async relocate(context: LogContext, folder: string, catalogue: LogCatalogue): Promise<void> {
     const { segments } = catalogue
     const place = placeOf(context, folder, this.config)

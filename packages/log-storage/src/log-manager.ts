@@ -172,14 +172,14 @@ export class LogManager {
     return (damaged ?? usable.find(({ path }) => path === preferred) ?? emptiest).create(topic, partition)
   }
 
-  /** Deletes a partition. `uniqueName` distinguishes its folder until that is removed: 32 hexadecimal digits. */
+  /** Deletes a partition. `uniqueName` distinguishes its directory until that is removed: 32 hexadecimal digits. */
   async delete(topic: string, partition: number, uniqueName: string): Promise<void> {
     await this.#abandon(topic, partition)
     for (const directory of this.#directories)
       if (directory.failure === null) await directory.delete(topic, partition, uniqueName)
   }
 
-  /** Removes a partition, but keeps its files for the operator. Returns their folder; null if there is no such partition. */
+  /** Removes a partition, but keeps its files for the operator. Returns their directory; null if there is no such partition. */
   async setAside(topic: string, partition: number): Promise<string | null> {
     await this.#abandon(topic, partition)
     for (const directory of this.#directories) {
@@ -251,7 +251,7 @@ export class LogManager {
     }
   }
 
-  /** Returns 32 hexadecimal digits that no other folder has. */
+  /** Returns 32 hexadecimal digits that no other directory has. */
   #uniqueName(): string {
     const { clock } = this.#world
     this.#names++

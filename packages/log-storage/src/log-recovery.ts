@@ -32,32 +32,32 @@ export interface FoundState {
   durableOffset: number
   /** Files with data that may not have reached the disk. */
   unsynced: readonly SegmentFiles[]
-  /** Leader epochs from this offset on may not be on the disk. */
+  /** Leader epochs from this offset on may not be checkpointed. */
   unstoredEpochStart: number
   /** Whether every file is as after a graceful shutdown. */
   isComplete: boolean
 }
 
 /**
- * Opens the folder of a log, in whatever state a stop, a crash or a power loss left it. `interrupted-work.ts` runs first; then,
+ * Opens a log's directory, in whatever state a shutdown, a crash or a power loss left it. `interrupted-work.ts` runs first; then,
  * segment by segment:
  *
  * | found                                            | left by                         | done                                |
  * |--------------------------------------------------|---------------------------------|-------------------------------------|
- * | segment before the recovery point                | any stop                        | trusted, with its indexes           |
- * | segment from the recovery point on               | crash                           | every batch is checked, indexes made|
- * | … that ends in a torn or damaged batch           | power loss during a write       | cut there; later segments go        |
+ * | segment before the recovery point                | any shutdown                    | trusted, with its indexes           |
+ * | segment from the recovery point on               | crash                           | batches validated, indexes rebuilt  |
+ * | … that ends in a torn or corrupt batch           | power loss during a write       | truncated; later segments go        |
  * | … that ends before the next one begins           | power loss: a write was lost    | the same, but not where compaction  |
  * |                                                  |                                 | may have made the gap               |
- * | … with a batch of an older leader epoch          | power loss after a truncation   | cut there                           |
- * | damage before the recovery point                 | a disk that lost what it had    | the log does not open: people decide|
+ * | … with a batch of an older leader epoch          | power loss after a truncation   | truncated                           |
+ * | corruption before the recovery point             | a disk that lost synced data    | stays offline: the operator decides |
  * | index missing, too long, or full of zeros        | crash (preallocated)            | rebuilt                             |
  * | empty last segment inside the one before         | crash when a copy began inside  | removed                             |
  * |                                                  | a batch                         |                                     |
  * | first batch begins before the log start offset   | records were deleted            | kept; readers begin at the start    |
  * | log ends before its start offset                 | power loss after a deletion     | restarts at the start offset        |
  * | recovery point past the end                      | crash after a truncation        | lowered                             |
- * | producer snapshot from the recovery point on     | crash                           | removed; batches tell the same      |
+ * | producer snapshot from the recovery point on     | crash                           | removed; rebuilt from the batches   |
  * | leader epoch that begins where the log ends      | leader that wrote nothing       | kept                                |
  */
 export async function recoverLog(
@@ -75,7 +75,7 @@ export async function recoverLog(
   const { files, rebuilt } = await new Segments(place, { ...options, replaced }, epochs).open(names)
   const last = files.at(-1)
   const endOffset = last?.info.nextOffset ?? logStartOffset
-  // Nothing was removed or created, except indexes, which every start after a crash rebuilds.
+  // Nothing was removed or created, except indexes, which crash recovery always rebuilds.
   const isAsFound =
     endOffset >= logStartOffset &&
     found !== null &&
@@ -101,8 +101,9 @@ export async function recoverLog(
   let unstoredEpochStart = Number.POSITIVE_INFINITY
   if (!isClean) {
     await restoreFirstEpochs(epochs, files, start)
-    // Storing epochs also syncs the folder. Most logs have not changed, and a broker with thousands of them would need minutes. What
-    // a crash may have kept from the disk is stored with the next record. The recovery point does not pass it before that.
+    // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with thousands of them would need
+    // minutes. Anything that a crash may have kept from reaching the disk is stored with the next record, and the recovery point
+    // does not pass it until then.
     if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(place, epochs)
     else unstoredEpochStart = firstFrom(epochs, options.recoveryPoint ?? 0)
   }
@@ -121,7 +122,9 @@ export async function recoverLog(
   }
 }
 
-/** Where a log starts, given its first segment and its checkpoint. Earlier segments of a topic with remote storage are there. */
+/**
+ * Where a log starts, given its first segment and its checkpoint. With tiered storage, the earlier segments are in remote storage.
+ */
 export function startOffsetOf(first: SegmentInfo, logStartOffset: number, config: TopicLogConfig): number {
   return isRemote(config) ? logStartOffset : Math.max(first.baseOffset, logStartOffset)
 }
@@ -132,7 +135,7 @@ function firstFrom(epochs: LeaderEpochs, offset: number): number {
   return first?.startOffset ?? Number.POSITIVE_INFINITY
 }
 
-/** Creates a log without the steps of a recovery, because thousands may be created together. */
+/** Creates a log without running recovery, because thousands may be created at once. */
 async function beginLog(place: SegmentPlace, options: KnownState & { clock: Clock }): Promise<FoundState> {
   const { logStartOffset } = options
   const first = await beginSegment(place, options)
@@ -222,7 +225,7 @@ class Segments {
     bases.pop()
   }
 
-  /** Checks a segment. Returns false if it ends too early: then later segments are no longer part of the log. */
+  /** Recovers a segment. Returns false if it ends too early: then later segments are no longer part of the log. */
   async #rebuild(base: number, next: number | null, isTrusted: boolean): Promise<boolean> {
     const { log, recoveryPoint, isClean, cleanedTo, replaced, config } = this.#known
     const checked = new BatchOrder(base, this.#files.length === 0, recoveryPoint ?? 0)
@@ -231,7 +234,8 @@ class Segments {
       if (!isTrusted) this.#epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
       return true
     }
-    // A sync before the crash may have failed. The next one would then pass over those bytes, and the recovery point with it.
+    // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery point would advance past
+    // them.
     const rewriteFrom = isTrusted ? Number.POSITIVE_INFINITY : (recoveryPoint ?? 0)
     const { files, droppedBytes } = await SegmentFiles.rebuild(this.#place, base, check, { rewriteFrom })
     const end = files.info.nextOffset
@@ -239,8 +243,8 @@ class Segments {
       await files.close()
       throw new LogDirectoryError(
         files.path('log'),
-        `the batch behind offset ${end} is damaged, though it had been written safely`,
-        'if other replicas are in sync, delete this folder and it is copied from them; if none is, remove the line of the partition from recovery-point-offset-checkpoint, which gives up what follows the damage',
+        `the batch after offset ${end} is corrupt, although it had been flushed to disk`,
+        'if other replicas are in sync, delete this directory and it is replicated from them; if none is, remove the partition’s line from recovery-point-offset-checkpoint, which discards everything after the corruption',
       )
     }
     this.#files.push(files)
@@ -253,7 +257,7 @@ class Segments {
       (recoveryPoint === null && config.cleanupPolicy.includes('compact'))
     const isWhole = droppedBytes === 0 && (next === null || end === next || isTrusted || mayHaveGap)
     if (!isWhole)
-      log.warn(`${files.path('log')} was cut off at offset ${end}, ${droppedBytes} bytes before its end`)
+      log.warn(`${files.path('log')} was truncated at offset ${end}, ${droppedBytes} bytes before its end`)
     return isWhole
   }
 }
@@ -319,7 +323,7 @@ async function restoreFirstEpochs(
   epochs.prepend(first.entries)
 }
 
-/** Stores the offset at which each leader epoch began. */
+/** Writes the leader epoch checkpoint. */
 export function storeEpochs({ disk, folder }: SegmentPlace, epochs: LeaderEpochs): Promise<void> {
   const lines = epochs.entries.map(({ epoch, startOffset }) => [epoch, startOffset])
   return writeCheckpoint(disk, join(folder, 'leader-epoch-checkpoint'), lines)
@@ -348,7 +352,10 @@ async function snapshotOffsets({ disk, folder }: SegmentPlace): Promise<number[]
     .map(name => Number(name.slice(0, 20)))
 }
 
-/** Removes snapshots after `offset`, because the log may have lost their batches. Returns the offsets of the others. */
+/**
+ * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets of the remaining
+ * ones.
+ */
 export async function removeSnapshotsAfter(place: SegmentPlace, offset: number): Promise<number[]> {
   const all = await snapshotOffsets(place)
   const later = all.filter(each => each > offset)
@@ -357,12 +364,12 @@ export async function removeSnapshotsAfter(place: SegmentPlace, offset: number):
   return all.filter(each => each <= offset)
 }
 
-/** Stores the state of producers before `offset`. */
+/** Writes a snapshot of the producer state before `offset`. */
 export function storeSnapshot(place: SegmentPlace, offset: number, producers: ProducerState): Promise<void> {
   return place.disk.replaceFile(join(place.folder, `${offsetName(offset)}.snapshot`), producers.encode())
 }
 
-/** Restores the state of producers from the newest valid snapshot and the batches after it. Returns the offset of the snapshot. */
+/** Restores the producer state from the newest valid snapshot and the batches after it. Returns the offset of the snapshot. */
 export async function loadProducers(
   place: SegmentPlace,
   producers: ProducerState,
@@ -405,7 +412,7 @@ async function loadSnapshot(
       return offset
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
-      log.warn(`${path} is damaged and is rebuilt`)
+      log.warn(`${path} is corrupt and will be rebuilt`)
       producers.clear()
       await place.disk.remove(path)
     }

@@ -137,7 +137,7 @@ export class LogWriter {
     })
   }
 
-  /** Syncs one at a time. Data written meanwhile is left to the next sync. */
+  /** Syncs one at a time. Data written in the meantime is left to the next sync. */
   #sync(): Promise<void> {
     this.#syncing ??= this.#syncWritten().then(() => {
       this.#syncing = null
@@ -228,7 +228,7 @@ export class LogWriter {
     }
   }
 
-  /** Call it after a truncation to `offset`, while nothing is being written. */
+  /** Call after a truncation to `offset`, while nothing is being written. */
   async restartAt(offset: number): Promise<void> {
     while (this.#syncing !== null) await this.#syncing
     this.#appendedOffset = offset

@@ -35,7 +35,7 @@ export class OpenFiles {
     }
   }
 
-  /** Call it when a file was closed. */
+  /** Call when a file was closed. */
   remove(): void {
     this.#count--
   }

@@ -21,26 +21,26 @@ import { type FolderContents, offsetName } from './segment-files.ts'
 import { trustedUpTo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
-/** Nothing can be appended while the last part of a moved log is copied. That part has this size, or arrived within this time. */
+/** Appends are blocked while the tail of a moved log is copied. The tail is at most this size, or arrived within this time. */
 const lastCopyBytes = 256 * 1024
 const lastCopyMs = 1_000
 
 /**
- * One partition's log: opens, shortens, compacts, moves and closes it. A truncation waits for the writer and the upkeep queue, and blocks
- * appends meanwhile.
+ * One partition's log: opens, truncates, compacts, moves and closes it. A truncation waits for the writer and the maintenance
+ * queue, and blocks appends while it runs.
  */
 export class PartitionLog extends AppendableLog {
   /** End of the compacted part. */
   cleanedTo = 0
   /** Everything before it is in remote storage, according to the broker. Retention keeps later segments on the disk. */
   remoteEndOffset = 0
-  /** Compaction has failed. As in Kafka, it is not tried again before the next start. */
+  /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
   isUncleanable = false
   /** The running compaction. `ended` never rejects. */
   #compaction: { abort: AbortController; ended: Promise<unknown> } | null = null
   #isMoving = false
 
-  /** Opens the log in the folder, or creates one. */
+  /** Opens the log in the directory, or creates one. */
   static async open(
     context: LogContext,
     name: { topic: string; partition: number; folder: string },
@@ -92,7 +92,7 @@ export class PartitionLog extends AppendableLog {
     }
   }
 
-  /** A start after a crash need not check records before this offset. */
+  /** Crash recovery need not check records before this offset. */
   get recoveryPoint(): number {
     // A power loss would restore segments that are still being removed.
     const segments = [...this.files.leaving, ...this.catalogue.segments]
@@ -107,11 +107,11 @@ export class PartitionLog extends AppendableLog {
 
   // ---- truncating ----------------------------------------------------------------------------------------------------------
 
-  /** Removes all records from `offset` on. Appends are refused until it resolves. */
+  /** Removes all records from `offset` on. Appends are rejected until it resolves. */
   async truncateTo(offset: number): Promise<void> {
     if (offset >= this.logEndOffset) {
-      // An epoch that began at the end and got no record also differs from the leader's log (KAFKA-10706). If it were kept, the
-      // leader would send the follower back to this offset again and again.
+      // An epoch that started at the log end offset and got no record also diverges from the leader's log (KAFKA-10706). If it were
+      // kept, the leader would send the follower back to this offset over and over.
       if ((this.leaderEpochs.entries.at(-1)?.startOffset ?? -1) < offset) return
       this.leaderEpochs.truncateFromEnd(offset)
       this.noteEpochChange(offset)
@@ -121,7 +121,7 @@ export class PartitionLog extends AppendableLog {
       return this.truncateFullyAndStartAt(offset, remotePartBefore(this, offset))
     this.context.log.info(`[Log partition=${this.name}] Truncating to offset ${offset}`)
     await this.#withoutAppends(async () => {
-      // Only now, because a compaction may have replaced segments meanwhile.
+      // Only now, because a compaction may have replaced segments in the meantime.
       const plan = this.catalogue.planTruncation(offset)!
       for (const files of this.files.take(plan.dropped).reverse()) await this.files.remove(files, 0)
       const [whole] = this.files.take([plan.shortened])
@@ -158,7 +158,7 @@ export class PartitionLog extends AppendableLog {
     })
   }
 
-  /** Runs `task` while appends are refused. */
+  /** Runs `task` while appends are rejected. */
   async #withoutAppends(
     task: () => Promise<void>,
     state: 'being truncated' | 'being moved' = 'being truncated',
@@ -189,7 +189,7 @@ export class PartitionLog extends AppendableLog {
     }
   }
 
-  /** Raises the start of the log and removes the segments before it. Resolves when the new start survives a crash. */
+  /** Advances the log start offset and removes the segments before it. Resolves when the new start offset is durable. */
   async deleteRecordsBefore(offset: number): Promise<void> {
     this.catalogue.raiseStart(offset)
     this.highWatermark = Math.max(this.highWatermark, offset)
@@ -198,15 +198,15 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Removes old segments according to the retention settings, but only replicated ones, and those of topics with remote storage only
-   * if they are there.
+   * Deletes old segments according to the retention settings, but only below the high watermark and, with tiered storage, only once
+   * they are in remote storage.
    */
   retain(): void {
     const { localRetention = null } = this.config
     if (localRetention === null) return this.#removeExpired(this.config, this.highWatermark)
     const { active } = this.catalogue
     const ageMs = this.context.clock.wallMs() - active.newestMs
-    // Only closed segments are copied. Without new records, nothing else would close this one.
+    // Only closed segments are copied. Without new records, nothing else would roll this one.
     if (localRetention.ms >= 0 && ageMs > localRetention.ms && active.sizeBytes > 0 && this.isUsable)
       this.roll(this.logEndOffset)
     const config = { ...this.config, retentionMs: localRetention.ms, retentionBytes: localRetention.bytes }
@@ -227,13 +227,13 @@ export class PartitionLog extends AppendableLog {
     const { nextOffset } = this.catalogue.segments[count - 1]!
     const stayRemote = isRemote(this.config) && nextOffset <= this.remoteEndOffset
     const dropped = this.catalogue.dropOldest(count, { stayRemote })
-    // Without a file, the next start would not know where the log goes on behind its remote part.
+    // Without a file, the next startup would not know where the log continues after its remote part.
     if (stayRemote) this.upkeep.add(() => this.files.active.sync())
     this.removeLater(this.files.take(dropped))
     if (stayRemote) return
     const { baseOffset } = this.catalogue.segments[0]!
     this.upkeep.add(async () => {
-      // The files of other logs tell where they begin.
+      // For other logs, the segment files determine the start offset.
       if (isRemote(this.config)) await this.storeStart()
       this.storedStartOffset = Math.max(this.storedStartOffset, baseOffset)
     })
@@ -244,8 +244,8 @@ export class PartitionLog extends AppendableLog {
   // ---- compaction ----------------------------------------------------------------------------------------------------------
 
   /**
-   * Prepares the log for `dirtiness`. Closes an active segment whose first record is older than `max.compaction.lag.ms`, because
-   * without new records nothing else would close it in time.
+   * Prepares the log for `dirtiness`. Rolls an active segment whose first record is older than `max.compaction.lag.ms`, because
+   * without new records nothing else would roll it in time.
    */
   async prepareCompaction(): Promise<void> {
     const { maxCompactionLagMs } = this.config
@@ -344,9 +344,9 @@ export class PartitionLog extends AppendableLog {
   // ---- moving --------------------------------------------------------------------------------------------------------------
 
   /**
-   * Copies the log to another directory while it is used, and continues there. Appends are refused only during the last part.
-   * `enter` replaces the log with the copy: it gives the folder its final name, returns that, and calls `onEntered` at the moment
-   * from which the other directory has the log. After an error before that moment, the log continues where it is.
+   * Copies the log to another directory while it is in use, and continues there. Appends are rejected only while the tail is
+   * copied. `enter` replaces the log with the copy: it gives the directory its final name, returns that, and calls `onEntered` at the
+   * moment from which the other directory has the log. After an error before that moment, the log continues where it is.
    */
   async moveTo(
     context: LogContext,
@@ -413,7 +413,7 @@ export class PartitionLog extends AppendableLog {
     })
   }
 
-  /** Makes everything durable and closes the files, so that the next start need not check them. */
+  /** Makes everything durable and closes the files, so that the next startup needs no recovery. */
   async close(): Promise<void> {
     if (this.state === 'closed') return
     if (this.writer.failure === null && !this.isComplete) {
@@ -421,8 +421,8 @@ export class PartitionLog extends AppendableLog {
       await this.upkeep.run(async () => {
         const { active } = this.files
         await active.settle()
-        // If a power loss removes the other indexes, the next start notices and builds them again. A missing index of aborted
-        // transactions would go unnoticed.
+        // If a power loss removes the other indexes, the next startup notices and rebuilds them. A missing transaction index would
+        // go unnoticed.
         if (active.hasAborted) await this.context.disk.syncDirectory(this.folder)
         await this.#writeLastSnapshot()
         await this.storeEpochs()
@@ -432,8 +432,8 @@ export class PartitionLog extends AppendableLog {
   }
 
   /**
-   * Stores the state of producers. If the last segment has batches, this needs no sync: the snapshot has a checksum, and a start
-   * can use the batches instead. An empty segment has only the snapshot, which must then survive a power loss.
+   * Writes a producer snapshot. If the last segment has batches, this needs no sync: the snapshot has a checksum, and recovery can
+   * use the batches instead. An empty segment has only the snapshot, which must then survive a power loss.
    */
   async #writeLastSnapshot(): Promise<void> {
     if (this.files.active.info.sizeBytes === 0)

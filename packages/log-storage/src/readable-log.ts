@@ -15,7 +15,7 @@ export interface LogSlice {
   length: number
   /** Offset of the next batch, or of the next record that will be written. */
   endOffset: number
-  /** Reads the slice into memory from `allocate`. Returns null if a follower has truncated its log meanwhile. */
+  /** Reads the slice into memory from `allocate`. Returns null if a follower has truncated its log in the meantime. */
   read(allocate: (sizeBytes: number) => Buffer): Promise<Buffer | null>
   release(): void
 }
@@ -148,7 +148,7 @@ export class ReadableLog {
     const { segments } = this.#catalogue
     for (let i = Math.max(0, this.#catalogue.indexOf(offset)); i < segments.length; i++) {
       if (segments[i]!.baseOffset >= upTo) return null
-      // Retention may have removed the segment meanwhile.
+      // Retention may have removed the segment in the meantime.
       const files = this.#files.get(segments[i]!)
       const slice = files === undefined ? null : await files.slice(offset, maxBytes, upTo)
       if (slice !== null) return slice

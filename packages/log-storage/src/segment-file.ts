@@ -88,7 +88,7 @@ export class SegmentFile {
     }
   }
 
-  /** Call it after changing the file without `write`. */
+  /** Call after changing the file without `write`. */
   noteChange(): void {
     this.#isUnsynced = true
   }
@@ -122,7 +122,7 @@ export class SegmentFile {
     const { disk, openFiles, preallocatedBytes = 0 } = this.#options
     await this.#resting
     await openFiles.add()
-    // Do not create an existing file again: it may have been renamed or removed meanwhile.
+    // Do not create an existing file again: it may have been renamed or removed in the meantime.
     const mode = this.#isCreated ? 'read-write' : 'append-or-create'
     const file = await disk.open(this.path, mode).catch(error => {
       openFiles.remove()

@@ -16,7 +16,7 @@ export function offsetName(offset: number): string {
   return String(offset).padStart(20, '0')
 }
 
-/** Endings of a segment's files. The log is renamed first, because the others are useless without it. */
+/** File extensions of a segment. The `.log` file is renamed first, because the others are useless without it. */
 export const segmentEndings = ['log', 'index', 'timeindex', 'txnindex'] as const
 
 export interface SegmentPlace {
@@ -27,11 +27,11 @@ export interface SegmentPlace {
   indexIntervalBytes: number
   /** Initial size of a new segment's file. */
   preallocatedBytes?: number
-  /** Ending of the names while the files are not part of the log yet. */
+  /** Suffix of the file names while the files are not yet part of the log. */
   suffix?: string
 }
 
-/** The files in the folder of a log, by name. */
+/** The files in the directory of a log, by name. */
 export type FolderContents = ReadonlyMap<string, { sizeBytes: number; modifiedMs: number }>
 
 /** The values that `load` would have to read from a segment's files. A list, because there may be a million. */
@@ -64,7 +64,7 @@ export class SegmentFiles {
   readonly #batches: WrittenBatches
   /** Timestamp of the last entry in the time index. */
   #indexedTimestampMs = -1
-  /** Whether the file's name in its folder has been synced. */
+  /** Whether the file's directory entry has been synced. */
   #isNameDurable: boolean
 
   constructor(place: SegmentPlace, info: SegmentInfo, { isNew }: { isNew: boolean }) {
@@ -211,8 +211,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Reads the whole segment, truncates it before the first invalid batch, and builds the indexes again. `visit` can also refuse a
-   * batch; then the segment ends before it. Writes batches from `rewriteFrom` on again: after a failed sync, the system may treat
+   * Reads the whole segment, truncates it before the first invalid batch, and rebuilds the indexes. `visit` can also reject a
+   * batch; then the segment ends before it. Rewrites the batches from `rewriteFrom` on: after a failed sync, the kernel may treat
    * bytes as stored that never reached the disk, and only a new write stores them.
    */
   static async rebuild(
@@ -325,8 +325,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Call it when the segment does not grow any more, at least until the next start. Adds the last entry to its indexes and makes
-   * them durable.
+   * Call when the segment stops growing, at least until the next restart. Adds the last entry to its indexes and makes them
+   * durable.
    */
   async settle(): Promise<void> {
     this.#indexTimestamp()
@@ -335,7 +335,7 @@ export class SegmentFiles {
     this.info.isSettled = true
   }
 
-  /** Whether it has an index of aborted transactions. */
+  /** Whether it has a transaction index. */
   get hasAborted(): boolean {
     return this.#aborted.count > 0
   }
@@ -352,8 +352,8 @@ export class SegmentFiles {
   }
 
   /**
-   * Returns the place of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes` (KIP-74),
-   * but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
+   * Returns the file range of whole batches, beginning with the one that holds `offset`: at least one, even above `maxBytes`
+   * (KIP-74), but none that reaches past `upTo`. Returns null if the segment has no such batch. Holds the segment until `release`.
    */
   slice(offset: number, maxBytes: number, upTo: number): Promise<LogSlice | null> {
     return this.#batches.slice(offset, maxBytes, upTo)
@@ -391,7 +391,7 @@ export class SegmentFiles {
     return true
   }
 
-  // ---- ending ------------------------------------------------------------------------------------------------------------
+  // ---- closing ------------------------------------------------------------------------------------------------------------
 
   /** Removes every batch that reaches `offset`. Returns the shortened segment; this object then only serves its current readers. */
   async truncateTo(offset: number): Promise<SegmentFiles> {
@@ -411,7 +411,7 @@ export class SegmentFiles {
     )
     await this.storeIndexes({ isDurable: false })
     const shortened = await SegmentFiles.load({ ...this.#place, suffix: this.#suffix }, info.baseOffset, null)
-    if (shortened === null) throw new Error(`${this.path('index')} does not fit its log after a truncation`)
+    if (shortened === null) throw new Error(`${this.path('index')} does not match its log after a truncation`)
     return shortened
   }
 

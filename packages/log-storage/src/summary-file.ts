@@ -8,10 +8,10 @@ import type { FolderContents } from './segment-files.ts'
 const fileName = '.log-summaries'
 
 /**
- * The summaries of a directory's logs, from a graceful shutdown. With them, a start opens no file of a log until that is used.
+ * The summaries of a directory's logs, from a graceful shutdown. With them, startup opens no file of a log until that is used.
  *
- * Each line holds a folder's name, a checksum and a summary. The checksum also covers the name, size and modification time of every file
- * in the folder. So a summary is ignored if it is damaged, or if anybody has changed the folder since.
+ * Each line holds a directory's name, a checksum and a summary. The checksum also covers the name, size and modification time of every
+ * file in the directory. So a summary is ignored if it is corrupt, or if anybody has changed the directory since.
  */
 export class SummaryFile {
   readonly #disk: Disk
@@ -38,7 +38,7 @@ export class SummaryFile {
     return this.#lines.has(name)
   }
 
-  /** The summary of the log in this folder, if it is still valid. */
+  /** The summary of the log in this directory, if it is still valid. */
   async find(name: string): Promise<{ summary: LogSummary; contents: FolderContents } | null> {
     const line = this.#lines.get(name)
     if (line === undefined) return null
@@ -52,7 +52,7 @@ export class SummaryFile {
     return this.#disk.remove(this.#path)
   }
 
-  /** Call it when the logs are closed. */
+  /** Call when the logs are closed. */
   async write(logs: Iterable<{ readonly name: string; summary(): LogSummary }>): Promise<void> {
     const lines: Buffer[] = []
     for (const log of logs) {

@@ -33,7 +33,7 @@ export class WrittenBatches {
     return this.#sizeBytes
   }
 
-  /** Call it when the file ends at `sizeBytes`, before the record with `nextOffset`. */
+  /** Call when the file ends at `sizeBytes`, before the record with `nextOffset`. */
   endAt(sizeBytes: number, nextOffset: number): void {
     this.#sizeBytes = sizeBytes
     this.#nextOffset = nextOffset
@@ -106,7 +106,7 @@ export class WrittenBatches {
     let position = from
     while (position < this.#sizeBytes) {
       const count = await this.#file.held.read(chunk, position)
-      // The file was truncated meanwhile.
+      // The file was truncated in the meantime.
       if (count < Math.min(batchHeaderBytes, this.#sizeBytes - position)) return position
       let at = 0
       do {
@@ -124,7 +124,7 @@ export class WrittenBatches {
   async #baseOffsetAt(position: number): Promise<number> {
     if (position >= this.#sizeBytes) return this.#nextOffset
     const bytes = Buffer.allocUnsafe(baseOffsetBytes)
-    // A follower has truncated its log meanwhile, so the slice cannot be read either.
+    // A follower has truncated its log in the meantime, so the slice cannot be read either.
     if ((await this.#file.held.read(bytes, position)) < baseOffsetBytes) return this.#nextOffset
     const offset = Number(bytes.readBigInt64BE(0))
     this.#remember(offset, position)

@@ -23,7 +23,7 @@ const world = { disk: nodeDisk, clock: nodeClock, log: silentLog }
 const opened: LogDirectory[] = []
 
 /**
- * Creates a folder that is removed after the test. Before that, it closes the files of directories that were not closed, as after a
+ * Creates a directory that is removed after the test. Before that, it closes the files of directories that were not closed, as after a
  * crash.
  */
 function folder(t: TestContext): string {
@@ -73,7 +73,7 @@ async function valuesFrom(log: PartitionLog, offset: number, maxBytes = 1e6): Pr
   return found
 }
 
-test('records get consecutive offsets and are read back at once, and after a restart', async t => {
+test('records get consecutive offsets and are read back immediately, and after a restart', async t => {
   const path = folder(t)
   let directory = await open(path)
   let log = await directory.create('t', 0)
@@ -91,7 +91,7 @@ test('records get consecutive offsets and are read back at once, and after a res
   await directory.close()
 })
 
-test('after a crash, the torn or corrupt tail is cut off, and all earlier records are kept', async t => {
+test('after a crash, the torn or corrupt tail is truncated, and all earlier records are kept', async t => {
   const path = folder(t)
   const directory = await open(path, { segmentBytes: 100_000 })
   const log = await directory.create('t', 0)
@@ -114,7 +114,7 @@ test('after a crash, the torn or corrupt tail is cut off, and all earlier record
   assert.equal(readFileSync(file).length, whole.length)
 })
 
-test('a repeated batch of an idempotent producer is recognised, also after a restart; a gap is refused', async t => {
+test('a duplicate batch of an idempotent producer is recognised, even after a restart; a gap is refused', async t => {
   const path = folder(t)
   const sequence = (baseSequence: number, values: string[]) =>
     batch(values, { producerId: 7, producerEpoch: 0, baseSequence })
@@ -171,7 +171,7 @@ test('the first record at or after a time is found', async t => {
   assert.equal(await log.offsetForTimestamp(99_999), null)
 })
 
-test('a follower’s log is truncated to the point where it differs from the leader’s', async t => {
+test('a follower’s log is truncated to the point where it diverges from the leader’s', async t => {
   const path = folder(t)
   const log = await (await open(path)).create('t', 0)
   for (let i = 0; i < 20; i++) log.appendAsLeader(batch([`v${i}`]), i < 10 ? 1 : 2, 'client')

@@ -100,7 +100,7 @@ test('a directory that Apache’s broker left in a crash opens with Apache’s o
   }
 })
 
-test('every offset of Apache’s segments is found, also after an orderly stop', async t => {
+test('every offset of Apache’s segments is found, even after a graceful shutdown', async t => {
   const path = apacheDirectory(t)
   for (const round of ['after the crash', 'after an orderly stop']) {
     const directory = await open(path)

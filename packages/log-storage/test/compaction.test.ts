@@ -99,7 +99,7 @@ test('the newest record of each key stays, at its offset', async () => {
   assert.equal(await t.contents(), '4:b=2 5:d=1 7:c=2 8:a=3')
 })
 
-test('a tombstone removes its key at once, and is removed itself after delete.retention.ms', async () => {
+test('a tombstone removes its key immediately, and is removed itself after delete.retention.ms', async () => {
   const t = await CompactedLog.open({ deleteRetentionMs: hour })
   t.append('a=1 b=1')
   t.append('a c=1')
@@ -114,7 +114,7 @@ test('a tombstone removes its key at once, and is removed itself after delete.re
 })
 
 for (const restarts of [false, true])
-  test(`an expired tombstone is removed without further writes${restarts ? ', also after a restart' : ''}`, async () => {
+  test(`an expired tombstone is removed without further writes${restarts ? ', even after a restart' : ''}`, async () => {
     const t = await CompactedLog.open({ deleteRetentionMs: hour, minCleanableDirtyRatio: 0.5 })
     t.append('a=1 b=1')
     t.append('a c=1')
@@ -257,7 +257,7 @@ test('compaction in another thread has the same result, and can be stopped', asy
   await directory.close()
 })
 
-test('max.compaction.lag.ms counts from the first record of a segment, also after a restart', async () => {
+test('max.compaction.lag.ms counts from the first record of a segment, even after a restart', async () => {
   const config = { minCleanableDirtyRatio: 1, maxCompactionLagMs: 10 * hour, segmentBytes: 1e6 }
   const compacted = await CompactedLog.open(config)
   const { directory } = compacted

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { batch, SimulatedDirectory, valuesFrom } from './simulated-directory.ts'
 
-test('with flush.messages=1 every acknowledged record survives a power loss, also while the log rolls', async () => {
+test('with flush.messages=1 every acknowledged record survives a power loss, even while the log rolls', async () => {
   for (let seed = 0; seed < 30; seed++) {
     const directory = new SimulatedDirectory(seed)
     const config = { flushMessages: 1 }
@@ -79,7 +79,7 @@ test('after a failed sync, no more records count as durable, and the directory i
   assert.equal(directory.machine.disk.textOf('/logs/.kafka_cleanshutdown'), null)
 })
 
-test('the next start writes records again whose sync failed, before they count as durable', async () => {
+test('the next startup rewrites records whose sync failed, before they count as durable', async () => {
   for (let seed = 0; seed < 20; seed++) {
     const directory = new SimulatedDirectory(seed)
     const config = { flushMessages: 1 }
@@ -87,7 +87,7 @@ test('the next start writes records again whose sync failed, before they count a
     const { faults } = directory.machine.disk
     log.appendAsLeader(batch(['a']), 0, 'client')
     await directory.run(log.written())
-    // The write reaches the system and its sync fails, but the system still returns the bytes.
+    // The write reaches the kernel and its sync fails, but the page cache still returns the bytes.
     faults.latencyMs = [1, 1]
     log.appendAsLeader(batch(['b']), 0, 'client')
     await directory.world.pass(1.5)
@@ -127,7 +127,7 @@ test('with flush.messages=1 the records of a killed process are synced before th
     const directory = new SimulatedDirectory(seed)
     const config = { flushMessages: 1 }
     const log = await directory.run((await directory.open(config)).create('t', 0))
-    // The write reaches the system, but its sync does not end.
+    // The write reaches the kernel, but its sync never completes.
     directory.machine.disk.faults.latencyMs = [1, 1]
     log.appendAsLeader(batch(['a']), 0, 'client')
     await directory.world.pass(1.5)
@@ -150,7 +150,7 @@ test('when flush.messages is lowered, records become durable without another wri
   assert.equal(log.writtenOffset, 1)
 })
 
-test('with flush.messages=1 a log that restarts at another offset is safe at once', async () => {
+test('with flush.messages=1 a log that restarts at another offset is safe immediately', async () => {
   const directory = new SimulatedDirectory(1)
   const log = await directory.run((await directory.open({ flushMessages: 1 })).create('t', 0))
   await directory.run(log.truncateFullyAndStartAt(26))

@@ -93,7 +93,7 @@ test('an inspection in another thread has the same result', async () => {
   assert.equal(keyless.refusal?.recordErrors.length, 1)
 })
 
-/** Repeats the question until the thread has started. It starts only under load, and answers nothing before. */
+/** Retries until the thread has started. It starts only under load, and serves nothing before. */
 async function whenReady(inspect: Inspect): Promise<Findings> {
   assert.equal(inspect(batch(['x']), rules), null)
   const large = batch(['x'.repeat(1024 * 1024)])

@@ -105,7 +105,7 @@ test('compaction is due when more than min.cleanable.dirty.ratio is dirty, or a 
   assert.equal(dirtiness(5).firstDirtyOffset, 10)
 })
 
-test('a compacted segment takes the place of those that it was made of, unless one of them is gone', () => {
+test('a compacted segment replaces those that it was made from, unless one of them is gone', () => {
   const log = logOf([1], [2], [3], [4])
   const [first, second, third, active] = log.segments
   const merged = new SegmentInfo(10, 0)

@@ -185,7 +185,7 @@ test('a log can be moved and deleted while it is compacted', async () => {
   }
 })
 
-test('a log whose folder is gone goes offline alone, and is not created again beside it', async () => {
+test('a log whose directory is gone goes offline alone, and is not created again beside it', async () => {
   const machine = new SimulatedDirectory(1)
   const offline: LogDirectory[] = []
   const logs = await openTwo(machine, offline)
@@ -197,7 +197,7 @@ test('a log whose folder is gone goes offline alone, and is not created again be
   other.appendAsLeader(batch(['b']), 0, 'client')
   await machine.run(other.written())
   assert.deepEqual([offline, [...logs.logs()], logs.directories[0]!.damaged], [[], [other], ['t-0']])
-  await assert.rejects(machine.run(logs.create('t', 0, { isNew: false })), /a\/t-0: its log is damaged/)
+  await assert.rejects(machine.run(logs.create('t', 0, { isNew: false })), /a\/t-0: its log is corrupt/)
   await machine.run(logs.delete('t', 0, '0'.repeat(32)))
   await machine.run(logs.create('t', 0, { isNew: true }))
 })
@@ -281,7 +281,7 @@ for (const { how, stop } of [
   { how: 'a crash', stop: async () => {} },
   { how: 'a clean stop', stop: (logs: LogManager) => logs.stop() },
 ]) {
-  test(`a move that ${how} has interrupted continues after the next start`, async () => {
+  test(`a move that ${how} has interrupted continues after the next startup`, async () => {
     const machine = new SimulatedDirectory(1)
     const logs = await openTwo(machine)
     const log = await machine.run(logs.create('t', 0, { isNew: true }))

@@ -35,7 +35,7 @@ test('with a new epoch, a producer begins another transaction, even before the p
   assert.throws(() => state.check(firstBatch(1), 'client'), isUnannounced)
 })
 
-test('a marker ends the transaction about which the coordinator is being asked, unless it belongs to the previous one', () => {
+test('a marker ends the transaction that is being verified, unless it belongs to the previous one', () => {
   const isGranted = (hasNewEpoch: boolean) => {
     const state = new ProducerState()
     const admission = state.awaitAdmission({ producerId, producerEpoch: 1 }, 0, hasNewEpoch)

@@ -7,7 +7,7 @@ import type { LogError } from '../src/log-error.ts'
 import { OpenTransactions } from '../src/open-transactions.ts'
 import { ProducerState } from '../src/producer-state.ts'
 
-// The memory of a partition: its producers, transactions and leaders.
+// A partition's producer state, transactions and leader epochs.
 
 interface Written {
   offset?: number
@@ -63,7 +63,7 @@ function answer(state: ProducerState, cursor: BatchCursor, origin: 'client' | 'c
   }
 }
 
-test('a producer’s sequences have no gap, and its last five batches are recognised', () => {
+test('a producer’s sequence numbers have no gap, and its last five batches are recognised', () => {
   const state = new ProducerState()
   assert.equal(answer(state, batch({ sequence: 5 })), 'new', 'an unknown producer may begin anywhere')
   for (let i = 0; i < 6; i++)
@@ -88,13 +88,13 @@ test('a new epoch begins with sequence 0, and an old one is refused', () => {
   assert.equal(answer(state, batch({ epoch: 2, sequence: 9 })), 'INVALID_PRODUCER_EPOCH')
 })
 
-test('sequences go on with 0 after the largest number', () => {
+test('sequence numbers wrap around to 0', () => {
   const state = new ProducerState()
   state.update(batch({ sequence: 2 ** 31 - 1 }))
   assert.equal(answer(state, batch({ sequence: 0 })), 'new')
 })
 
-test('while the coordinator is asked, a transaction does not begin with a later batch', () => {
+test('during verification, a transaction does not begin with a later batch', () => {
   const state = new ProducerState()
   const first = state.awaitAdmission({ producerId: 7, producerEpoch: 0 }, 2, false)
   state.awaitAdmission({ producerId: 7, producerEpoch: 0 }, 4, false)
@@ -127,7 +127,7 @@ test('an abort marker names the transaction that it ends, and a marker of an old
   assert.equal(answer(state, marker(true, { coordinatorEpoch: 2 })), 'new')
 })
 
-test('producers are forgotten after a time, except those with an open transaction', () => {
+test('producers expire, except those with an open transaction', () => {
   const state = new ProducerState()
   state.update(batch({ id: 1, timestampMs: 100 }))
   state.update(batch({ id: 2, timestampMs: 101 }))
@@ -161,7 +161,7 @@ test('a snapshot keeps what the next batch is compared with, and a damaged one i
   }
 })
 
-test('readers of committed records stop at the first transaction whose marker is not committed itself', () => {
+test('read_committed readers stop at the first transaction whose marker is not yet replicated', () => {
   const open = new OpenTransactions()
   for (const first of [10, 20, 30]) open.begin(first)
   assert.equal(open.complete(20, 40), 10)

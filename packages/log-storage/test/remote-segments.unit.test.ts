@@ -195,7 +195,7 @@ test('a segment that the plugin has compressed or encrypted is refused with the 
     assert.throws(() => readManifest(text, 'the manifest'), /^MalformedBytesError: the manifest /, text)
 })
 
-test('an object is stored again after an error that passes, but not when its source has failed', async () => {
+test('an object is stored again after a transient error, but not when its source has failed', async () => {
   const { directory, store } = await logWith()
   let failures = 2
   let isAway = false
@@ -253,12 +253,12 @@ test('segments leave the disk only when they are in remote storage, and the log 
   directory.machine.losePower()
   const again = (await directory.open({ localRetention })).get('t', 0)!
   assert.deepEqual([again.logStartOffset, again.localLogStartOffset], [7, localStart])
-  // The topic gives its remote storage up.
+  // The topic disables remote storage.
   again.config = { ...again.config, localRetention: null }
   assert.equal(again.logStartOffset, localStart)
 })
 
-test('a log whose records are all in remote storage goes on where it ended', async () => {
+test('a log whose records are all in remote storage continues where it ended', async () => {
   const { directory, log, write, copy } = await logWith({
     localRetention: { ms: 1_000, bytes: -1, areCopied: true },
   })
@@ -279,7 +279,7 @@ test('a log whose records are all in remote storage goes on where it ended', asy
   assert.deepEqual([log3.logStartOffset, log3.localLogStartOffset, log3.logEndOffset], ends)
 })
 
-test('a segment is closed when its records are too old for the disk, so that it can be copied', async () => {
+test('a segment is rolled when its records exceed local retention, so that it can be copied', async () => {
   const { directory, log, write } = await logWith({
     localRetention: { ms: 1_000, bytes: -1, areCopied: true },
   })
@@ -291,7 +291,7 @@ test('a segment is closed when its records are too old for the disk, so that it 
   assert.equal(log.segmentCount, 2)
 })
 
-test('a replica can begin behind the remote part, with its leader epochs and producers', async () => {
+test('a replica can start after the remote part, with its leader epochs and producers', async () => {
   const source = await logWith()
   await source.write(10, 1)
   const produced = { producerId: 7, producerEpoch: 0, baseSequence: 0 }

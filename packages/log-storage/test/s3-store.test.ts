@@ -30,7 +30,7 @@ async function storeServedBy(
   })
 }
 
-test('an upload whose segment is closed meanwhile rejects, and its request is aborted', async t => {
+test('an upload whose segment is closed in the meantime rejects, and its request is aborted', async t => {
   const [received, aborted] = [Promise.withResolvers<void>(), Promise.withResolvers<void>()]
   const store = await storeServedBy(t, request =>
     request.on('data', () => received.resolve()).on('error', () => aborted.resolve()),

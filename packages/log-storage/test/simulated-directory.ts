@@ -39,7 +39,7 @@ export class SimulatedDirectory {
   /** Disk, clock and network of the running process. */
   doors!: MachineAccess
   /** Number of segments that the process may keep open. */
-  mostOpenFiles: number = Number.POSITIVE_INFINITY
+  maxOpenFiles: number = Number.POSITIVE_INFINITY
 
   constructor(seed: number) {
     this.world = new World(seed)
@@ -58,7 +58,7 @@ export class SimulatedDirectory {
     const sink = (message: string) => this.messages.push(message)
     const log = createLog({ layout: ({ message }) => message, sink, wallMs: clock.wallMs })
     return LogDirectory.open(
-      { disk, clock, log, openFiles: new OpenFiles(this.mostOpenFiles) },
+      { disk, clock, log, openFiles: new OpenFiles(this.maxOpenFiles) },
       {
         path: '/logs',
         brokerId: 1,

@@ -76,7 +76,7 @@ for (const batchBytes of [2 * kb, 50 * kb])
       ...{ requestsAtOnce: 10, bytesPerSecond: Number.MAX_SAFE_INTEGER },
     })
     while (positions.size > 0) {
-      // A fetch asks for all partitions, and returns those that are ready. The other reads go on.
+      // A fetch asks for all partitions, and returns those that are ready. The other reads continue.
       const ready = new Map<RemoteSegment, number>()
       const reads = [...positions].map(async ([segment, offset]) =>
         ready.set(segment, (await reader.read(segment, offset, 128 * kb, count))!.endOffset),

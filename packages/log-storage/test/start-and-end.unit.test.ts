@@ -77,7 +77,7 @@ test('a topic that is created again keeps its records after kill -9, wherever th
   assert.deepEqual(await directory.run(valuesFrom(again, 0)), ['0:a', '1:b'])
 })
 
-test('a start after a crash reads only the batches since the last roll to restore its producers', async () => {
+test('crash recovery reads only the batches since the last roll to restore its producers', async () => {
   const directory = new SimulatedDirectory(5)
   const opened = await directory.open()
   const log = await directory.run(opened.create('t', 0))
@@ -120,7 +120,7 @@ test('unchanged logs close without a write, so that a broker stops thousands of 
   )
 })
 
-test('a start after a crash syncs nothing in logs that were safe, so that thousands of them open quickly', async () => {
+test('crash recovery syncs nothing in logs that were safe, so that thousands of them open quickly', async () => {
   const directory = new SimulatedDirectory(10)
   const opened = await directory.open()
   for (const partition of [0, 1]) {
@@ -158,7 +158,7 @@ test('a start after a crash syncs nothing in logs that were safe, so that thousa
   )
 })
 
-test('if a full disk ends a start, the next one still trusts the logs', async () => {
+test('if a full disk aborts a startup, the next one still trusts the logs', async () => {
   const directory = new SimulatedDirectory(7)
   const opened = await directory.open()
   const log = await directory.run(opened.create('t', 0))
@@ -178,11 +178,11 @@ test('if a full disk ends a start, the next one still trusts the logs', async ()
   await directory.open()
   assert.match(
     directory.messages.find(message => message.includes('Loaded'))!,
-    /checked after an unclean stop/,
+    /recovered after an unclean shutdown/,
   )
 })
 
-test('a log without records remembers its producers after an orderly stop and a power loss', async () => {
+test('a log without records remembers its producers after a graceful shutdown and a power loss', async () => {
   const directory = new SimulatedDirectory(8)
   const opened = await directory.open()
   const log = await directory.run(opened.create('t', 0))
@@ -203,7 +203,7 @@ test('a log without records remembers its producers after an orderly stop and a 
 
 test('thousands of partitions stay within the process’s limit of open files', async () => {
   const directory = new SimulatedDirectory(9)
-  directory.mostOpenFiles = 10
+  directory.maxOpenFiles = 10
   for (const isFirst of [true, false]) {
     const opened = await directory.open()
     const counts = countOpenLogs(directory.doors.disk)
@@ -239,7 +239,7 @@ function countOpenLogs(disk: Disk): { now: number; most: number } {
   return counts
 }
 
-test('a start after a crash leaves the leader epochs of unchanged logs for later', async () => {
+test('crash recovery leaves the leader epochs of unchanged logs for later', async () => {
   const directory = new SimulatedDirectory(9)
   const opened = await directory.open()
   const log = await directory.run(opened.create('t', 0))

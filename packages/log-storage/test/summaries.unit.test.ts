@@ -21,7 +21,7 @@ async function closedDirectory(): Promise<SimulatedDirectory> {
   return directory
 }
 
-/** Starts again. Returns the logs, and the files in their folders that were opened or read for that. */
+/** Starts again. Returns the logs, and the files in their directories that were opened or read for that. */
 async function restart(directory: SimulatedDirectory) {
   const opening = directory.beginToOpen()
   const { disk } = directory.doors

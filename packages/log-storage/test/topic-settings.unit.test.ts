@@ -88,7 +88,7 @@ test('segment.jitter.ms makes segments roll earlier, each at another time', asyn
   assert.ok(ages.size > 2)
 })
 
-test('with preallocate a file has its full size at once, and is shortened to its contents when it is complete', async () => {
+test('with preallocate a file has its full size immediately, and is shortened to its contents when it is complete', async () => {
   const config = { isPreallocated: true }
   const { directory, log } = await logWith(config)
   const sizes = () =>

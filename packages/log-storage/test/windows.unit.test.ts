@@ -9,7 +9,7 @@ function onWindows(): SimulatedDirectory {
   return machine
 }
 
-test('topics whose names differ only in case never share a folder', async () => {
+test('topics whose names differ only in case never share a directory', async () => {
   const machine = onWindows()
   let directory = await machine.open()
   const log = await machine.run(directory.create('orders', 0))
@@ -18,7 +18,7 @@ test('topics whose names differ only in case never share a folder', async () => 
   directory = await machine.open()
   await assert.rejects(
     machine.run(directory.create('Orders', 0)),
-    /folder of orders-0, because this file system ignores case/,
+    /directory of orders-0, because this file system ignores case/,
   )
   await machine.run(directory.delete('Orders', 0, 'a'.repeat(32)))
   assert.deepEqual(await machine.run(valuesFrom(directory.get('orders', 0)!, 0)), ['0:tea'])

@@ -13,11 +13,11 @@ import type { Credentials } from '@vivarium/zookeeper-protocol'
 
 /** Credentials and TLS of a client, as options for `ZooKeeper`. */
 export interface ClientAccess {
-  /** User and password for SASL; null: without. */
+  /** User name and password for SASL; null: no SASL. */
   readonly sasl: Credentials | null
   /** Credentials for SASL/GSSAPI, if the JAAS file asks for Kerberos. */
   readonly kerberos?: KerberosOptions
-  /** Reads the key stores; null: without TLS. */
+  /** Reads the key stores; null: no TLS. */
   readonly tls: (() => Promise<TlsClient>) | null
 }
 

@@ -148,12 +148,12 @@ const states: Record<Phase, State> = {
 }
 
 /** Backoff after all servers have failed. It doubles each time, but starts short, because elections are quick. */
-const firstRoundPauseMs = 100
-const maxRoundPauseMs = 1_000
+const initialBackoffMs = 100
+const maxBackoffMs = 1_000
 /** Delay before trying the next server. */
-const hostPauseMs = { minMs: 0, maxMs: 100 }
+const nextHostDelayMs = { minMs: 0, maxMs: 100 }
 /** Delay after losing a server, so that its clients do not all reconnect at the same moment. */
-const lossPauseMs = { minMs: 0, maxMs: 500 }
+const reconnectJitterMs = { minMs: 0, maxMs: 500 }
 const maxPingIntervalMs = 10_000
 /** If a timer fires this late, the process was suspended, and replies may be waiting to be read. */
 const lateTickMs = 200
@@ -312,17 +312,17 @@ export class Lifecycle {
       return [
         { kind: 'drop-connection' },
         { kind: 'fail-requests', code: errorCode.CONNECTIONLOSS },
-        { kind: 'wait', ...lossPauseMs },
+        { kind: 'wait', ...reconnectJitterMs },
       ]
     }
     this.#failuresInRow++
     const rounds = this.#failuresInRow / this.#hosts.length
-    const pause = Number.isInteger(rounds) ? roundPause(rounds) : hostPauseMs
+    const pause = Number.isInteger(rounds) ? roundBackoff(rounds) : nextHostDelayMs
     return [{ kind: 'drop-connection' }, { kind: 'wait', ...pause }]
   }
 }
 
-function roundPause(rounds: number): { minMs: number; maxMs: number } {
-  const pauseMs = backoff({ initialMs: firstRoundPauseMs, maxMs: maxRoundPauseMs }, rounds - 1)
+function roundBackoff(rounds: number): { minMs: number; maxMs: number } {
+  const pauseMs = backoff({ initialMs: initialBackoffMs, maxMs: maxBackoffMs }, rounds - 1)
   return { minMs: pauseMs / 2, maxMs: pauseMs * 1.5 }
 }

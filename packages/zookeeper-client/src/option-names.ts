@@ -9,7 +9,7 @@ export function checkOptionNames(
     if (value === undefined || Object.hasOwn(known, name)) continue
     if (value && !options.tls && /^(use|enable)?(ssl|tls|tsl)|secure$|^(ca|cert)$/i.test(name))
       throw new TypeError(
-        `the unknown option ${name} asks for TLS, but the connection would have none: use the option tls`,
+        `the unknown option ${name} asks for TLS, but the connection would be unencrypted: use the tls option`,
       )
     if (
       value &&
@@ -19,7 +19,7 @@ export function checkOptionNames(
       /^(sasl|user|password|credentials|kerberos|krb|gssapi|keytab|principal)/i.test(name)
     )
       throw new TypeError(
-        `the unknown option ${name} asks for authentication, but there would be none: use the option sasl or auth`,
+        `the unknown option ${name} asks for authentication, but the client would not authenticate: use the sasl or auth option`,
       )
     const meant = nearest(name, Object.keys(known))
     process.emitWarning(

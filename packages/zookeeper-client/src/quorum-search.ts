@@ -1,8 +1,8 @@
 import type { Address, Clock, Network, Timer } from '@vivarium/platform'
 import { fourLetterWord } from './four-letter-word.ts'
 
-const firstPauseMs = 100
-const longestPauseMs = 10_000
+const initialBackoffMs = 100
+const maxBackoffMs = 10_000
 const answerMs = 1_000
 
 /** Looks for a read-write server while a client is connected to a read-only one that has lost its quorum. */
@@ -26,7 +26,7 @@ export class QuorumSearch {
   start(current: Address): void {
     this.stop()
     const others = this.#hosts.filter(host => host !== current)
-    if (others.length > 0) this.#askLater(others, firstPauseMs, this.#round)
+    if (others.length > 0) this.#askLater(others, initialBackoffMs, this.#round)
   }
 
   stop(): void {
@@ -35,12 +35,12 @@ export class QuorumSearch {
     this.#timer = null
   }
 
-  #askLater(hosts: readonly Address[], pauseMs: number, round: number): void {
-    this.#timer = this.#clock.after(pauseMs, async () => {
+  #askLater(hosts: readonly Address[], backoffMs: number, round: number): void {
+    this.#timer = this.#clock.after(backoffMs, async () => {
       const answers = await Promise.all(hosts.map(host => this.#takesWrites(host)))
       if (round !== this.#round) return
       const host = hosts[answers.indexOf(true)]
-      if (host === undefined) this.#askLater(hosts, Math.min(pauseMs * 2, longestPauseMs), round)
+      if (host === undefined) this.#askLater(hosts, Math.min(backoffMs * 2, maxBackoffMs), round)
       else this.#found(host)
     })
   }

@@ -31,13 +31,13 @@ interface SaslEvents {
   failed(reason: string, mayRetry: boolean): void
 }
 
-/** The authentication on one connection, before the session uses it. */
+/** The SASL authentication of one connection, before the session uses it. */
 export interface SaslLogin {
   /** Takes the server's reply. */
   take(frame: Buffer): void
 }
 
-/** Begins to authenticate with the server at `host`. Returns null if there are no credentials. */
+/** Starts authenticating to the server at `host`. Returns null if there are no credentials. */
 export function startSasl(settings: SaslSettings, host: string, events: SaslEvents): SaslLogin | null {
   const { sasl, kerberos, random, log } = settings
   if (kerberos !== null) return startGssapi(kerberos, host, log, events)
@@ -104,6 +104,6 @@ function readReply(frame: Buffer): { refusal: string | null; token: Buffer | nul
   const reader = new ByteReader(frame)
   const { err } = replyHeader.read(reader)
   if (err !== errorCode.OK)
-    return { refusal: `the server refused the login (${errorName(err)})`, token: null }
+    return { refusal: `the server rejected the credentials (${errorName(err)})`, token: null }
   return { refusal: null, token: setSaslResponse.read(reader).token }
 }

@@ -43,13 +43,13 @@ export interface ZooKeeperOptions {
   sasl?: Credentials | null | undefined
   /** Credentials for SASL/GSSAPI, such as `{ principal: 'app@EXAMPLE.COM', keytab: '/etc/app.keytab' }`; `{}` for the ticket of `kinit`. */
   kerberos?: KerberosOptions | null | undefined
-  /** How to use TLS, such as `{ ca, cert, key }` with texts in PEM format; `true` for the defaults. Default: without TLS. */
+  /** TLS options, such as `{ ca, cert, key }` as PEM strings; `true` for the defaults. Default: no TLS. */
   tls?: ClientTls | boolean | undefined
-  /** An existing session to continue. If it has ended, the state becomes `expired`. */
+  /** An existing session to resume. If it has ended, the state becomes `expired`. */
   session?: SessionSecret
   /**
-   * Whether to begin a new session when the old one has expired. Watches are kept; ephemeral znodes are not. The states are
-   * then `expired`, and `connected` again. Default: false, but true for `ZooKeeper.connect`.
+   * Whether to start a new session when the old one has expired. Watches are kept; ephemeral znodes are not. The states are then
+   * `expired`, and `connected` again. Default: false, but true for `ZooKeeper.connect`.
    */
   renewsSession?: boolean
   /** Whether the servers have `extensions.enabled`, which makes `childrenPages` cheap for millions of children. */
@@ -156,7 +156,7 @@ export abstract class SessionClient implements AsyncDisposable {
     return this.#session.id
   }
 
-  /** Id and password, with which another client can continue or end this session. Null before the first connection. */
+  /** Id and password, with which another client can resume or close this session. Null before the first connection. */
   get session(): SessionSecret | null {
     const { id, password } = this.#session
     return id === 0n ? null : { id, password }
@@ -250,7 +250,7 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Adds credentials. If the server refuses them, the client ends with state `auth-failed`.
+   * Adds credentials. If the server rejects them, the client stops in state `auth-failed`.
    *
    *     await zk.addAuth('digest', 'alice:secret')
    */
@@ -308,8 +308,8 @@ export abstract class SessionClient implements AsyncDisposable {
   }
 
   /**
-   * Retries work that fails because the connection was lost, for at most `forMs` (default: a minute). The first attempt may have been
-   * carried out without an answer, so the work must allow for that: `setData` without a version does, a sequential `create` does not.
+   * Retries work that fails because the connection was lost, for at most `forMs` (default: a minute). The first attempt may have
+   * been applied without a reply, so the work must be idempotent: `setData` without a version is, a sequential `create` is not.
    *
    *     await zk.retry(() => zk.setData('/state', 'ready'))
    */
@@ -336,7 +336,7 @@ export abstract class SessionClient implements AsyncDisposable {
     )
   }
 
-  /** Drops the connection and opens another one in the same session. Requests without an answer fail. */
+  /** Drops the connection and opens another one in the same session. In-flight requests fail. */
   protected reconnect(reason: string): void {
     this.#session.leave(reason)
   }

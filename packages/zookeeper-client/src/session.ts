@@ -60,7 +60,7 @@ export interface SessionOptions extends SaslSettings {
   hosts: readonly Address[]
   sessionTimeoutMs: number
   readOnly: boolean
-  /** An existing session to continue, or null. */
+  /** An existing session to resume, or null. */
   session: SessionSecret | null
   /** The newest transaction that the client has seen; servers that lack it are refused. */
   lastZxid: bigint
@@ -82,7 +82,7 @@ export class Session {
   #grantedTimeoutMs = 0
   #connection: Connection | null = null
   #decoder = new FrameDecoder(maxFrameBytes)
-  /** Number of connection attempts. Callbacks of an earlier attempt recognise by it that they are outdated. */
+  /** Number of connection attempts. Callbacks of an earlier attempt use it to detect that they are stale. */
   #dialCount = 0
   #pause: Timer | null = null
   #timer: Timer | null = null
@@ -104,7 +104,7 @@ export class Session {
     this.#lifecycle = new Lifecycle(options.hosts, options.sessionTimeoutMs)
     this.#lastZxid = options.lastZxid
     this.#search = new QuorumSearch(options.hosts, options.network, options.clock, host => {
-      this.leave(`${host.host}:${host.port} takes writes again`, host)
+      this.leave(`${host.host}:${host.port} accepts writes again`, host)
     })
     if (options.session !== null) {
       this.#id = options.session.id
@@ -160,7 +160,7 @@ export class Session {
     else this.#armTimer()
   }
 
-  /** Returns the error if new requests must be refused, or OK. */
+  /** Returns the error if new requests must be rejected, or OK. */
   #refusal(): number {
     switch (this.#lifecycle.phase) {
       case 'expired':
@@ -402,7 +402,8 @@ export class Session {
     }
     const reader = new ByteReader(frame)
     const { xid, zxid, err } = replyHeader.read(reader)
-    if (err === errorCode.SESSIONCLOSEDREQUIRESASLAUTH) return this.#refused('the server demands a login')
+    if (err === errorCode.SESSIONCLOSEDREQUIRESASLAUTH)
+      return this.#refused('the server requires authentication')
     switch (xid) {
       case specialXid.notification:
         // Do not count this zxid as seen. More events of the transaction may follow, and would be missed if the connection broke.
@@ -445,7 +446,7 @@ export class Session {
 
   #authenticate(host: string): void {
     const connection = this.#connection
-    // Kerberos answers later, when the connection may be gone.
+    // Kerberos completes asynchronously, when the connection may be gone.
     const ifCurrent = (react: () => void) => connection === this.#connection && react()
     this.#login = startSasl(this.#options, host, {
       send: body => ifCurrent(() => this.#send(loginXid, opCode.sasl, body)),
@@ -468,11 +469,11 @@ export class Session {
     if (this.#isReadOnly) this.#search.start(this.#lifecycle.host)
   }
 
-  /** The server refuses the client's credentials, or the client refuses the server's. Trying again would not help. */
+  /** The server has rejected the client's credentials, or the client the server's. Retrying would not help. */
   #refused(reason: string): void {
     const { host, port } = this.#lifecycle.host
     const user = this.#options.sasl === null ? '' : ` as ${this.#options.sasl.username}`
-    this.lastProblem = new Error(`${host}:${port}: cannot log in${user}: ${reason}`)
+    this.lastProblem = new Error(`${host}:${port}: cannot authenticate${user}: ${reason}`)
     this.#options.log.error(this.lastProblem.message)
     this.#apply({ kind: 'auth-refused', nowMs: this.#options.clock.monotonicMs() })
   }
@@ -482,7 +483,7 @@ export class Session {
       const identity = this.#identitiesSent.shift()
       if (identity !== undefined) settleIdentity(identity, err)
     } else {
-      this.#refused(`the server refused its credentials (${errorName(err)})`)
+      this.#refused(`the server rejected its credentials (${errorName(err)})`)
     }
   }
 

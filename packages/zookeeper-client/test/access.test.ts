@@ -1,4 +1,4 @@
-// Tests login and TLS of clients with a real server that requires a login.
+// Tests authentication and TLS of clients with a real server that requires authentication.
 import assert from 'node:assert/strict'
 import { createPrivateKey } from 'node:crypto'
 import { readFile, writeFile } from 'node:fs/promises'
@@ -27,14 +27,14 @@ function access(flags: string, lines: readonly string[] = []) {
   return readAccess(new Map([...properties, ...given]), path => readFile(path))
 }
 
-test('a client connects with the certificates and the login that it is given', async () => {
+test('a client connects with the certificates and the credentials that it is given', async () => {
   const { address, secureAddress, login: sasl, tls } = server
   assert.deepEqual(await whoIs(address, { sasl }), ['ip:127.0.0.1', 'sasl:anna'])
   assert.deepEqual(await whoIs(secureAddress, { sasl, tls }), ['ip:127.0.0.1', 'x509:CN=client', 'sasl:anna'])
-  await assert.rejects(whoIs(address, {}), /the server demands a login/)
+  await assert.rejects(whoIs(address, {}), /the server requires authentication/)
 })
 
-test('the flags of Apache’s clients define the login and TLS', async () => {
+test('the flags of Apache’s clients define the credentials and TLS', async () => {
   const { address, secureAddress, loginFlag, tlsLines } = server
   assert.deepEqual(await whoIs(address, await access(loginFlag)), ['ip:127.0.0.1', 'sasl:anna'])
   assert.deepEqual(await access(`${loginFlag} -Dzookeeper.sasl.client=false`), { sasl: null, tls: null })

@@ -40,7 +40,7 @@ test('a process that was suspended reads waiting replies before it leaves its se
   assert.equal(kinds(lifecycle.tick(dueMs, dueMs)), 'drop-connection fail-requests wait state')
 })
 
-test('servers are tried one after another, with a longer pause after each round', () => {
+test('servers are tried one after another, with a longer backoff after each round', () => {
   const lifecycle = new Lifecycle(hosts, 30_000)
   const tried: string[] = []
   const pauses: number[] = []

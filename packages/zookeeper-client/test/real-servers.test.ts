@@ -71,7 +71,7 @@ test('znodes are created in every mode, read, changed and deleted', async () => 
   assert.equal(await zk.exists('/modes/a'), null)
 })
 
-test('a multi carries out all operations or none', async () => {
+test('a multi executes all operations or none', async () => {
   await using zk = await ensemble.client()
   const results = await zk.multi([
     { op: 'create', path: '/multi', data: 'x' },
@@ -189,7 +189,7 @@ test('a client that reconnects keeps its session and gets the missed watch event
   assert.equal(heard.at(-1), 'NodeCreated /cut/never')
 })
 
-test('another client can continue and end a session', async () => {
+test('another client can resume and close a session', async () => {
   const network = new SwitchedNetwork()
   await using first = await ensemble.client({ network })
   await using watcher = await ensemble.client()
@@ -219,7 +219,7 @@ test('after a long disconnection the session has expired, and its ephemeral znod
   assert.equal(await refusal(zk.getData('/')), errorCode.SESSIONEXPIRED)
 })
 
-test('closing a client deletes its ephemeral znodes at once', async () => {
+test('closing a client deletes its ephemeral znodes immediately', async () => {
   await using other = await ensemble.client()
   const zk = await ensemble.client()
   await zk.create('/closing', null, { mode: 'ephemeral' })

@@ -13,7 +13,7 @@ import {
   leadershipOf,
 } from '../src/recipes/index.ts'
 
-test('recipes give up and let go while no server is reachable, and clean up afterwards', async () => {
+test('recipes time out and release while no server is reachable, and clean up afterwards', async () => {
   await using cluster = await startCluster({ brokers: 0 })
   await using zk = await ZooKeeper.connect(cluster.zookeeperConnect, { sessionTimeoutMs: 40_000 })
   await zk.create('/r')
@@ -36,7 +36,7 @@ test('recipes give up and let go while no server is reachable, and clean up afte
   assert.equal(zk.sessionId, sessionId)
 })
 
-test('a leader learns that its znode was deleted, also after its data was changed', async () => {
+test('a leader learns that its znode was deleted, even after its data was changed', async () => {
   await using cluster = await startCluster({ brokers: 0 })
   await using zk = await ZooKeeper.connect(cluster.zookeeperConnect)
   await using operator = await ZooKeeper.connect(cluster.zookeeperConnect)

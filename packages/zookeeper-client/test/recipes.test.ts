@@ -15,13 +15,13 @@ import {
   type Held,
   joinGroup,
   leadershipOf,
-  lowerBarrier,
   meetOthers,
   membersOf,
-  raiseBarrier,
   readCounter,
+  removeBarrier,
   ServiceDirectory,
   SharedConfig,
+  setBarrier,
   takeFromQueue,
 } from '../src/recipes/index.ts'
 
@@ -34,7 +34,7 @@ async function first<T>(values: AsyncIterable<T>, passes: (value: T) => boolean)
   throw new Error('the values have ended')
 }
 
-test('a lock goes to one client at a time, in the order of requests, with growing tokens', async () => {
+test('a lock goes to one client at a time, in the order of requests, with increasing fencing tokens', async () => {
   await using a = await connect()
   await using b = await connect()
   const order: string[] = []
@@ -119,14 +119,14 @@ test('one candidate leads, and the next one follows when it leaves', async () =>
 
 test('a barrier blocks clients, and a double barrier lets them start together', async () => {
   await using zk = await connect()
-  await raiseBarrier(zk, '/barriers/migration')
+  await setBarrier(zk, '/barriers/migration')
   let isThrough = false
   const waiting = awaitBarrier(zk, '/barriers/migration').then(() => {
     isThrough = true
   })
   await zk.sync()
   assert.equal(isThrough, false)
-  await lowerBarrier(zk, '/barriers/migration')
+  await removeBarrier(zk, '/barriers/migration')
   await waiting
 
   const first = meetOthers(zk, '/barriers/start', 'a', 3)
@@ -163,7 +163,7 @@ test('a counter loses none of the values that clients add at the same time', asy
   assert.equal(await addToCounter(a, '/counters/invoices', -25n), -5n)
 })
 
-test('members of a group see each other, also after their sessions have expired', async () => {
+test('members of a group see each other, even after their sessions have expired', async () => {
   await using a = await connect()
   await using b = await connect()
   await using membership = await joinGroup(a, '/groups/workers', 'a', 'idle')

@@ -14,7 +14,7 @@ after(() => ensemble[Symbol.asyncDispose]())
 
 const codeOf = (error: unknown) => (error instanceof ZooKeeperError ? error.code : error)
 
-test('a client that logs in owns the znodes that it creates, even after it has reconnected', async () => {
+test('a client that authenticates owns the znodes that it creates, even after it has reconnected', async () => {
   await using anna = await ensemble.client({ sasl: { username: 'anna', password: 'secret' } })
   const acl = [{ perms: 31, id: { scheme: 'auth', id: '' } }]
   await anna.create('/hers', 'x', { acl })
@@ -26,13 +26,13 @@ test('a client that logs in owns the znodes that it creates, even after it has r
   assert.equal((await anna.getData('/hers')).data?.toString(), 'x')
 })
 
-test('a client with a wrong password gets the reason, and does not try again', async () => {
+test('a client with a wrong password gets the reason, and does not retry', async () => {
   const sasl = { username: 'anna', password: 'guess' }
   await assert.rejects(ensemble.client({ sasl }), (error: Error) => {
     assert.equal(codeOf(error), errorCode.AUTHFAILED)
     assert.match(
       error.message,
-      /127\.0\.0\.1:\d+: cannot log in as anna: the server refused the login \(AUTHFAILED\)/,
+      /127\.0\.0\.1:\d+: cannot authenticate as anna: the server rejected the credentials \(AUTHFAILED\)/,
     )
     assert.doesNotMatch(error.stack ?? '', /guess/)
     return true

@@ -355,7 +355,7 @@ test('invalid requests are refused without asking a server', async () => {
   assert.deepEqual(visit.asked, [])
 })
 
-test('close waits for the server’s confirmation, but not for ever', async () => {
+test('close waits for the server’s confirmation, but not forever', async () => {
   const { zk, clock, join } = scripted()
   const visit = await join()
   const asked = zk.getData('/a')
@@ -385,7 +385,7 @@ test('close waits for the server’s confirmation, but not for ever', async () =
   assert.equal(never.zk.state, 'closed')
 })
 
-test('a session of a read-only server is not continued on other servers', async () => {
+test('a session of a read-only server is not resumed on other servers', async () => {
   const { zk, clock, network } = scripted({ readOnly: true })
   await clock.elapse(2_000)
   network.last.accept({ readOnly: true })
@@ -419,7 +419,7 @@ test('a failed multi reports the result of each operation', () => {
   )
 })
 
-test('a client leaves a read-only server for one that takes writes again', async () => {
+test('a client leaves a read-only server for one that accepts writes again', async () => {
   const { zk, clock, network, states } = scripted({ readOnly: true })
   await clock.elapse(2_000)
   const first = network.last
@@ -472,7 +472,7 @@ test('with ZooKeeper 3.4, which lacks create2, the client can still create znode
   assert.equal(second.asked[2]!.op, opCode.create, 'the client remembers it')
 })
 
-test('work that fails because the connection was lost can be repeated', async () => {
+test('work that fails because the connection was lost can be retried', async () => {
   const { zk, clock, network, join } = scripted()
   const first = await join()
   const writing = zk.retry(() => zk.setData('/a', 'x'))

@@ -5,7 +5,7 @@ import type { ServerWorld } from './world.ts'
 
 const reloadMs = 10_000
 
-/** Reads key stores again and again, so that a certificate can be replaced without a restart. */
+/** Reloads key stores periodically, so that a certificate can be replaced without a restart. */
 export class ReloadedIdentity {
   /** The network of `world`, but new TLS connections use the newest certificates. */
   readonly network: Network

@@ -75,7 +75,7 @@ export class ZooKeeperServer {
     return { ...this.#world, network: reloaded.network }
   }
 
-  /** Loads the data, then serves clients: a standalone server at once, a member of an ensemble after an election. */
+  /** Loads the data, then serves clients: a standalone server immediately, a member of an ensemble after an election. */
   async start(): Promise<void> {
     const { directories, values, logins, memberLogins } = this.#settings
     try {
@@ -115,7 +115,7 @@ export class ZooKeeperServer {
       this.#world.log
         .named('ZooKeeperServer')
         .error(
-          'Data on disk is damaged: this server does not vote until it has fetched what is lost from the other servers; no action needed',
+          'Data on disk is corrupt: this server does not vote until it has recovered the lost data from its peers; no action needed',
           error,
         )
       await this.database.abandon()
@@ -147,7 +147,7 @@ export class ZooKeeperServer {
     const quorum = new StandaloneQuorum(database, zxid => role.commit(zxid))
     const role = new Ordering('standalone', this.#roleContext(1n), quorum, database.tree.lastProcessedZxid)
     this.clients.begin(role)
-    // Write a snapshot, so that the next start need not replay the same log.
+    // Write a snapshot, so that the next startup need not replay the same log.
     if (!database.isSnapshotCurrent) database.beginSnapshot()
   }
 
@@ -210,7 +210,7 @@ export class ZooKeeperServer {
   async #replaceBy(tree: DataTree): Promise<bigint> {
     const { clock, log } = this.#world
     const startedMs = clock.monotonicMs()
-    this.clients.end('a snapshot takes the place of the database')
+    this.clients.end('a snapshot is replacing the database')
     try {
       const zxid = await this.database.replaceBy(tree)
       this.stats.restoreMs.add(clock.monotonicMs() - startedMs)
@@ -225,7 +225,7 @@ export class ZooKeeperServer {
     }
   }
 
-  /** Closes everything in order. All acknowledged transactions are then on disk. */
+  /** Shuts down gracefully. All acknowledged transactions are then on disk. */
   async stop(): Promise<void> {
     if (this.#isStopped) return
     this.#isStopped = true
@@ -248,7 +248,7 @@ export class ZooKeeperServer {
     const error = explainDiskError(cause, this.#settings.directories)
     this.#hasFailed = true
     this.stats.unrecoverableErrors++
-    // `main.ts` prints errors that an operator can solve, so omit the stack here.
+    // `main.ts` prints errors that an operator can fix, so omit the stack here.
     const bug = error instanceof ConfigError ? undefined : error
     this.#world.log.named('ZooKeeperCriticalThread').error('Severe unrecoverable error, exiting', bug)
     this.#onFailure(error)

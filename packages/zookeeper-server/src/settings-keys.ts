@@ -3,7 +3,7 @@ import { accessKeys } from './access/keys.ts'
 
 const { boolean, string } = config
 
-/** For settings that are properties of the JVM, Apache's servers also accept hexadecimal numbers, such as 0xfffff. */
+/** For settings that are JVM system properties, Apache ZooKeeper also accepts hexadecimal numbers, such as 0xfffff. */
 const withHexadecimals = <T>(key: ConfigKey<T>): ConfigKey<T> => ({
   ...key,
   parse: text => key.parse(/^(0x|#)[\da-f]{1,13}$/i.test(text) ? `${Number(text.replace('#', '0x'))}` : text),
@@ -24,13 +24,13 @@ export type SnapshotPacking = (typeof snapshotPackings)[number]
 /** A boolean whose value is the text `true` or `false`, because its released type is a string. */
 const booleanText = (value: boolean, about: string): ConfigKey<string> =>
   string({ default: `${value}`, oneOf: ['true', 'false'], ignoresCase: true, about })
-/** A key of Apache's that has no meaning for this server. If it is set, the server gives the reason at its start. */
+/** An Apache ZooKeeper key that has no meaning for this server. If it is set, the server logs the reason at startup. */
 const meaningless = (about: string, unsupported: string) => string({ default: null, about, unsupported })
-/** A key for threads or caches of Apache's server that do not exist here. */
+/** A key for threads or caches of Apache ZooKeeper that do not exist here. */
 const moot = (what: string) =>
   string({ default: null, about: `${what}.`, unsupported: `this server has no ${inSentence(what)}` })
 
-/** Lowers the first letter, except in abbreviations such as TLS. */
+/** Lowercases the first letter, except in abbreviations such as TLS. */
 function inSentence(text: string): string {
   return text.replace(/^[A-Z](?=[a-z])/, letter => letter.toLowerCase())
 }
@@ -45,8 +45,8 @@ const yesNo = (extra: { default: 'yes' | 'no'; about: string }) => string({ oneO
 
 /** Every key of `zoo.cfg` but the `server.N`, `group.N` and `weight.N` lines, as ZooKeeper 3.9 spells them. */
 export const keys = {
-  dataDir: string({ default: null, about: 'Folder of the snapshots, the epoch files and myid.' }),
-  dataLogDir: string({ default: null, about: 'Folder of the transaction logs; default: dataDir.' }),
+  dataDir: string({ default: null, about: 'Directory for snapshots, the epoch files and myid.' }),
+  dataLogDir: string({ default: null, about: 'Directory for transaction logs; default: dataDir.' }),
   clientPort: int({
     default: null,
     min: 0,
@@ -59,7 +59,11 @@ export const keys = {
     min: 1,
     about: 'Length of a tick in ms, the unit of initLimit and syncLimit.',
   }),
-  initLimit: int({ default: null, min: 1, about: 'Ticks a follower may take to connect and synchronise.' }),
+  initLimit: int({
+    default: null,
+    min: 1,
+    about: 'Ticks that a follower may take to connect to the leader and sync with it.',
+  }),
   syncLimit: int({
     default: null,
     min: 1,
@@ -72,41 +76,68 @@ export const keys = {
   }),
   minSessionTimeout: int({
     default: -1,
-    about: 'Shortest session timeout a client can get, ms; −1: 2 ticks.',
+    about: 'Minimum session timeout that a client can negotiate, ms; −1: 2 ticks.',
   }),
   maxSessionTimeout: int({
     default: -1,
-    about: 'Longest session timeout a client can get, ms; −1: 20 ticks.',
+    about: 'Maximum session timeout that a client can negotiate, ms; −1: 20 ticks.',
   }),
-  maxClientCnxns: atLeast(0, { default: 60, about: 'Most connections from one address; 0: no limit.' }),
-  maxCnxns: atLeast(0, { default: 0, about: 'Most connections in total; 0: no limit.' }),
+  maxClientCnxns: atLeast(0, {
+    default: 60,
+    about: 'Maximum number of connections from one IP address; 0: no limit.',
+  }),
+  maxCnxns: atLeast(0, { default: 0, about: 'Maximum number of client connections in total; 0: no limit.' }),
   clientPortListenBacklog: int({
     default: -1,
-    about: 'Length of the accept queue; −1: the system decides.',
+    about: 'Listen backlog of the client port; −1: the OS default.',
     unsupported: 'the system decides',
   }),
-  dynamicConfigFile: string({ default: null, about: 'File that holds the server lines.' }),
+  dynamicConfigFile: string({
+    default: null,
+    about: 'Dynamic configuration file, which holds the server.N lines.',
+  }),
   reconfigEnabled: boolean({
     default: false,
-    about: 'Whether clients may change the members. Each change rewrites the configuration files.',
+    about:
+      'Whether dynamic reconfiguration of the ensemble is enabled. Each change rewrites the configuration files.',
   }),
   peerType: string({
     default: 'participant',
     oneOf: ['participant', 'observer'],
     ignoresCase: true,
-    about: 'Whether this server votes.',
+    about: 'Whether this server is a voting participant or an observer.',
   }),
-  electionAlg: int({ default: 3, min: 3, max: 3, about: 'Only fast leader election (3) exists.' }),
-  quorumListenOnAllIPs: boolean({ default: false, about: 'Listen for peers on all addresses.' }),
-  standaloneEnabled: boolean({ default: true, about: 'Whether a single server runs without a quorum.' }),
-  'autopurge.snapRetainCount': atLeast(3, { default: 3, about: 'Snapshots that a purge keeps, at least 3.' }),
-  'autopurge.purgeInterval': atLeast(0, { default: 0, about: 'Hours between purges; 0: never.' }),
+  electionAlg: int({
+    default: 3,
+    min: 3,
+    max: 3,
+    about: 'Leader election algorithm. Only fast leader election (3) exists.',
+  }),
+  quorumListenOnAllIPs: boolean({
+    default: false,
+    about: 'Whether to listen for quorum peers on all addresses.',
+  }),
+  standaloneEnabled: boolean({
+    default: true,
+    about: 'Whether a single server runs in standalone mode, without a quorum.',
+  }),
+  'autopurge.snapRetainCount': atLeast(3, {
+    default: 3,
+    about: 'Number of snapshots that autopurge keeps, at least 3.',
+  }),
+  'autopurge.purgeInterval': atLeast(0, {
+    default: 0,
+    about: 'Hours between purges of old snapshots and transaction logs; 0: never.',
+  }),
   globalOutstandingLimit: int({
     default: 1000,
     min: 1,
-    about: 'Unanswered requests at which the server stops reading from clients.',
+    about: 'Number of outstanding requests at which the server stops reading from clients.',
   }),
-  preAllocSize: int({ default: 65536, about: 'KiB by which a log file is enlarged ahead of writes.' }),
+  preAllocSize: int({
+    default: 65536,
+    about: 'Block size in which transaction log files are preallocated, KiB.',
+  }),
   snapCount: atLeast(2, {
     default: 100000,
     about: 'Transactions between snapshots, at least 2; a large database waits longer, see snapLogFactor.',
@@ -119,11 +150,11 @@ export const keys = {
   }),
   snapSizeLimitInKb: long({
     default: 4194304,
-    about: 'Log size between snapshots, KiB; 0 or less: no limit.',
+    about: 'Transaction log size between snapshots, KiB; 0 or less: no limit.',
   }),
   txnLogSizeLimitInKb: long({
     default: -1,
-    about: 'Size at which a new log file is started, KiB; −1: no limit.',
+    about: 'Size at which the transaction log rolls to a new file, KiB; −1: no limit.',
   }),
   commitLogCount: atLeast(500, {
     default: 500,
@@ -132,27 +163,27 @@ export const keys = {
   snapshotSizeFactor: config.double({
     default: 0.33,
     about:
-      'Negative: send a whole snapshot to followers that lag. Any other value: send up to 64 MiB of the log if that suffices.',
+      'How lagging followers are synced. Negative: with a full snapshot. Any other value: with up to 64 MiB of the transaction log, if that suffices.',
   }),
   'extensions.enabled': boolean({
     default: false,
     about:
-      'Operations that Apache’s servers lack. Enable only if every server of the ensemble is a Vivarium server.',
+      'Whether to enable operations that Apache ZooKeeper lacks. Enable only if every server of the ensemble is a Vivarium server.',
   }),
   'reply.maxBytes': int({
     default: 64 * 1024 * 1024,
     min: 1024,
     about:
-      'Longest reply; the client gets an error instead of a longer one. Set it to the clients’ jute.maxbuffer: they close the connection over a longer reply.',
+      'Maximum response size; the client gets an error instead of a larger response. Set it to the clients’ jute.maxbuffer, above which they close the connection.',
   }),
   forceSync: yesNo({
     default: 'yes',
-    about: '`no`: answer writes before they are on disk. A power loss then loses acknowledged writes.',
+    about: '`no`: acknowledge writes before they are fsynced. A power loss then loses acknowledged writes.',
   }),
   'fsync.warningthresholdms': int({
     default: 1000,
     min: 0,
-    about: 'Log a warning for each disk sync slower than this, ms.',
+    about: 'Log a warning for each fsync slower than this, ms.',
   }),
   'nio.sessionlessCnxnTimeout': int({
     default: 10000,
@@ -170,11 +201,12 @@ export const keys = {
   }),
   enforceQuota: boolean({
     default: false,
-    about: 'Refuse writes that exceed a hard quota, and log those that exceed a soft one.',
+    about: 'Reject writes that exceed a hard quota, and log those that exceed a soft one.',
   }),
   localSessionsEnabled: boolean({
     default: false,
-    about: 'Whether sessions are known only to the server they connect to, which saves a write per session.',
+    about:
+      'Whether to use local sessions, which are known only to the server they connect to and save a write per session.',
   }),
   localSessionsUpgradingEnabled: boolean({
     default: false,
@@ -193,7 +225,7 @@ export const keys = {
   'znode.container.maxPerMinute': int({
     default: 10000,
     min: 1,
-    about: 'Most containers and TTL znodes deleted per minute.',
+    about: 'Maximum number of containers and TTL znodes deleted per minute.',
   }),
   'znode.container.maxNeverUsedIntervalMs': long({
     default: 0,
@@ -208,54 +240,65 @@ export const keys = {
   connection_throttle_fill_time: int({
     default: 1,
     min: 1,
-    about: 'Time between refills of the token bucket, ms.',
+    about: 'Time between refills of the connection throttle’s token bucket, ms.',
   }),
-  connection_throttle_fill_count: int({ default: 1, min: 1, about: 'Tokens added at each refill.' }),
+  connection_throttle_fill_count: int({
+    default: 1,
+    min: 1,
+    about: 'Tokens added to the connection throttle’s bucket at each refill.',
+  }),
   connection_throttle_freeze_time: int({
     default: -1,
     min: -1,
-    about: 'Time between changes of the probability of refusing a session, ms; −1: refuse none by chance.',
+    about:
+      'Time between adjustments of the connection throttle’s drop probability, ms; −1: never drop at random.',
   }),
   connection_throttle_drop_increase: config.double({
     default: 0.02,
-    about: 'Increase of that probability while the bucket is empty.',
+    about: 'Step by which the connection throttle’s drop probability rises while the token bucket is empty.',
   }),
   connection_throttle_drop_decrease: config.double({
     default: 0.002,
-    about: 'Decrease of that probability while the bucket is nearly full.',
+    about:
+      'Step by which the connection throttle’s drop probability falls while the token bucket is nearly full.',
   }),
   connection_throttle_decrease_ratio: config.double({
     default: 0,
-    about: 'Share of tokens that may be missing while the bucket counts as nearly full.',
+    about:
+      'Fraction of tokens that may be missing while the connection throttle’s bucket counts as nearly full.',
   }),
   connection_throttle_weight_enabled: boolean({
     default: false,
-    about: 'Whether new, local and resumed sessions cost different numbers of tokens.',
+    about: 'Whether global, local and renewed sessions cost different numbers of connection throttle tokens.',
   }),
-  connection_throttle_global_session_weight: int({ default: 3, min: 1, about: 'Tokens for a new session.' }),
+  connection_throttle_global_session_weight: int({
+    default: 3,
+    min: 1,
+    about: 'Connection throttle tokens that a new global session costs.',
+  }),
   connection_throttle_local_session_weight: int({
     default: 1,
     min: 1,
-    about: 'Tokens for a new local session.',
+    about: 'Connection throttle tokens that a new local session costs.',
   }),
   connection_throttle_renew_session_weight: int({
     default: 2,
     min: 1,
-    about: 'Tokens for a session that reconnects.',
+    about: 'Connection throttle tokens that a reconnecting session costs.',
   }),
   request_throttle_max_requests: atLeast(0, {
     default: 0,
-    about: 'Most requests processed at the same time; 0: no limit.',
+    about: 'Maximum number of requests processed concurrently; 0: no limit.',
   }),
   request_throttle_stall_time: int({
     default: 100,
     min: 1,
-    about: 'How often waiting requests are checked, ms.',
-    unsupported: 'a waiting request continues as soon as another one ends',
+    about: 'How often throttled requests are checked, ms.',
+    unsupported: 'a throttled request continues as soon as another one completes',
   }),
   request_throttle_drop_stale: boolean({
     default: true,
-    about: 'Drop waiting requests that are stale.',
+    about: 'Whether to drop throttled requests that are stale.',
   }),
   request_stale_connection_check: boolean({
     default: true,
@@ -267,16 +310,17 @@ export const keys = {
   }),
   largeRequestThreshold: int({
     default: -1,
-    about: 'Requests with more bytes count as large, see largeRequestMaxBytes; −1: none do.',
+    about:
+      'Size in bytes above which a request counts as large, see largeRequestMaxBytes; −1: no request does.',
   }),
   largeRequestMaxBytes: int({
     default: 100 * 1024 * 1024,
     min: 1,
-    about: 'Most bytes of large requests in memory at the same time.',
+    about: 'Maximum total bytes of large requests in flight.',
   }),
   throttled_op_wait_time: atLeast(0, {
     default: 0,
-    about: 'Refuse requests that waited longer than this (THROTTLEDOP), ms; 0: never.',
+    about: 'Reject requests that waited longer than this (THROTTLEDOP), ms; 0: never.',
   }),
   'multiAddress.enabled': boolean({
     default: false,
@@ -289,117 +333,128 @@ export const keys = {
     min: 0,
     max: 65535,
     about:
-      'Port at which followers feed observers, to relieve the leader; 0: observers connect to the leader.',
+      'ObserverMaster port, on which followers serve observers to offload the leader; 0: observers connect to the leader.',
   }),
   'observerMaster.sizeLimit': int({
     default: 32 * 1024 * 1024,
     min: 1024,
-    about: 'Bytes an observer may lag behind the follower that feeds it.',
+    about: 'Maximum bytes by which an observer may lag behind its ObserverMaster.',
   }),
   leaderServes: yesNo({ default: 'yes', about: 'Whether the leader accepts clients.' }),
   cnxTimeout: int({
     default: 5000,
     min: 1,
-    about: 'Time limit for connecting to another server’s election port, ms.',
+    about: 'Timeout for connecting to another server’s election port, ms.',
   }),
   electionPortBindRetry: int({
     default: 3,
     min: 0,
     about:
-      'How often to try to listen on the election port, once a second, before the server ends; 0: without end.',
+      'How many times to try to bind the election port, once a second, before the server exits; 0: forever.',
   }),
-  'fastleader.minNotificationInterval': int({ default: 200, min: 1, about: 'First wait for votes, ms.' }),
-  'fastleader.maxNotificationInterval': int({ default: 60000, min: 1, about: 'Longest wait for votes, ms.' }),
+  'fastleader.minNotificationInterval': int({
+    default: 200,
+    min: 1,
+    about: 'Initial wait for election notifications, ms.',
+  }),
+  'fastleader.maxNotificationInterval': int({
+    default: 60000,
+    min: 1,
+    about: 'Maximum wait for election notifications, ms.',
+  }),
   leaderConnectDelayDuringRetryMs: int({
     default: 100,
     min: 0,
-    about: 'Wait before a learner tries the leader again, ms.',
+    about: 'Backoff before a learner retries connecting to the leader, ms.',
   }),
-  'jute.maxbuffer': int({ default: 0xfffff, min: 1024, about: 'Largest request, bytes.' }),
+  'jute.maxbuffer': int({ default: 0xfffff, min: 1024, about: 'Maximum request size, bytes.' }),
   'snapshot.compression.method': string({
     default: '',
     oneOf: snapshotPackings,
-    about: 'How snapshots are compressed: gz, snappy; empty: not at all.',
+    about: 'Snapshot compression: gz or snappy; empty: none.',
   }),
   'snapshot.trust.empty': boolean({
     default: false,
-    about: 'Accept a log without any snapshot, as an upgrade from ZooKeeper 3.4 may leave.',
+    about: 'Accept a transaction log without a snapshot, which an upgrade from ZooKeeper 3.4 may leave.',
   }),
   '4lw.commands.whitelist': string({
     default: '',
-    about: 'Four-letter words that are answered, besides srvr; `*`: all.',
+    about: 'Enabled four-letter words, besides srvr; `*`: all.',
   }),
   ...accessKeys,
   'admin.enableServer': boolean({
     default: true,
-    about: 'Whether to serve the commands of the AdminServer over HTTP, with metrics and health.',
+    about: 'Whether to run the AdminServer, which serves commands, metrics and health checks over HTTP.',
   }),
   'admin.serverAddress': string({ default: '0.0.0.0', about: 'Address on which the AdminServer listens.' }),
   'admin.serverPort': int({ default: 8080, min: 0, max: 65535, about: 'Port of the AdminServer.' }),
   'admin.idleTimeout': atLeast(0, {
     default: 30_000,
-    about:
-      'Close a connection to the AdminServer after this time without data in either direction, ms; 0: never.',
+    about: 'Idle timeout of AdminServer connections, ms; 0: none.',
   }),
-  'admin.commandURL': string({ default: '/commands', about: 'Path of the AdminServer’s commands.' }),
+  'admin.commandURL': string({ default: '/commands', about: 'URL path of the AdminServer’s commands.' }),
   'admin.forceHttps': boolean({
     default: false,
-    about: 'Whether the AdminServer takes only connections with TLS, with the key stores of ssl.quorum.',
+    about: 'Whether the AdminServer accepts only TLS connections. It uses the ssl.quorum key stores.',
   }),
   'admin.portUnification': boolean({
     default: false,
-    about: 'Whether the AdminServer takes connections with and without TLS.',
+    about: 'Whether the AdminServer accepts both TLS and plaintext connections.',
   }),
   'admin.needClientAuth': boolean({
     default: false,
-    about: 'Whether the AdminServer asks for a certificate where it uses TLS.',
+    about: 'Whether the AdminServer requires a client certificate on TLS connections.',
   }),
   'admin.snapshot.enabled': boolean({
     default: true,
-    about: 'Whether the AdminServer’s command `snapshot` sends a backup to those who own the znode /.',
+    about:
+      'Whether to enable the AdminServer’s `snapshot` command, which streams a backup to users with all permissions on the znode /.',
   }),
   'admin.rateLimiterIntervalInMS': int({
     default: 300_000,
     min: 0,
     about:
-      'Shortest time between two snapshots that the AdminServer sends, and between two that it restores, ms.',
+      'Minimum interval between two `snapshot` commands of the AdminServer, and between two `restore` commands, ms.',
   }),
   'admin.restore.enabled': boolean({
     default: true,
     about:
-      'Whether those who own the znode / can restore a snapshot with the AdminServer’s command `restore`, on a server that runs alone.',
+      'Whether to enable the AdminServer’s `restore` command on a standalone server, for users with all permissions on the znode /.',
   }),
   'metricsProvider.className': string({
     default: null,
     oneOf: [prometheusProvider, 'org.apache.zookeeper.metrics.impl.DefaultMetricsProvider'],
-    about: `${prometheusProvider}: also serve the metrics for Prometheus on a port of their own.`,
+    about: `${prometheusProvider}: also serve Prometheus metrics on a separate port.`,
   }),
-  'metricsProvider.httpHost': string({ default: '0.0.0.0', about: 'Address of the metrics for Prometheus.' }),
+  'metricsProvider.httpHost': string({
+    default: '0.0.0.0',
+    about: 'Address on which Prometheus metrics are served.',
+  }),
   'metricsProvider.httpPort': int({
     default: 7000,
     min: 0,
     max: 65535,
-    about: 'Port of the metrics for Prometheus.',
+    about: 'Port on which Prometheus metrics are served.',
   }),
   'metricsProvider.exportJvmInfo': boolean({
     default: true,
-    about: 'Whether the metrics describe the process, too.',
+    about: 'Whether Prometheus metrics include process metrics.',
   }),
 
   secureClientPort: int({ default: null, min: 0, max: 65535, about: 'Port for clients that use TLS.' }),
   secureClientPortAddress: string({ default: null, about: 'Address of secureClientPort; default: all.' }),
   sslQuorum: boolean({
     default: false,
-    about: 'Whether the members of the ensemble use TLS among themselves.',
+    about: 'Whether quorum connections use TLS.',
   }),
   portUnification: boolean({
     default: false,
     about:
-      'Whether other members may connect with and without TLS, while an ensemble changes from one to the other.',
+      'Whether the quorum ports accept both TLS and plaintext, for a rolling upgrade from one to the other.',
   }),
   'client.portUnification': boolean({
     default: false,
-    about: 'Whether clients may use TLS at clientPort, too, with the settings of secureClientPort.',
+    about: 'Whether clientPort also accepts TLS, with the settings of secureClientPort.',
   }),
   sslQuorumReloadCertFiles: booleanText(
     false,
@@ -473,7 +528,7 @@ export const keys = {
   requireClientAuthScheme: string({
     default: null,
     about: 'Read by no server since 3.5.',
-    unsupported: 'Apache’s servers do not read it either: use sessionRequireClientSASLAuth=true',
+    unsupported: 'Apache ZooKeeper does not read it either: use sessionRequireClientSASLAuth=true',
   }),
 
   'quorum.cnxn.threads.size': moot('Thread pool for connections'),

@@ -78,10 +78,10 @@ export class ServerStats {
   readonly propagationLatency: Quantiles = new Quantiles()
   proposalsReceived = 0
   commitsReceived = 0
-  /** Learners that this leader synchronised with single transactions, and the time that took. */
+  /** Learners that this leader synchronised with a DIFF, and the time that took. */
   diffs = 0
   readonly syncsUnderWay: { diff: number; snap: number } = { diff: 0, snap: 0 }
-  /** Number of learners that were synchronised at the same time, sampled at the beginning and end of each synchronisation. */
+  /** Number of learners that were synchronised concurrently, sampled at the beginning and end of each synchronisation. */
   readonly inflightDiffs: Summary = new Summary()
   readonly inflightSnaps: Summary = new Summary()
   readonly followerSyncMs: Summary = new Summary()
@@ -94,7 +94,7 @@ export class ServerStats {
   snapshots = 0
   snapshotErrors = 0
   restoreErrors = 0
-  /** Requests to the AdminServer that came too soon after the previous one. */
+  /** AdminServer requests that were rate-limited. */
   readonly rateLimited: { snapshot: number; restore: number } = { snapshot: 0, restore: 0 }
   unrecoverableErrors = 0
   readonly responseBytes: Summary = new Summary()

@@ -11,9 +11,9 @@ import {
 export interface TlsSettings {
   readonly identity: TlsIdentity
   readonly clientAuth: 'none' | 'requested' | 'required'
-  /** Whether this server checks that another one has a certificate for its host. */
+  /** Whether to verify that a peer's certificate matches its host name. */
   readonly checksHost: boolean
-  /** Reads the key stores again. */
+  /** Reloads the key stores. */
   readonly reload?: () => Promise<TlsIdentity>
 }
 
@@ -52,8 +52,8 @@ export async function readTls(
     throw new ConfigError({
       key: `${prefix}keyStore.location`,
       where: file,
-      problem: 'is missing or holds no private key, and this server is to use TLS',
-      fix: 'name a key store with the key and certificate of this server',
+      problem: 'is missing or holds no private key, but TLS is enabled',
+      fix: 'set it to a key store with this server’s key and certificate',
     })
   const wanted = get('clientAuth')?.toLowerCase() ?? 'need'
   const clientAuth = Object.hasOwn(clientAuths, wanted) ? clientAuths[wanted]! : 'required'

@@ -87,14 +87,14 @@ test('a refused write is in the log as an error without digest', async () => {
   assert.deepEqual([header.type, txn, digest], [-1, { type: 'error', err: -101 }, null])
 })
 
-test('acknowledged transactions survive a restart, also after a crash', async () => {
+test('acknowledged transactions survive a restart, even after a crash', async () => {
   const first = await startServer()
   const client = await WireClient.connect(first.port)
   for (let i = 0; i < 200; i++) assert.equal(await client.create(`/n${i}`, `${i}`), `/n${i}`)
   await client.set('/n7', 'seven')
   await client.delete('/n8')
   const digest = first.server.tree.digest
-  // Copy the folder while the server runs, as a power loss would leave it.
+  // Copy the directory while the server runs, as a power loss would leave it.
   await using copy = await temporaryFolder()
   await mkdir(join(copy.path, 'data', 'version-2'), { recursive: true })
   for (const name of await readdir(join(first.folder, 'data', 'version-2')))
@@ -107,7 +107,7 @@ test('acknowledged transactions survive a restart, also after a crash', async ()
   await first[Symbol.asyncDispose]()
 })
 
-/** Returns the folder of a stopped server whose log has `/a`, `/b` and `/c`. */
+/** Returns the directory of a stopped server whose log has `/a`, `/b` and `/c`. */
 async function stoppedServer(): Promise<AsyncDisposable & { path: string; log: string }> {
   const folder = await temporaryFolder()
   const zookeeper = await startServer({ folder: folder.path })
@@ -138,7 +138,7 @@ test('a torn last record is ignored, and the server continues in a new file', as
   assert.equal(await client.create('/c'), '/c')
 })
 
-test('a record with a wrong checksum stops the start; the error names file and position', async () => {
+test('a record with a wrong checksum aborts startup; the error names file and position', async () => {
   await using folder = await stoppedServer()
   const log = await readFile(folder.log)
   const damaged = recordsOf(log).find(({ entry }) => entry.includes('/b'))!
@@ -154,7 +154,7 @@ test('a record with a wrong checksum stops the start; the error names file and p
   })
 })
 
-test('damage that looks like the end of the log stops the start if a complete record follows', async () => {
+test('damage that looks like the end of the log aborts startup if a complete record follows', async () => {
   for (const [what, length] of [
     ['no length', 0],
     ['a length beyond the file', 0x00ff_ffff],
@@ -174,7 +174,7 @@ test('damage that looks like the end of the log stops the start if a complete re
   }
 })
 
-test('damage that looks like the end of an older file stops the start, even if the next file begins a new epoch', async () => {
+test('damage that looks like the end of an older file aborts startup, even if the next file begins a new epoch', async () => {
   await using folder = await stoppedServer()
   const log = await readFile(folder.log)
   const records = recordsOf(log)
@@ -209,7 +209,7 @@ async function withNextEpoch(options: { isCut: boolean; isNamed: boolean; isBegu
   return Object.assign(folder, { lastZxid: zxid, position: last.at })
 }
 
-test('a lost end of an older file stops the start if the next file names the transaction before it', async () => {
+test('a lost end of an older file aborts startup if the next file names the transaction before it', async () => {
   for (const isBegunOnly of [false, true]) {
     await using folder = await withNextEpoch({ isCut: true, isNamed: true, isBegunOnly })
     await assert.rejects(startAndStop(folder.path), (error: Error) => {
@@ -230,7 +230,7 @@ test('a new log file that names the transaction before it does not prevent a sta
   assert.ok((await filesOf(folder.path, 'log.')).includes(basename(folder.log)))
 })
 
-test('a complete last record with a damaged head or end stops the start, but an incomplete one does not', async () => {
+test('a complete last record with a damaged header or end mark aborts startup, but an incomplete one does not', async () => {
   // A complete record may have been acknowledged, so it must not be mistaken for an interrupted write.
   const spoilt: [string, (log: Buffer, at: number, end: number) => void][] = [
     ['no length', (log, at) => log.writeInt32BE(0, at + 8)],
@@ -270,7 +270,7 @@ test('records before the end of a log are returned before the end is checked', a
   await assert.rejects(batches.next(), { name: 'DataError' })
 })
 
-test('a log without the snapshot before it stops the start', async () => {
+test('a log without the snapshot before it aborts startup', async () => {
   await using folder = await stoppedServer()
   for (const name of await filesOf(folder.path, 'snapshot.')) await rm(pathOf(folder.path, name))
   await assert.rejects(startAndStop(folder.path), /no snapshot that it continues/)
@@ -311,7 +311,7 @@ async function threeLogs(): Promise<AsyncDisposable & { path: string; logs: stri
   return Object.assign(folder, { logs: (await filesOf(folder.path, 'log.')).sort() })
 }
 
-test('a log with a gap stops the start, and the error names the transactions around it', async () => {
+test('a log with a gap aborts startup, and the error names the transactions around it', async () => {
   await using folder = await threeLogs()
   await rm(pathOf(folder.path, folder.logs[1]!))
   await assert.rejects(startAndStop(folder.path), (error: Error) => {

@@ -12,7 +12,7 @@ test('only srvr is answered unless other words are allowed', async () => {
     await fourLetterWord(zookeeper.port, 'mntr'),
     'mntr is not executed because it is not in the whitelist.\n',
   )
-  // This is no word, but the length of a frame, and much too large.
+  // This is not a four-letter word but a frame length, and much too large.
   assert.equal(await fourLetterWord(zookeeper.port, 'what'), '')
 })
 

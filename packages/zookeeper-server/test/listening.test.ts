@@ -6,11 +6,11 @@ import type { Network } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork } from '@vivarium/platform/node'
 import { startServer, temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { readSettings } from '../src/index.ts'
-import { listenPatiently } from '../src/patient-listening.ts'
+import { listenWithRetries } from '../src/listen-with-retries.ts'
 import { misleadingName } from '../src/quorum/election/own-name.ts'
 
 const failing = (code: string) => Object.assign(new Error(code), { code })
-/** Pauses take no time. */
+/** Backoff takes no time. */
 const clock = { ...nodeClock, after: (_: number, task: () => void) => nodeClock.after(0, task) }
 
 test('a server whose own host name does not resolve yet waits for it, and logs that', async () => {
@@ -30,20 +30,20 @@ test('a server whose own host name does not resolve yet waits for it, and logs t
 })
 
 test('electionPortBindRetry limits how often a server tries to listen', async () => {
-  const triesOf = async (tries: number, isOver = () => false) => {
+  const attemptsOf = async (maxAttempts: number, isOver = () => false) => {
     let count = 0
     const listen = () => (++count === 10 ? Promise.resolve('open') : Promise.reject(failing('EADDRINUSE')))
     const log = { warn: () => {} } as never
-    const options = { key: 'server.1', host: 'one', tries, isOver }
-    const result = await listenPatiently(listen, { clock, log }, options).catch(({ code }) => code)
+    const options = { key: 'server.1', host: 'one', maxAttempts, isOver }
+    const result = await listenWithRetries(listen, { clock, log }, options).catch(({ code }) => code)
     return [result, count]
   }
-  assert.deepEqual(await triesOf(3), ['EADDRINUSE', 3])
-  assert.deepEqual(await triesOf(0), ['open', 10])
-  assert.deepEqual(await triesOf(0, () => true), ['EADDRINUSE', 1])
+  assert.deepEqual(await attemptsOf(3), ['EADDRINUSE', 3])
+  assert.deepEqual(await attemptsOf(0), ['open', 10])
+  assert.deepEqual(await attemptsOf(0, () => true), ['EADDRINUSE', 1])
 })
 
-test('if a server’s own name leads the others to themselves, the log names it as the cause', () => {
+test('if a server’s own host name resolves to loopback, the log names it as the cause', () => {
   const problem = (host: string, ip: string, ...others: string[]) =>
     misleadingName(
       'server.1',

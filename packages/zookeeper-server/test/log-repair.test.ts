@@ -7,13 +7,13 @@ import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk } from '@vivarium/platform/node'
 import { opCode } from '@vivarium/zookeeper-protocol'
 import { DamagedLog, readLogFile } from '../src/storage/log-file-reader.ts'
-import { damageOf, recordsBehind, repairLog } from '../src/storage/log-repair.ts'
+import { damageOf, recordsAfter, repairLog } from '../src/storage/log-repair.ts'
 import { TxnLog } from '../src/storage/txn-log.ts'
 import { encodeEntry } from '../src/tree/txn.ts'
 
 const epoch = (number: number, counter: number) => (BigInt(number) << 32n) | BigInt(counter)
 
-/** Creates a folder with log files of setData transactions of equal length. Returns the path of the first. */
+/** Creates a directory with log files of setData transactions of equal length. Returns the path of the first. */
 async function logOf(t: TestContext, ...files: readonly bigint[][]) {
   const folder = await mkdtemp(join(tmpdir(), 'log-repair-'))
   t.after(() => rm(folder, { recursive: true }))
@@ -54,7 +54,7 @@ const startOf = (log: Buffer, index: number) => headerBytes + index * recordByte
 test('a record with any flipped bit is replaced with the one from another log', async t => {
   const zxids = [1, 2, 3].map(counter => epoch(1, counter))
   const { folder, path } = await logOf(t, zxids)
-  const records = await recordsBehind(nodeDisk, folder, zxids[0]!, 1_000_000)
+  const records = await recordsAfter(nodeDisk, folder, zxids[0]!, 1_000_000)
   const log = await readFile(path)
   for (const index of [1, 2]) {
     for (let at = 0; at < recordBytes(log); at++) {
@@ -74,7 +74,7 @@ test('a record with any flipped bit is replaced with the one from another log', 
 test('a gap within an epoch is filled only with all missing transactions', async t => {
   const zxids = [1, 2, 3, 4, 5, 6].map(counter => epoch(3, counter))
   const { folder, path } = await logOf(t, zxids)
-  const lent = await recordsBehind(nodeDisk, folder, zxids[1]!, 1_000_000)
+  const lent = await recordsAfter(nodeDisk, folder, zxids[1]!, 1_000_000)
   const { whole, damage } = await spoiled(path, log => log.fill(0, startOf(log, 2), startOf(log, 5)))
   assert.deepEqual([damage.before, damage.after], [zxids[1], zxids[5]])
   assert.equal(await repairLog(nodeDisk, damage, lent.subarray(0, recordBytes(whole))), false, 'too few')
@@ -85,7 +85,7 @@ test('a gap within an epoch is filled only with all missing transactions', async
 test('a transaction of another epoch does not replace a lost last one, even if its length fits', async t => {
   const own = await logOf(t, [epoch(1, 1), epoch(2, 1)])
   const others = await logOf(t, [epoch(1, 1), epoch(1, 2)])
-  const lent = await recordsBehind(nodeDisk, others.folder, epoch(1, 1), 1_000_000)
+  const lent = await recordsAfter(nodeDisk, others.folder, epoch(1, 1), 1_000_000)
   assert.equal(lent.length, recordBytes(await readFile(own.path)))
   const { damage } = await spoiled(own.path, log => {
     log[startOf(log, 1) + 60]! ^= 1
@@ -100,7 +100,7 @@ test('the lost end of a file is repaired up to the start of the next one', async
   const { folder, path } = await logOf(t, zxids.slice(0, 4))
   const next = await logOf(t, zxids.slice(4))
   await rename(next.path, join(folder, 'log.100000005'))
-  const lent = await recordsBehind(nodeDisk, folder, zxids[1]!, 1_000_000)
+  const lent = await recordsAfter(nodeDisk, folder, zxids[1]!, 1_000_000)
   const whole = await readFile(path)
   const size = recordBytes(whole)
   const [start, end] = [startOf(whole, 2), startOf(whole, 4)]
@@ -126,7 +126,7 @@ test('a gap before a new epoch is not repaired, because the number of missing tr
   const { folder, path } = await logOf(t, [epoch(1, 1), epoch(1, 2)])
   const next = await logOf(t, [epoch(2, 1)])
   await rename(next.path, join(folder, 'log.200000001'))
-  const lent = await recordsBehind(nodeDisk, folder, epoch(1, 1), 1_000_000)
+  const lent = await recordsAfter(nodeDisk, folder, epoch(1, 1), 1_000_000)
   const whole = await readFile(path)
   const log = Buffer.from(whole).fill(0, startOf(whole, 1), startOf(whole, 2))
   await writeFile(path, log)
@@ -138,12 +138,12 @@ test('a gap before a new epoch is not repaired, because the number of missing tr
 test('a gap before a new epoch is repaired if the next file names the last missing transaction', async t => {
   const zxids = [epoch(1, 1), epoch(1, 2), epoch(1, 3), epoch(2, 1)]
   const { folder, path } = await logOf(t, zxids.slice(0, 3), zxids.slice(3))
-  const lent = await recordsBehind(nodeDisk, folder, zxids[0]!, 1_000_000)
+  const lent = await recordsAfter(nodeDisk, folder, zxids[0]!, 1_000_000)
   const whole = await readFile(path)
   const size = recordBytes(whole)
   await writeFile(path, Buffer.from(whole).fill(0, startOf(whole, 1), startOf(whole, 3)))
   assert.equal(
-    (await recordsBehind(nodeDisk, folder, 0n, 1_000_000)).length,
+    (await recordsAfter(nodeDisk, folder, 0n, 1_000_000)).length,
     size,
     'nothing is lent behind the gap',
   )
@@ -157,7 +157,7 @@ test('a gap before a new epoch is repaired if the next file names the last missi
 test('reading the log keeps a file that is just being created', async t => {
   const { folder } = await logOf(t, [epoch(1, 1), epoch(1, 2)])
   await writeFile(join(folder, 'log.100000003'), '')
-  assert.ok((await recordsBehind(nodeDisk, folder, epoch(1, 0), 1_000_000)).length > 0)
+  assert.ok((await recordsAfter(nodeDisk, folder, epoch(1, 0), 1_000_000)).length > 0)
   assert.deepEqual((await readdir(folder)).sort(), ['log.100000001', 'log.100000003'])
 })
 
@@ -166,7 +166,7 @@ test('records for another server end at damage or a gap in the own log, or at th
   const { folder, path } = await logOf(t, zxids)
   const size = recordBytes(await readFile(path))
   const lent = async (before: bigint, most = 1_000_000) =>
-    (await recordsBehind(nodeDisk, folder, before, most)).length / size
+    (await recordsAfter(nodeDisk, folder, before, most)).length / size
   assert.equal(await lent(epoch(1, 0)), 5)
   assert.equal(await lent(epoch(1, 2)), 3)
   assert.equal(await lent(epoch(1, 2), 2 * size + 1), 2)
@@ -181,7 +181,7 @@ test('records for another server end at damage or a gap in the own log, or at th
 test('damaged records are not used for a repair', async t => {
   const zxids = [1, 2, 3].map(counter => epoch(1, counter))
   const { folder, path } = await logOf(t, zxids)
-  const lent = await recordsBehind(nodeDisk, folder, zxids[0]!, 1_000_000)
+  const lent = await recordsAfter(nodeDisk, folder, zxids[0]!, 1_000_000)
   const { damage } = await spoiled(path, log => {
     log[startOf(log, 1) + 40]! ^= 1
   })

@@ -127,7 +127,7 @@ test('kill -9 of all servers under load loses no acknowledged write', async () =
   for (const id of [1, 2, 3]) await assertHolds(ensemble.port(id), acknowledged)
 })
 
-test('a member that was away for long gets the database, and an observer shows the voters’ commits', async () => {
+test('a member that was down for a long time gets a snapshot, and an observer shows the voters’ commits', async () => {
   await using ensemble = await Processes.configure(4, {
     observers: 1,
     config: { snapshotSizeFactor: -1 },
@@ -171,7 +171,7 @@ async function comeBackWithUncommitted(writesMeanwhile: boolean): Promise<void> 
     await using client = await WireClient.connect(ensemble.port(leader))
     assert.equal(await client.create('/before'), '/before')
     epoch = await epochOf(client, '/before')
-    // Suspended followers keep their connections, so the leader goes on proposing. Its proposals get no quorum.
+    // Suspended followers keep their connections, so the leader continues proposing. Its proposals get no quorum.
     for (const id of others) ensemble.signal(id, 'SIGSTOP')
     for (const name of ['/alone-1', '/alone-2', '/alone-3']) {
       const body = encode(createRequest, { path: name, data: null, acl: [...openAcl], flags: 0 })
@@ -209,5 +209,5 @@ async function comeBackWithUncommitted(writesMeanwhile: boolean): Promise<void> 
 test('a returning leader truncates transactions that no quorum has logged', () =>
   comeBackWithUncommitted(false))
 
-test('if the new leader has written meanwhile, the returning one gets its database', () =>
+test('if the new leader has written in the meantime, the returning one gets its snapshot', () =>
   comeBackWithUncommitted(true))

@@ -65,7 +65,7 @@ class TestConnection implements Connection {
   destroy(): void {}
 }
 
-/** Returns all packets up to the end or a SNAP, after which the bytes are no packets. */
+/** Returns all packets up to the end or a SNAP, after which the bytes are not packets. */
 function packetsOf(bytes: Buffer, chunkBytes: number): { packets: QuorumPacket[]; isWhole: boolean } {
   const connection = new TestConnection()
   const stream = new PeerStream(connection, nodeClock, 60_000)

@@ -366,7 +366,7 @@ test('large requests share a memory limit, from their first bytes to their repli
   patient.sendBytes(begun)
   assert.deepEqual([(await patient.nextReply())!.err, largeRequests.take(10_000)], [0, true])
   largeRequests.release(10_000)
-  // A request that is answered or refused at once releases its memory.
+  // A request that is answered or refused immediately releases its memory.
   const auth = encode(authPacket, { type: 0, scheme: 'digest', auth: Buffer.alloc(5_000, 'a:b') })
   assert.equal((await patient.call(opCode.auth, auth, -4)).err, 0)
   const tooLong = Buffer.alloc(12)
@@ -437,7 +437,7 @@ test('containers and TTL znodes show no owner; TTL needs extended types', async 
   assert.equal((await other.exists('/t')).stat!.ephemeralOwner, 0n)
 })
 
-test('reconfiguration is refused as switched off', async () => {
+test('reconfiguration is rejected while it is disabled', async () => {
   await using zookeeper = await startServer()
   await using client = await WireClient.connect(zookeeper.port)
   const body = encode(reconfigRequest, {

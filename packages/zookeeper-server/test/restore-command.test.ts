@@ -40,7 +40,7 @@ async function snapshotOfThePast(
   return snapshot
 }
 
-test('a restored snapshot replaces all data, also after a restart', async () => {
+test('a restored snapshot replaces all data, even after a restart', async () => {
   await using zookeeper = await startServer({ config: often })
   await using admin = await servedCommands(zookeeper)
   const snapshot = await snapshotOfThePast(zookeeper, admin)

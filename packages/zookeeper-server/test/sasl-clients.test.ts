@@ -24,7 +24,7 @@ const users = `Server {
     user_anna="secret" user_bert="geheim" user_root="canary-password";
 };`
 
-/** A server whose users may log in with SASL. */
+/** A server whose users may authenticate with SASL. */
 async function withUsers(
   config: Record<string, string> = {},
   jaas = users,
@@ -48,7 +48,7 @@ async function withUsers(
   }
 }
 
-/** Returns the error code of the server's reply to the login; 0 after a success. */
+/** Returns the error code of the server's reply to the SASL exchange; 0 after a success. */
 async function logIn(client: WireClient, credentials: Credentials): Promise<number> {
   const login = new DigestClient(digestServices.client, credentials, 'cnonce')
   for (let token: Buffer | null = Buffer.alloc(0); token !== null; ) {
@@ -104,7 +104,7 @@ test('a client with a wrong password gets an error and is disconnected, and the 
   )
 })
 
-test('with allowSaslFailedClients, a client can continue without an identity after a failed login', async () => {
+test('with allowSaslFailedClients, a client can continue unauthenticated after failed authentication', async () => {
   await using zookeeper = await withUsers({ allowSaslFailedClients: 'true' })
   await using client = await WireClient.connect(zookeeper.port)
   const token = Buffer.from('nonsense')
@@ -118,7 +118,7 @@ for (const config of [
   { sessionRequireClientSASLAuth: 'true' },
   { 'enforce.auth.enabled': 'true', 'enforce.auth.schemes': 'sasl' },
 ]) {
-  test(`with ${Object.keys(config)[0]}, a client must log in before any other request`, async () => {
+  test(`with ${Object.keys(config)[0]}, a client must authenticate before any other request`, async () => {
     await using zookeeper = await withUsers({ ...config, allowSaslFailedClients: 'true' })
     const requests: [number, Buffer][] = [
       [opCode.getData, Buffer.from('0000000130'.padEnd(12, '0'), 'hex')],
@@ -144,7 +144,7 @@ for (const config of [
   })
 }
 
-test('a server without users replies to a login without a token, and refuses sasl in ACLs', async () => {
+test('a server without users replies to a SASL request without a token, and refuses sasl in ACLs', async () => {
   await using zookeeper = await startServer()
   await using client = await WireClient.connect(zookeeper.port)
   const { err, body } = await client.call(opCode.sasl, encode(getSaslRequest, { token: Buffer.alloc(0) }))
@@ -152,7 +152,7 @@ test('a server without users replies to a login without a token, and refuses sas
   assert.equal(await createFor(client, '/n', 'sasl', 'anna'), errorCode.INVALIDACL)
 })
 
-test('a server does not start if its settings demand a protection that it lacks', async () => {
+test('a server does not start if its settings require security that it lacks', async () => {
   const section = (text: string) => `Server { ${text} };`
   const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
   const starts: [string, Record<string, string>, RegExp][] = [
@@ -164,14 +164,14 @@ test('a server does not start if its settings demand a protection that it lacks'
     [section(`${digest};`), {}, /section Server .* names no user/],
     [section(digest), {}, /jaas\.conf cannot be used/],
     ['', { 'sasl.serverconfig': 'Users' }, /section Users .* is missing/],
-    ['', { sessionRequireClientSASLAuth: 'true' }, /needs users who can log in/],
+    ['', { sessionRequireClientSASLAuth: 'true' }, /needs users who can authenticate/],
     [users, { 'enforce.auth.enabled': 'true' }, /needs enforce\.auth\.schemes/],
     [
       users,
       { 'enforce.auth.enabled': 'true', 'enforce.auth.schemes': 'x509' },
       /x509, which is not available/,
     ],
-    [users, { 'authProvider.1': 'com.example.OwnProvider' }, /is a Java class that decides who a client is/],
+    [users, { 'authProvider.1': 'com.example.OwnProvider' }, /is a Java authentication provider/],
   ]
   for (const [jaas, config, message] of starts) await assert.rejects(withUsers(config, jaas), message)
   const provider = 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider'

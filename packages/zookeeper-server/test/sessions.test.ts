@@ -21,7 +21,7 @@ test('a session timeout lies between 2 and 20 ticks', async () => {
   assert.deepEqual([hasty.timeoutMs, calm.timeoutMs], [2_000, 20_000])
 })
 
-test('when a client returns to its session, its older connection is closed', async () => {
+test('when a client resumes its session, its older connection is closed', async () => {
   await using zookeeper = await startServer()
   await using first = await WireClient.connect(zookeeper.port)
   await first.create('/e', '', createMode.EPHEMERAL)

@@ -161,7 +161,7 @@ test('directories are found in every encoding of the file, and never confused wi
   assert.match(warnings.join(), /zoo\.cfg:1: dataDir names .*, where \{\{ data \}\} is part of the name/)
 })
 
-test('a server does not start without a protection that its settings demand', async () => {
+test('a server does not start without security that its settings require', async () => {
   await assert.rejects(
     read(['clientPort=2181', 'audit.impl.class=com.example.Audit']),
     /zoo.cfg:3: audit.impl.class=com.example.Audit is not one of/,

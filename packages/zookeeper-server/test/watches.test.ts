@@ -159,7 +159,7 @@ test('watchers are notified when the end of a session deletes its ephemerals', a
   ])
 })
 
-test('a client that reconnects gets missed events at once, before the reply and with zxid −1', async () => {
+test('a client that reconnects gets missed events immediately, before the reply and with zxid −1', async () => {
   await using zookeeper = await startServer()
   await using client = await WireClient.connect(zookeeper.port)
   for (const path of ['/same', '/changed', '/born', '/parent', '/quiet']) await client.create(path)

@@ -14,7 +14,7 @@ import { SessionTracker } from '../src/sessions/session-tracker.ts'
 import { DataTree } from '../src/tree/data-tree.ts'
 import { Preparer } from '../src/writes/preparer.ts'
 
-// The exact borders of what a write may do.
+// The exact limits of what a write may do.
 
 function server(maxLocalSession = 0n) {
   const tree = new DataTree({ extendedTypes: true, digests: false, hashSeed: 7 })
@@ -31,7 +31,7 @@ function server(maxLocalSession = 0n) {
     ...{ onQuotaExceeded: () => {}, maxTxnBytes: 1_000_000, reconfigure: null },
     mayBeLocal: id => id <= maxLocalSession,
   })
-  /** Returns the error code of the write, or 0. It is applied at once. */
+  /** Returns the error code of the write, or 0. It is applied immediately. */
   const write = (type: number, body: Buffer, { sessionId = 5n, owner = 'connection' as unknown } = {}) => {
     const request = { sessionId, xid: 1, opCode: type, body: new Span(body), identities: [], owner }
     const { header, txn } = preparer.prepare(request, 1_000)

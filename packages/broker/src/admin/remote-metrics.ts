@@ -11,14 +11,14 @@ const apache = 'kafka_server_brokertopicmetrics_'
 /** Metrics of tiered storage under Apache's names. There are none while it is disabled. */
 // biome-ignore format: one line for each metric
 export const remoteMetrics: readonly RemoteMetric[] = [
-  meter('remotecopybytes', 'Bytes of segments that were copied to remote storage.', t => t.upkeep.counts.copiedBytes),
-  meter('remotecopyrequests', 'Segments whose copy to remote storage began.', t => t.upkeep.counts.copies),
-  meter('remotecopyerrors', 'Copies to remote storage that failed.', t => t.upkeep.counts.failedCopies),
+  meter('remotecopybytes', 'Bytes of segments that were copied to remote storage.', t => t.maintenance.counts.copiedBytes),
+  meter('remotecopyrequests', 'Segments whose copy to remote storage began.', t => t.maintenance.counts.copies),
+  meter('remotecopyerrors', 'Copies to remote storage that failed.', t => t.maintenance.counts.failedCopies),
   meter('remotefetchbytes', 'Bytes of records that were read from remote storage.', t => t.reader.counts.bytes),
   meter('remotefetchrequests', 'Read requests to remote storage. Several consumer fetches share one.', t => t.reader.counts.requests),
   meter('remotefetcherrors', 'Reads from remote storage that failed.', t => t.reader.counts.errors),
-  meter('remotedeleterequests', 'Segments whose deletion from remote storage began.', t => t.upkeep.counts.deletions),
-  meter('remotedeleteerrors', 'Deletions from remote storage that failed.', t => t.upkeep.counts.failedDeletions),
+  meter('remotedeleterequests', 'Segments whose deletion from remote storage began.', t => t.maintenance.counts.deletions),
+  meter('remotedeleteerrors', 'Deletions from remote storage that failed.', t => t.maintenance.counts.failedDeletions),
   eachTopic(`${apache}remotecopylagbytes`, 'Bytes in closed segments that still have to be copied to remote storage.', p => totalBytes(waiting(p))),
   eachTopic(`${apache}remotecopylagsegments`, 'Closed segments that still have to be copied to remote storage.', p => waiting(p).length),
   eachTopic(`${apache}remotelogsizebytes`, 'Bytes of a topic in remote storage.', (_, remote) => totalBytes(remote?.copied)),

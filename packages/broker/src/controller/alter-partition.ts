@@ -22,7 +22,9 @@ export interface AlterAnswer {
 
 type Item = AlterPartitionRequest['topics'][number]['partitions'][number]
 
-/** A partition leader asks for a different ISR. It is granted if the leader is up to date and all members are alive (KIP-497). */
+/**
+ * A partition leader requests an ISR change. It is granted if the leader's epochs are current and all members are alive (KIP-497).
+ */
 export function* alterPartitions(
   context: ControllerContext,
   request: AlterPartitionRequest,
@@ -114,7 +116,7 @@ function judge(
   if (isRecovering && (isr.length > 1 || present.leaderRecoveryState === 0)) {
     return no(errorCode.INVALID_REQUEST)
   }
-  // A leader that is shutting down stays a member: it may need the new one in order to hand over.
+  // A leader that is shutting down stays in the ISR: it may need the new member in order to hand over leadership.
   const isIneligible = isr.some(
     broker =>
       (!present.isr.includes(broker) && !context.isAlive(broker)) ||

@@ -28,8 +28,8 @@ export function* brokersChanged(context: ControllerContext): Deciding<void> {
   context.note(
     `Newly added brokers: ${fresh.map(({ id }) => id).join(',')}, deleted brokers: ${gone.join(',')}, bounced brokers: ${bounced.map(({ id }) => id).join(',')}, all live brokers: ${[...registered.keys()].join(',')}`,
   )
-  // The last member stays in an ISR, so the order matters: first brokers that may have lost records, then those that are down, last
-  // those that are back with all records.
+  // The last member stays in the ISR, so the order matters: first brokers that may have lost records, then those that are down, and
+  // last those that are back with all records.
   const backWith = (isLoss: boolean) =>
     bounced.filter(({ mayLackRecords }) => mayLackRecords === isLoss).map(({ id }) => id)
   const failed = [...backWith(true), ...gone, ...backWith(false)]
@@ -147,7 +147,7 @@ function* brokersStarted(context: ControllerContext, ids: readonly number[]): De
   yield* batch.flush()
   yield* bringAllOnline(context, batch)
   yield* batch.flush()
-  // A move waits if none of its replicas could lead.
+  // A reassignment waits if none of its replicas could lead.
   yield* resumeReassignments(context, new Set(replicas.map(({ partition }) => partition)))
   yield* retryDeletions(context, topicsBeingDeleted(context, replicas))
 }

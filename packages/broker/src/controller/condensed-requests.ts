@@ -7,8 +7,8 @@ type Metadata = Of<'UpdateMetadata'>
 type Stops = Of<'StopReplica'>
 
 /**
- * Leaves out requests that later ones replace, so that a broker that does not answer for hours then gets only the newest state of
- * each partition. Keeps at most one role, one state and two stops of each partition, and one complete list of roles.
+ * Drops requests that later ones supersede, so that a broker that has been unresponsive for hours gets only the latest state of
+ * each partition. Keeps at most one role, one state and two stops per partition, and one full list of roles.
  */
 export function condensed(requests: readonly ControlRequest[]): ControlRequest[] {
   const kept: ControlRequest[] = []
@@ -34,7 +34,7 @@ export function condensed(requests: readonly ControlRequest[]): ControlRequest[]
   })
 }
 
-/** Topics of one name differ in their ids. Those from before Kafka 2.8 have none. */
+/** Topics with the same name differ in their ids. Those from before Kafka 2.8 have none. */
 function keyOf({ topicName, topicId }: { topicName: string; topicId: string }, index?: number): string {
   return `${topicId} ${topicName} ${index}`
 }
@@ -42,7 +42,7 @@ function keyOf({ topicName, topicId }: { topicName: string; topicId: string }, i
 /** The newest role of each partition. Processes requests from the last to the first. */
 class NewestRoles {
   readonly #seen = new Set<string>()
-  /** Replicas that an older request calls new on their broker. The newest request may lack that. */
+  /** Replicas that an older request marks as new on their broker. The latest request may lack that flag. */
   readonly #new = new Set<string>()
   #isComplete = false
 
@@ -61,7 +61,7 @@ class NewestRoles {
     })
     if (this.#isComplete) return null
     this.#isComplete = isFull
-    // The broker gives up every partition that a complete list lacks.
+    // The broker drops every partition that a full list omits.
     if (isFull) return request
     return left.length > 0 ? { ...request, body: { ...request.body, topicStates: left } } : null
   }
@@ -79,7 +79,7 @@ class NewestRoles {
   }
 }
 
-/** A later stop replaces an earlier one only if both delete the log, or neither does. */
+/** A later stop supersedes an earlier one only if both delete the log, or neither does. */
 function stopsLeftOf(request: Stops, seen: Set<string>): Stops | null {
   const topicStates = request.body.topicStates.flatMap(topic => {
     const partitionStates = topic.partitionStates.filter(({ partitionIndex, deletePartition }) => {

@@ -10,7 +10,7 @@ type StopState = StopReplicaRequest['topicStates'][number]['partitionStates'][nu
 
 const leaderDuringDelete = -2
 const epochDuringDelete = -2
-/** A new replica costs a broker several syncs of its disk, and it must answer within `controller.socket.timeout.ms`. */
+/** A new replica costs a broker several syncs of its disk, and it must respond within `controller.socket.timeout.ms`. */
 const maxRolesPerRequest = 500
 
 /**
@@ -23,7 +23,7 @@ export class ControlBatch {
   readonly #leaders = new Map<number, Map<ControlledPartition, boolean>>()
   /** StopReplica by broker. The value says whether to delete the replica's log. */
   readonly #stops = new Map<number, Map<ControlledPartition, boolean>>()
-  /** Brokers to which this batch names all their partitions. */
+  /** Brokers that get the full list of their partitions in this batch. */
   readonly #complete = new Set<number>()
   readonly #changed = new Set<ControlledPartition>()
   readonly #metadataBrokers = new Set<number>()
@@ -46,7 +46,7 @@ export class ControlBatch {
     this.addMetadata([partition])
   }
 
-  /** Names all partitions of these brokers in the batch, because they may have missed that others were taken from them. */
+  /** Sends these brokers the full list of their partitions, because they may have missed that some were taken away. */
   nameAllOf(brokers: Iterable<number>): void {
     for (const broker of brokers) {
       entry(this.#leaders, broker)
@@ -79,7 +79,7 @@ export class ControlBatch {
     const requests: ControlRequest[] = []
     for (const [broker, states] of this.#leaders) {
       if (!this.#context.brokers.has(broker)) continue
-      // A request that names all partitions of a broker cannot be divided, because the broker gives up the others.
+      // A full request cannot be split, because the broker drops the partitions that it omits.
       const most = this.#complete.has(broker) ? Number.POSITIVE_INFINITY : maxRolesPerRequest
       for (const some of inPieces(states, most)) requests.push(this.#leaderAndIsr(broker, some))
     }

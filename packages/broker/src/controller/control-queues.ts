@@ -13,11 +13,11 @@ import { condensed } from './condensed-requests.ts'
 import type { LiveBroker } from './controller-context.ts'
 import type { ControlRequest } from './effects.ts'
 
-/** Pause before a failed request is repeated. */
+/** Backoff before a failed request is retried. */
 const retryMs = 100
-/** From this number of waiting requests on, the queue leaves out those that later ones replace. */
+/** From this queue length on, superseded requests are dropped. */
 const manyWaiting = 100
-/** Clients wait at most this long for a broker to learn of their change. A broker that is later than this is not waited for. */
+/** Clients wait at most this long for a broker to learn of their change. Slower brokers are not waited for. */
 const maxWaitMs = 2_000
 
 /** Fixed versions, which brokers with inter.broker.protocol.version 3.4 or later understand. */
@@ -29,7 +29,7 @@ export interface QueueHost {
   readonly channels: BrokerChannels
   readonly clock: Clock
   readonly log: Log
-  /** Name of the listener at which brokers take these requests. */
+  /** Name of the listener on which brokers accept these requests. */
   readonly listener: string
   readonly requestTimeoutMs: number
   // Called with a broker's responses, in the order of the requests.
@@ -40,8 +40,8 @@ export interface QueueHost {
 type StopRequest = Extract<ControlRequest, { api: 'StopReplica' }>
 
 /**
- * The controller's requests to one broker. Each builds on those before it. So the queue sends one at a time, and repeats it
- * until the broker replies or is gone. It stays as short as the list of the broker's partitions, however long that takes.
+ * The controller's requests to one broker. Each builds on the previous ones, so the queue sends one at a time, and retries it until
+ * the broker responds or is gone. However long that takes, the queue's length is bounded by the broker's partition count.
  */
 class ControlQueue {
   readonly broker: LiveBroker
@@ -52,7 +52,7 @@ class ControlQueue {
   #isSending = false
   #isClosed = false
   #pushed = 0
-  /** When the request under way was first sent; −∞ once it has failed. */
+  /** When the request in flight was first sent; −∞ once it has failed. */
   #sentMs = 0
   /** Each is called when the broker has answered the first `upTo` requests, or when waiting for that is useless. */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
@@ -119,7 +119,7 @@ class ControlQueue {
         this.#tellWatchers(this.#pushed)
         if (!hasWarned) {
           this.#host.log.warn(
-            `${request.api} to broker ${this.broker.id} (${this.address.host}:${this.address.port}) failed and will be repeated: ${(error as Error).message}`,
+            `${request.api} to broker ${this.broker.id} (${this.address.host}:${this.address.port}) failed and will be retried: ${(error as Error).message}`,
           )
           hasWarned = true
         }
@@ -137,7 +137,7 @@ class ControlQueue {
     const warnIfRefused = (code: number) => {
       if (code === errorCode.NONE) return
       log.warn(
-        `Broker ${id} refused ${request.api} of controller epoch ${controllerEpoch}: ${errorName(code)}`,
+        `Broker ${id} rejected ${request.api} of controller epoch ${controllerEpoch}: ${errorName(code)}`,
       )
     }
     switch (request.api) {
@@ -210,7 +210,7 @@ export class ControlQueues {
     queue.push(request)
   }
 
-  /** Resolves when every broker has answered all requests so far, or is failing or late. */
+  /** Resolves when every broker has answered all requests so far, or is failing or slow. */
   async delivered(timeoutMs: number): Promise<void> {
     await Promise.all([...this.#queues.values()].map(queue => queue.delivered(timeoutMs)))
   }

@@ -11,7 +11,10 @@ export interface ShutdownAnswer {
   remaining: readonly ControlledPartition[]
 }
 
-/** Prepares for a broker's stop: other brokers become leaders, and its replicas leave the ISRs. Clients notice no outage. */
+/**
+ * Controlled shutdown: moves leadership to other brokers and removes the broker's replicas from the ISRs, so that clients notice no
+ * outage.
+ */
 export function* shutDownBroker(
   context: ControllerContext,
   broker: number,

@@ -68,7 +68,7 @@ export interface ControlledTopic {
 
 export interface LiveBroker {
   readonly id: number
-  /** czxid of the broker's registration. */
+  /** The broker epoch: the czxid of its registration. */
   readonly epoch: number
   readonly endpoints: readonly Endpoint[]
   readonly rack: string | null
@@ -86,9 +86,9 @@ export interface ControllerSettings {
   /** Whether a replica outside the ISR may become leader, which can lose records. Topics can override it. */
   uncleanLeaderElection: boolean
   deleteTopicEnable: boolean
-  /** `min.insync.replicas` of topics without a setting of their own. */
+  /** `min.insync.replicas` of topics without an override. */
   minIsr: number
-  /** If more than this percentage of a broker's preferred partitions have another leader, they are moved back. */
+  /** If more than this percentage of a broker's preferred partitions have another leader, leadership is moved back. */
   imbalancePercentage: number
   /** Name of the listener that brokers use among themselves. */
   interBrokerListener: string
@@ -106,7 +106,10 @@ export class ControllerContext {
   readonly topics = new Map<string, ControlledTopic>()
   /** All registered brokers that are not fenced, including those that are shutting down. */
   readonly brokers = new Map<number, LiveBroker>()
-  /** Brokers with a new registration, while the end of their last run is handled. They are alive, and clients must see them. */
+  /**
+   * Brokers that have re-registered, while the end of their previous run is being handled. They are alive, and clients must see
+   * them.
+   */
   readonly returning = new Map<number, LiveBroker>()
   readonly shuttingDown = new Set<number>()
   /**
@@ -120,7 +123,7 @@ export class ControllerContext {
   /** Topics in `deleting` that must wait for a broker or a reassignment. */
   readonly ineligibleForDeletion = new Set<string>()
   readonly deletionStarted = new Set<string>()
-  /** Leaders that were elected from outside the in-sync replicas. */
+  /** Number of unclean leader elections. */
   uncleanElections = 0
   /**
    * Whether the states of all partitions have only just been read, so that a change need not read them again first.

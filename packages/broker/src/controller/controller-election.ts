@@ -2,8 +2,9 @@ import { paths, readControllerEpoch, writeController } from '../metadata/zookeep
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
 
 /**
- * Creates `/controller` and raises the epoch in one transaction. Returns null if another broker was faster. With `fencedSession`, the
- * transaction also deletes the znode of that session. Every election raises the epoch, so it cannot delete that of a later controller.
+ * Creates `/controller` and bumps the controller epoch in one transaction. Returns null if another broker won the race. With
+ * `fencedSession`, the transaction also deletes the znode of that session. Every election bumps the epoch, so it cannot delete that
+ * of a later controller.
  */
 export async function claimController(
   zookeeper: ZooKeeperSession,
@@ -23,7 +24,7 @@ export async function claimController(
     return { epoch, epochVersion: results.at(-1)!.stat!.version }
   } catch (error) {
     if (![znode.NODEEXISTS, znode.NONODE, znode.BADVERSION].some(code => isCode(error, code))) throw error
-    // This request may have been repeated after a lost connection, and the first attempt succeeded.
+    // This request may have been retried after a lost connection, and the first attempt succeeded.
     const owner = await zookeeper.exists(paths.controller)
     const now = await zookeeper.getData(paths.controllerEpoch)
     const isOwn = owner?.ephemeralOwner === zookeeper.sessionId && readControllerEpoch(now.data) === epoch

@@ -58,8 +58,8 @@ class TermOver extends Error {
 }
 
 /**
- * A broker's controller. It takes part in the election and, while elected, carries out the decisions that the other files of this
- * folder make.
+ * A broker's controller. It takes part in the election and, while elected, executes the decisions that the other files in this
+ * directory make.
  */
 export class Controller {
   readonly #broker: ControllerHost
@@ -92,7 +92,7 @@ export class Controller {
     return this.#activeId
   }
 
-  /** Events that wait for earlier ones. */
+  /** Number of events in the queue. */
   get queuedEvents(): number {
     return this.#events.length
   }
@@ -195,7 +195,7 @@ export class Controller {
     })
   }
 
-  /** Moves a partition to the brokers in `target`, or cancels its move if `target` is null. */
+  /** Reassigns a partition to the brokers in `target`, or cancels its reassignment if `target` is null. */
   reassign(
     topic: string,
     index: number,
@@ -211,7 +211,7 @@ export class Controller {
     await this.#term?.queues.delivered(timeoutMs)
   }
 
-  /** The partitions that are being moved. */
+  /** The reassignments in progress. */
   reassignments(): readonly ControlledPartition[] | null {
     if (this.#term === null) return null
     return [...this.#term.context.partitions()].filter(({ isReassigning }) => isReassigning)
@@ -262,7 +262,7 @@ export class Controller {
   async #ask<T>(name: string, decide: (context: ControllerContext) => Deciding<T>): Promise<T | null> {
     const { isFull, length } = this.#events
     if (isFull && !this.#hasWarnedOfLoad)
-      this.#log.warn(`Refusing ${name} and further requests while ${length} events are queued`)
+      this.#log.warn(`Rejecting ${name} and further requests while ${length} events are queued`)
     this.#hasWarnedOfLoad = isFull
     if (isFull) return null
     let answer: T | null = null
@@ -342,7 +342,7 @@ export class Controller {
   #topicConfigChanged(topic: string): void {
     if (this.#term === null || this.#isUncleanElectionQueued) return
     if (this.#broker.configs.topicTexts(topic).get('unclean.leader.election.enable') !== 'true') return
-    // One event looks at all topics.
+    // A single event covers all topics.
     this.#isUncleanElectionQueued = true
     this.#later('TopicConfigChange', async () => {
       this.#isUncleanElectionQueued = false
@@ -473,7 +473,7 @@ export class Controller {
     try {
       await term.znodes.write([{ op: 'delete', path: paths.controller, version: -1 }])
     } catch (error) {
-      // Another broker is controller, or the session is over.
+      // Another broker is controller, or the session has ended.
       this.#log.debug(`Did not delete /controller: ${(error as Error).message}`)
     }
   }

@@ -26,7 +26,7 @@ export interface Znode {
   version: number
   /** zxid of the transaction that created it. */
   czxid: bigint
-  /** Transaction that changed it last. */
+  /** zxid of the transaction that last modified it. */
   mzxid: bigint
 }
 

@@ -13,7 +13,7 @@ interface Election {
 }
 
 const elections = {
-  /** Makes preferred replicas leaders, where they are alive and in sync. */
+  /** Preferred leader election: makes preferred replicas leaders where they are alive and in sync. */
   preferred: {
     strategy: { kind: 'preferred' },
     isNeeded: ({ leadership, replicas }) => leadership?.leader !== replicas[0],
@@ -48,7 +48,7 @@ export function* elect(
   return codes
 }
 
-/** Returns leadership to preferred replicas on brokers that have lost more than `imbalancePercentage` of it. */
+/** Moves leadership back to preferred replicas on brokers whose leader imbalance exceeds `imbalancePercentage`. */
 export function* rebalanceLeaders(context: ControllerContext): Deciding<void> {
   const byPreferred = new Map<number, ControlledPartition[]>()
   for (const partition of context.partitions()) {

@@ -3,8 +3,9 @@ import type { ControlledPartition, ControllerContext, Leadership } from './contr
 import { type Deciding, read } from './effects.ts'
 
 /**
- * Replicas outside the ISR that still have every committed record (KIP-966). While the ISR is smaller than min.insync.replicas
- * nothing more is committed, so a replica that leaves it then stays complete. For example with min.insync.replicas=2:
+ * Eligible leader replicas: those outside the ISR that still have every committed record (KIP-966). While the ISR is smaller than
+ * min.insync.replicas nothing more is committed, so a replica that leaves it then stays complete. For example with
+ * min.insync.replicas=2:
  *
  *     ISR 1,2,3            all have everything
  *     ISR 1,2              3 is down, and falls behind
@@ -18,7 +19,7 @@ export function eligibleAfter(
   next: Leadership,
   { minIsr, replicas }: { minIsr: number; replicas: readonly number[] },
 ): readonly number[] {
-  // An unclean election makes the records of the old in-sync replicas worthless.
+  // After an unclean election, the records of the former in-sync replicas no longer count.
   if (next.leaderRecoveryState === 1 || next.isr.length >= Math.min(minIsr, replicas.length)) return []
   const complete = new Set([...present.isr, ...present.eligibleLeaders])
   return [...complete].filter(id => replicas.includes(id) && !next.isr.includes(id))

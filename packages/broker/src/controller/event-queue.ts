@@ -1,6 +1,6 @@
 import { background, Fifo } from '@vivarium/platform'
 
-/** Requests are refused while this many events wait. */
+/** Requests are rejected while this many events are queued. */
 const maxWaiting = 1_000
 
 interface Event {

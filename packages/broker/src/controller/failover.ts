@@ -16,7 +16,10 @@ import { moveReplicas, noteLosses, type Replica, removeFromIsr, replicasOf } fro
 import { loadTopics } from './topic-changes.ts'
 import { deletionsRequested } from './topic-deletion.ts'
 
-/** Starts a newly elected controller: reads the cluster from ZooKeeper and tells the brokers. Same order as Kafka's. */
+/**
+ * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers, in the same order as
+ * Kafka's.
+ */
 export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* enableFeatures()
   yield* clearNotifications(paths.logDirEvents)
@@ -35,7 +38,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   if (context.settings.deleteTopicEnable) {
     for (const topic of marked) if (context.topics.has(topic)) context.deleting.add(topic)
   }
-  // The last member stays in an ISR, so remove those first that are least fit to lead.
+  // The last member stays in the ISR, so first remove those that are least fit to lead.
   yield* removeFromIsr(context, doubtful.unfit)
   yield* removeFromIsr(context, doubtful.gone)
   yield* removeFromIsr(context, doubtful.restarted)
@@ -109,7 +112,9 @@ function* loadStates(context: ControllerContext): Deciding<DoubtfulReplicas> {
   return doubtful
 }
 
-/** Replaces leaders whose brokers are gone before clients are told, because clients that find no leader may pause for seconds. */
+/**
+ * Replaces leaders whose brokers are gone before clients are told, because clients that find no leader may back off for seconds.
+ */
 function* replaceLeaders(context: ControllerContext): Deciding<void> {
   const leaderless = [...context.partitions()]
     .filter(({ topic, leadership }) => leadership !== null && !context.isDeleting(topic))
@@ -165,7 +170,7 @@ export function* preferredElectionRequested(context: ControllerContext): Decidin
   yield* write([{ op: 'delete', path, version: -1 }])
 }
 
-/** Handles notices from brokers older than 2.7, which change the ISR in ZooKeeper themselves. */
+/** Handles notifications from brokers older than 2.7, which change the ISR in ZooKeeper themselves. */
 export function* isrsChanged(context: ControllerContext): Deciding<void> {
   const names = yield* children(paths.isrChanges, true)
   const notices = names.map(name => `${paths.isrChanges}/${name}`)
@@ -193,7 +198,10 @@ export function* isrsChanged(context: ControllerContext): Deciding<void> {
   yield* write(notices.map(path => ({ op: 'delete', path, version: -1 })))
 }
 
-/** Handles notices of failed disks. Sends such a broker LeaderAndIsr for all its replicas; its response names the failed ones. */
+/**
+ * Handles log directory failure notifications. Sends such a broker LeaderAndIsr for all its replicas; its response names the failed
+ * ones.
+ */
 export function* logDirsFailed(context: ControllerContext): Deciding<void> {
   const names = yield* children(paths.logDirEvents, true)
   const notices = names.map(name => `${paths.logDirEvents}/${name}`)

@@ -14,13 +14,16 @@ interface Host {
   readonly log: Log
 }
 
-/** Longest wait for the news of a broker that has registered. */
+/** Maximum wait for the metadata of a broker that has just registered. */
 const newBrokerMs = 2_000
-/** From this timeout on, a change that takes long is confirmed early. A shorter one asks whether the change is quick. */
+/**
+ * With a timeout at least this long, a slow change is confirmed early. With a shorter one, the client wants to know whether the
+ * change is quick.
+ */
 const longTimeoutMs = 10_000
-/** Clients give up their request after 30 seconds by default, whatever timeout it names. */
+/** By default, clients time out a request after 30 seconds, whatever timeout it specifies. */
 const maxWaitMs = 20_000
-/** Errors that another broker could solve. */
+/** Errors that one more broker could fix. */
 const tooFewBrokers: ReadonlySet<number> = new Set([
   errorCode.INVALID_REPLICATION_FACTOR,
   errorCode.INVALID_REPLICA_ASSIGNMENT,
@@ -28,7 +31,7 @@ const tooFewBrokers: ReadonlySet<number> = new Set([
 
 /**
  * Waits until this broker's metadata satisfies `isReached`, and resolves to false if that takes longer than `timeoutMs`. Then it
- * waits for the other brokers, so that a client finds its own change whichever of them it asks next.
+ * waits for the other brokers, so that a client sees its own change whichever broker it asks next.
  */
 export async function changeKnown(
   broker: Host,
@@ -42,8 +45,9 @@ export async function changeKnown(
 }
 
 /**
- * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a change completes in any
- * case, so it is confirmed before the client gives up. Otherwise the client would retry, and learn that its own topic already exists.
+ * Waits like `changeKnown` for a change that ZooKeeper has stored, until `timeoutMs` after `startMs`. Such a change completes in
+ * any case, so it is confirmed before the client times out. Otherwise the client would retry, and learn that its own topic already
+ * exists.
  */
 export async function storedChangeKnown(
   broker: Host,
@@ -64,8 +68,8 @@ export async function storedChangeKnown(
 }
 
 /**
- * Places replicas, and tries once more if it lacked brokers that have just registered. Scripts create topics as soon as the last broker
- * has started.
+ * Assigns replicas, and retries once if brokers that have just registered were missing. Scripts create topics as soon as the last
+ * broker has started.
  */
 export async function withNewBrokers<T extends object | null>(
   broker: Host,

@@ -13,7 +13,7 @@ export type ElectionOutcome =
   /** Another controller has taken over, or ZooKeeper returned an error. */
   | { kind: 'failed'; reason: string }
 
-/** Attempts to write a state that others keep changing. More than a few mean that something is badly wrong. */
+/** Maximum attempts to write a state that keeps changing concurrently. More than a few mean that something is badly wrong. */
 const maxRounds = 10
 
 /** Elects leaders: the first one for new partitions, by `strategy` for all others. */
@@ -147,12 +147,12 @@ function* electLeaders(
   for (const partition of left) {
     outcomes.set(partition, {
       kind: 'failed',
-      reason: `others changed its state ${maxRounds} times during the election`,
+      reason: `its state was changed concurrently ${maxRounds} times during the election`,
     })
   }
 }
 
-/** Whether an attempt to change these states must read them first. A write that relies on an outdated one fails, and is retried. */
+/** Whether an attempt to change these states must read them first. A write that relies on an stale one fails, and is retried. */
 export function needsRefresh(
   context: ControllerContext,
   partitions: readonly ControlledPartition[],
@@ -175,7 +175,7 @@ export function* refresh(
   })
 }
 
-/** Takes over a partition's stored state. Returns why this controller must not change it, or null. */
+/** Adopts a partition's stored state. Returns why this controller must not change it, or null. */
 export function adopt(
   context: ControllerContext,
   partition: ControlledPartition,
@@ -211,7 +211,7 @@ export function* storeLeaderships(
   })
 }
 
-/** Updates the list of complete replicas outside the ISR when the ISR changes. */
+/** Updates the eligible leader replicas when the ISR changes. */
 function* withEligibleLeaders(
   context: ControllerContext,
   changes: readonly { partition: ControlledPartition; next: Leadership }[],

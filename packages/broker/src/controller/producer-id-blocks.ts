@@ -16,7 +16,9 @@ export interface AllocationAnswer {
   block: ProducerIdBlock | null
 }
 
-/** Reserves producer ids for a broker that asks its controller for them (KIP-730). Apache's brokers do since Kafka 3.0. */
+/**
+ * Reserves producer ids for a broker that asks its controller for them (KIP-730). Apache's brokers have done so since Kafka 3.0.
+ */
 export function* allocateProducerIds(
   context: ControllerContext,
   broker: number,
@@ -33,7 +35,7 @@ export function* allocateProducerIds(
     const data = writeProducerIdBlock(block)
     const [result] = yield* write([{ op: 'set', path, data, version: znode?.version ?? -1 }])
     if (result?.code === znodeCode.OK) return { errorCode: errorCode.NONE, block }
-    // Another broker has taken this block in ZooKeeper itself.
+    // Another broker has taken this block directly in ZooKeeper.
     if (result?.code !== znodeCode.BADVERSION) break
   }
   context.note(`Could not reserve producer ids for broker ${broker}`)

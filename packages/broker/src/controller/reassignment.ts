@@ -7,10 +7,10 @@ import { bringOnline, cleanOnly, refresh, storeLeaderships } from './partition-s
 import { moveReplicas, type Replica } from './replica-states.ts'
 
 /**
- * Moves partitions to other brokers (KIP-455). For example, from brokers 1,2,3 to 3,4,5:
+ * Reassigns partitions to other brokers (KIP-455). For example, from brokers 1,2,3 to 3,4,5:
  *
  *     replicas 1,2,3                                 before
- *     replicas 3,4,5,1,2   adding 4,5  removing 1,2  the new replicas copy the log
+ *     replicas 3,4,5,1,2   adding 4,5  removing 1,2  the new replicas catch up
  *     replicas 3,4,5                                 once 3,4,5 are all in sync: one of them leads, 1 and 2 are deleted
  */
 
@@ -21,7 +21,7 @@ export interface ReassignmentAnswer {
 
 const done: ReassignmentAnswer = { errorCode: errorCode.NONE, message: null }
 
-/** Carries out a program's request. It also replaces the move that an old tool has written to ZooKeeper. */
+/** Handles AlterPartitionReassignments. It also replaces a reassignment that an old tool has written to ZooKeeper. */
 export function* alterReassignment(
   context: ControllerContext,
   topic: string,
@@ -33,7 +33,7 @@ export function* alterReassignment(
   return answer
 }
 
-/** Starts to move a partition, or changes the target of a running move. With `target` null, cancels the move. */
+/** Starts a reassignment, or changes the target of one in progress. With `target` null, cancels it. */
 export function* reassign(
   context: ControllerContext,
   partition: ControlledPartition | null,
@@ -68,7 +68,7 @@ export function* reassign(
     Object.assign(partition, before)
     announce(batch, partition)
     yield* batch.flush()
-    return { errorCode: errorCode.UNKNOWN_SERVER_ERROR, message: 'ZooKeeper refused the assignment.' }
+    return { errorCode: errorCode.UNKNOWN_SERVER_ERROR, message: 'ZooKeeper rejected the assignment.' }
   }
   context.note(`Reassigning ${partition} from ${origin.join(',')} to ${wanted.join(',')}`)
   if (dropped.includes(partition.leadership?.leader ?? -1))
@@ -88,8 +88,8 @@ export function* reassign(
 }
 
 /**
- * Prepares a new controller to send the assignments of running moves with the brokers' roles. The last controller may have stored
- * an assignment, and stopped before its brokers knew it.
+ * Prepares a new controller to send the assignments of ongoing reassignments with the brokers' roles. The last controller may have
+ * stored an assignment, and stopped before its brokers knew it.
  */
 export function* renewReassignments(context: ControllerContext): Deciding<void> {
   const moving = [...context.partitions()].filter(
@@ -98,7 +98,7 @@ export function* renewReassignments(context: ControllerContext): Deciding<void> 
   yield* raiseEpochs(context, moving)
 }
 
-/** Completes the moves whose replicas have caught up. */
+/** Completes the reassignments whose replicas have caught up. */
 export function* resumeReassignments(
   context: ControllerContext,
   partitions: Iterable<ControlledPartition> = context.partitions(),
@@ -110,7 +110,7 @@ export function* resumeReassignments(
   }
 }
 
-/** Handles moves that an old tool has written to ZooKeeper. */
+/** Handles reassignments that an old tool has written to ZooKeeper. */
 export function* reassignmentRequested(context: ControllerContext): Deciding<void> {
   const [znode] = yield* read([paths.reassignPartitions], true)
   if (znode === null || znode === undefined) return
@@ -134,8 +134,8 @@ function targetProblem(
   target: readonly number[],
 ): string | null {
   if (target.length === 0) return 'The replica list is empty.'
-  if (target.some(broker => broker < 0)) return 'The replica list names a broker below 0.'
-  if (new Set(target).size !== target.length) return 'The replica list names a broker twice.'
+  if (target.some(broker => broker < 0)) return 'The replica list contains a negative broker id.'
+  if (new Set(target).size !== target.length) return 'The replica list contains a broker twice.'
   const adding = target.filter(broker => !partition.origin.includes(broker))
   const dead = adding.filter(broker => !context.isAlive(broker))
   return dead.length === 0 ? null : `Brokers ${dead.join(', ')} are not alive.`
@@ -181,7 +181,7 @@ function* completeIfCaughtUp(context: ControllerContext, partition: ControlledPa
   } else {
     const outcomes = yield* bringOnline(context, batch, [partition], { kind: 'reassignment' })
     if (outcomes.get(partition)?.kind !== 'elected') {
-      context.note(`Reassignment of ${partition} waits: no replica among ${target.join(',')} can lead`)
+      context.note(`Reassignment of ${partition} is waiting: no replica among ${target.join(',')} can lead`)
       Object.assign(partition, before)
       yield* batch.flush()
       return
@@ -216,7 +216,7 @@ function* removeReplicas(
   yield* moveReplicas(context, batch, replicas, 'non-existent')
 }
 
-/** Raises the leader epochs of these partitions, because brokers apply a new assignment only then. */
+/** Bumps the leader epochs of these partitions, because brokers apply a new assignment only then. */
 function* raiseEpochs(
   context: ControllerContext,
   partitions: readonly ControlledPartition[],
@@ -234,11 +234,11 @@ function* raiseEpochs(
       left.filter((_, at) => codes[at] !== znodeCode.OK),
     )
   }
-  for (const partition of left) context.note(`Could not raise the leader epoch of ${partition}`)
+  for (const partition of left) context.note(`Could not bump the leader epoch of ${partition}`)
 }
 
 /**
- * Sends a new assignment. All replicas must get it, including those that an earlier target has added, because a leader refuses
+ * Sends a new assignment. All replicas must get it, including those that an earlier target has added, because a leader fences
  * followers with an old epoch.
  */
 function announce(batch: ControlBatch, partition: ControlledPartition): void {

@@ -132,7 +132,7 @@ function* leaveIsr(
   return changed
 }
 
-/** Takes note of replicas whose machines went down: they may lack records, and must not lead while complete ones exist. */
+/** Records replicas whose machines went down: they may lack records, and must not lead while complete ones exist. */
 export function* noteLosses(
   context: ControllerContext,
   batch: ControlBatch,

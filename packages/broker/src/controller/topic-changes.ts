@@ -68,7 +68,7 @@ export function* topicChanged(context: ControllerContext, name: string): Decidin
     yield* write([{ op: 'set', path: paths.topic(name), data, version: -1 }])
     return
   }
-  // Take over only the new partitions. Only this controller may change the others.
+  // Adopt only the new partitions. Only this controller may change the others.
   const fresh = context.assign(name, {
     topicId: topic.topicId,
     partitions: new Map(added.map(index => [index, topic.partitions.get(index)!])),

@@ -23,7 +23,7 @@ export function* deletionsRequested(context: ControllerContext, watch = true): D
   yield* resumeDeletions(context)
 }
 
-/** Tries again to delete topics after a broker has returned. */
+/** Retries topic deletions after a broker has come back. */
 export function* retryDeletions(context: ControllerContext, topics: Iterable<string>): Deciding<void> {
   for (const topic of topics) context.ineligibleForDeletion.delete(topic)
   yield* resumeDeletions(context)

@@ -13,7 +13,7 @@ export class ControllerMovedError extends Error {
   override name = 'ControllerMovedError'
 }
 
-/** Most requests to ZooKeeper at the same time. */
+/** Maximum number of in-flight requests to ZooKeeper. */
 const maxInFlight = 500
 /** Size of a transaction with many writes, far below ZooKeeper's limit. It costs about as much as a few transactions with one. */
 const maxGroupBytes = 64 * 1024
@@ -51,7 +51,7 @@ export class ZnodeEffects {
     for (const group of inGroups(writes)) {
       const together = group.length > 1 ? await this.#transact(group.flatMap(stepsOf)) : null
       if (Array.isArray(together)) results.push(...together)
-      // One failure has undone the whole group.
+      // One failure has rolled back the whole group.
       else results.push(...(await inWindows(group, one => this.#writeOne(one))))
     }
     return results

@@ -7,7 +7,7 @@ import { afterRefusal } from './verdicts.ts'
 
 /** A broker that shuts down gracefully has usually given up its registration before the first attempt. */
 const reconnecting = { initialMs: 25, maxMs: 1_000 }
-/** Time between two attempts while a verdict is near. */
+/** Interval between probes while a decision is pending. */
 const probeMs = 50
 /** After this time, a suspicion that no second observer shares is checked less often. */
 const urgentMs = 2_000
@@ -111,7 +111,7 @@ class PeerWatch {
     return 'closed'
   }
 
-  /** Takes this observer's next step. Resolves to whether a verdict is near. */
+  /** Takes this observer's next step. Resolves to whether a decision is pending. */
   async #report(): Promise<boolean> {
     try {
       const isUrgent = await this.#testify()
@@ -145,7 +145,7 @@ class PeerWatch {
       this.#seen = { version: version + 1, sinceMs: clock.monotonicMs() }
       this.#log.info(
         next.state === 'fenced'
-          ? `Fenced broker ${id}: it refuses connections from brokers ${next.observers.join(' and ')}, and does not answer through ZooKeeper`
+          ? `Fenced broker ${id}: it refuses connections from brokers ${next.observers.join(' and ')}, and does not respond through ZooKeeper`
           : `Broker ${id} refuses connections, and may have crashed`,
       )
     }

@@ -24,7 +24,7 @@ export class Refutation {
     this.#log = broker.log.named('kafka.server.FastFailover')
   }
 
-  /** Call it when the broker is registered. */
+  /** Call when the broker is registered. */
   start(): void {
     this.#broker.zookeeper.onSession({ name: 'the watch for suspicions', onRenewed: this.#check })
     this.#check()

@@ -1,6 +1,6 @@
 /**
- * The decisions of fast failover. A crashed process refuses connections, and does not answer through ZooKeeper. A firewall causes only
- * the first, and a pause only the second. So a broker is fenced when both hold.
+ * The decisions of fast failover. A crashed process refuses connections, and does not respond through ZooKeeper. A firewall causes
+ * only the first, and a pause only the second. So a broker is fenced when both hold.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'

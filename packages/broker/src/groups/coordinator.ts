@@ -448,7 +448,7 @@ export class GroupCoordinator {
     if (group.state !== 'Empty') return errorCode.NON_EMPTY_GROUP
     const code = group.type === 'share' ? await group.forgetAll() : errorCode.NONE
     if (code !== errorCode.NONE) return code
-    // A member may have joined meanwhile.
+    // A member may have joined in the meantime.
     if (groups.get(groupId) !== group || group.state !== 'Empty') return errorCode.NON_EMPTY_GROUP
     const keys = [...offsets.of(groupId).keys()]
     const records = this.#tombstones([

@@ -24,7 +24,7 @@ const firstVersionWithEpoch = 15
  *  v0–1   records are down-converted to message sets of format 0, v2–3 to format 1
  *  v4     record batches; `isolationLevel` hides open transactions (KIP-98)
  *  v7     fetch sessions: a request names only the partitions that changed (KIP-227)
- *  v9     `currentLeaderEpoch` fences readers with old metadata (KIP-320)
+ *  v9     `currentLeaderEpoch` fences readers with stale metadata (KIP-320)
  *  v10    may return zstd (KIP-110)
  *  v11    followers serve consumers; `rackId` finds the replica nearest to them (KIP-392)
  *  v12    tells a reader where its log diverges from the leader's (KIP-595)
@@ -81,7 +81,7 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   return response
 })
 
-/** Followers need a right of their own, or any client could read as one (CVE-2018-1288). */
+/** Followers need the ClusterAction permission, or any client could pose as one (CVE-2018-1288). */
 function permissionToRead(client: Client, replicaId: number): (topic: string) => boolean {
   if (replicaId < 0) return topic => client.may('Read', 'Topic', topic)
   const isBroker = client.may('ClusterAction', 'Cluster')
@@ -110,7 +110,7 @@ function limitOf({ settings }: Broker, { maxBytes }: FetchRequest, { replicaId }
   return replicaId >= 0 ? maxBytes : Math.min(maxBytes, settings.values['fetch.max.bytes'])
 }
 
-/** Reads records for every partition, within the limits of the request and of the memory. */
+/** Reads records for every partition, within the request's limits and the available memory. */
 async function readAll(
   fetched: readonly FetchedPartition[],
   limitBytes: number,
@@ -146,7 +146,7 @@ interface Waiting {
   onExpected: (listener: () => void) => () => void
 }
 
-/** Resolves when a partition has more to read or another leader, when an idle one changes, or after `leftMs`. */
+/** Resolves when a partition has new records or a new leader, when an idle one changes, or after `leftMs`. */
 function somethingMoved(
   fetched: readonly FetchedPartition[],
   session: FetchSession | null,
@@ -191,7 +191,7 @@ function respond(
     const response = one.response()
     const { highWatermark, logStartOffset } = response
     const isChanged = highWatermark !== from.lastHighWatermark || logStartOffset !== from.lastLogStartOffset
-    // An incremental response names only partitions with news.
+    // An incremental response lists only partitions that have changed.
     if (verdict.kind === 'incremental' && one.sizeBytes === 0 && !one.isSettled && !isChanged) continue
     from.lastHighWatermark = highWatermark
     from.lastLogStartOffset = logStartOffset

@@ -18,7 +18,7 @@ export default handler(
       if (metadata.topic(topic) === null) configs.forgetTopic(topic)
     }
     if (deleted.length > 0) groups.partitionsDeleted(deleted)
-    earlyRequests.told(request)
+    earlyRequests.onMetadataUpdate(request)
     return { errorCode: errorCode.NONE }
   },
 )

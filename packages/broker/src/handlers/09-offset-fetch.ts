@@ -9,7 +9,7 @@ import type { Client } from '../security/client.ts'
 
 export const permission: Permission = { inHandler: ['Describe Group', 'Describe Topic'] }
 
-type Asked = readonly { name: string; partitionIndexes: readonly number[] }[] | null
+type PartitionRequest = readonly { name: string; partitionIndexes: readonly number[] }[] | null
 
 const firstVersionWithGroups = 8
 
@@ -75,7 +75,7 @@ async function allowedOffsetsOf(
   broker: Broker,
   client: Client,
   groupId: string,
-  asked: Asked,
+  asked: PartitionRequest,
   requireStable: boolean,
 ) {
   const { code, allowed, refused } = sift(client, groupId, asked)
@@ -85,7 +85,7 @@ async function allowedOffsetsOf(
   return { ...found, topics: [...found.topics.filter(isSeen), ...refused] }
 }
 
-function sift(client: Client, groupId: string, asked: Asked) {
+function sift(client: Client, groupId: string, asked: PartitionRequest) {
   const mayUseGroup = client.may('Describe', 'Group', groupId)
   const isAllowed = new Map(
     asked?.map(topic => [topic, mayUseGroup && client.may('Describe', 'Topic', topic.name)]),
@@ -106,7 +106,7 @@ function sift(client: Client, groupId: string, asked: Asked) {
 }
 
 /** Version 0: offsets stored in ZooKeeper. A partition without one gets UNKNOWN_TOPIC_OR_PARTITION. */
-function oldOffsetsOf(broker: Broker, groupId: string, asked: NonNullable<Asked>) {
+function oldOffsetsOf(broker: Broker, groupId: string, asked: NonNullable<PartitionRequest>) {
   return Promise.all(
     asked.map(async ({ name, partitionIndexes }) => ({
       name,
@@ -123,7 +123,7 @@ function oldOffsetsOf(broker: Broker, groupId: string, asked: NonNullable<Asked>
   )
 }
 
-async function offsetsOf(broker: Broker, groupId: string, asked: Asked, requireStable: boolean) {
+async function offsetsOf(broker: Broker, groupId: string, asked: PartitionRequest, requireStable: boolean) {
   const offsets = await broker.groups.offsets(groupId)
   if (typeof offsets === 'number')
     return {

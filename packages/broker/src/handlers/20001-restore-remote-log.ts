@@ -32,10 +32,10 @@ export default withTieredStorage(
       const logEndOffset = await Promise.race([restore.done, sleep(clock, timeoutMs, answered.signal)])
       const { copiedBytes } = restore
       if (logEndOffset === undefined) return { errorCode: errorCode.REQUEST_TIMED_OUT, copiedBytes }
-      const isDeposed = () => !partition.isLeader || partition.leaderEpoch !== epoch
+      const hasLostLeadership = () => !partition.isLeader || partition.leaderEpoch !== epoch
       const isReplicated = () => partition.highWatermark >= logEndOffset
-      await waitFor(partition, () => isDeposed() || isReplicated(), { clock, timeoutMs })
-      if (isDeposed()) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
+      await waitFor(partition, () => hasLostLeadership() || isReplicated(), { clock, timeoutMs })
+      if (hasLostLeadership()) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
       return {
         errorCode: isReplicated() ? errorCode.NONE : errorCode.REQUEST_TIMED_OUT,
         copiedBytes,

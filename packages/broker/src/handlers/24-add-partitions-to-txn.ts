@@ -10,7 +10,7 @@ export const permission: Permission = {
   inHandler: ['Write TransactionalId', 'Write Topic', 'ClusterAction Cluster'],
 }
 
-type Asked = AddPartitionsToTxnRequest['transactions'][number]
+type PartitionRequest = AddPartitionsToTxnRequest['transactions'][number]
 
 /** Versions from here on are for brokers. */
 const firstVersionOfBrokers = 4
@@ -62,7 +62,7 @@ export default handler(addPartitionsToTxn, [0, 5], async (request, { apiVersion,
 
 type Results = ReturnType<typeof resultsOf>
 
-function resultsOf(topics: Asked['topics'], codeOf: (topic: string, partition: number) => number) {
+function resultsOf(topics: PartitionRequest['topics'], codeOf: (topic: string, partition: number) => number) {
   return topics.map(({ name, partitions }) => ({
     name,
     resultsByPartition: partitions.map(partitionIndex => ({
@@ -72,7 +72,7 @@ function resultsOf(topics: Asked['topics'], codeOf: (topic: string, partition: n
   }))
 }
 
-async function addOrVerify(broker: Broker, asked: Asked, apiVersion: number): Promise<Results> {
+async function addOrVerify(broker: Broker, asked: PartitionRequest, apiVersion: number): Promise<Results> {
   const { transactionalId, topics, verifyOnly, ...producer } = asked
   const isFromClient = apiVersion < firstVersionOfBrokers
   const errorOf = (topic: string, partition: number) => {
@@ -99,7 +99,7 @@ async function addOrVerify(broker: Broker, asked: Asked, apiVersion: number): Pr
 
 function verify(
   broker: Broker,
-  { transactionalId, topics, ...producer }: Asked,
+  { transactionalId, topics, ...producer }: PartitionRequest,
   apiVersion: number,
 ): Results {
   const found = broker.transactions.openTransaction(transactionalId, producer)

@@ -25,8 +25,8 @@ export default handler(
     if (renewers.some(({ principalType }) => principalType !== 'User'))
       return refuse(errorCode.INVALID_PRINCIPAL_TYPE)
     const names = renewers.map(({ principalType, principalName }) => `${principalType}:${principalName}`)
-    const people = { owner, requester: client.principal, renewers: names }
-    const token = await tokens!.create(people, maxLifetimeMs)
+    const principals = { owner, requester: client.principal, renewers: names }
+    const token = await tokens!.create(principals, maxLifetimeMs)
     const requester = principalParts(token.requester)
     return {
       errorCode: errorCode.NONE,

@@ -12,15 +12,15 @@ import type { Permission } from '../requests/permissions.ts'
 import { withFewRepeats } from '../requests/repeated-items.ts'
 import type { Client } from '../security/client.ts'
 
-type Asked = DescribeShareGroupOffsetsRequest['groups'][number]
+type PartitionRequest = DescribeShareGroupOffsetsRequest['groups'][number]
 
 export const permission: Permission = {
   inHandler: ['Describe Topic'],
   listed: {
     right: 'Describe Group',
     fields: ['groups', 'groups'],
-    nameOf: ({ groupId }: Asked) => groupId,
-    refuse: ({ groupId }: Asked, code) => ({ groupId, errorCode: code }),
+    nameOf: ({ groupId }: PartitionRequest) => groupId,
+    refuse: ({ groupId }: PartitionRequest, code) => ({ groupId, errorCode: code }),
   },
 }
 
@@ -46,10 +46,10 @@ export default handler(describeShareGroupOffsets, [0, 1], async ({ groups }, { c
   ),
 }))
 
-type Topics = NonNullable<Asked['topics']>
+type Topics = NonNullable<PartitionRequest['topics']>
 
 /** Without a list, the request covers all topics of the group that the client may describe. A nonexistent group has none. */
-function topicsOf({ groupId, topics }: Asked, client: Client, broker: Broker): Topics | number {
+function topicsOf({ groupId, topics }: PartitionRequest, client: Client, broker: Broker): Topics | number {
   const group = broker.groups.group(groupId, errorCode.GROUP_ID_NOT_FOUND)
   if (typeof group === 'number' && group !== errorCode.GROUP_ID_NOT_FOUND) return group
   if (topics !== null) return topics

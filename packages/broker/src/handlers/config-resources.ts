@@ -76,8 +76,8 @@ function topicResource(broker: Broker, entity: string): ConfigResource | Refusal
 
 /** An empty name stands for all brokers. */
 function brokerResource(broker: Broker, name: string): ConfigResource | Refusal {
-  const stranger = otherBroker(broker, name)
-  if (stranger !== null) return stranger
+  const wrongBroker = otherBroker(broker, name)
+  if (wrongBroker !== null) return wrongBroker
   const encryption = passwordEncryption(broker.settings.values)
   return {
     entityType: 'brokers',

@@ -1,6 +1,6 @@
 import type { Api } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
-import type { Answered, Asked, StateOperation } from '../groups/share/state/operations.ts'
+import type { PartitionRequest, PartitionResponse, StateOperation } from '../groups/share/state/operations.ts'
 import type { Permission } from '../requests/permissions.ts'
 
 interface StatesRequest<P> {
@@ -22,7 +22,7 @@ export const betweenBrokers: Permission = {
 /** Performs an operation for each partition of a request. */
 export async function answerStates<A extends Api>(
   { perform }: StateOperation<A>,
-  { groupId, topics }: StatesRequest<Asked<A> & { partition: number }>,
+  { groupId, topics }: StatesRequest<PartitionRequest<A> & { partition: number }>,
   { shareStates }: Broker,
 ) {
   return {
@@ -33,7 +33,7 @@ export async function answerStates<A extends Api>(
           partitions.map(async asked => {
             const { partition } = asked
             const answer = await perform(shareStates, { groupId, topicId, partition }, asked)
-            return { ...answer, partition } as Answered<A>
+            return { ...answer, partition } as PartitionResponse<A>
           }),
         ),
       })),

@@ -17,7 +17,7 @@ import {
 } from './zookeeper-layout.ts'
 import { isCode, type Stat, type ZooKeeperSession, zooKeeperErrorCode as znode } from './zookeeper-session.ts'
 
-/** The ensemble's leader checks sessions only now and then, so they expire a little late. */
+/** The ZooKeeper leader checks sessions only periodically, so they expire a little late. */
 const expiryMarginMs = 6000
 const expiryPollMs = 200
 
@@ -38,7 +38,7 @@ export async function ensureClusterId(
   return readClusterId((await zookeeper.getData(paths.clusterId)).data)
 }
 
-/** Whether any topic has or had a leader. Controllers name only those to brokers. */
+/** Whether any topic has or had a leader. Controllers send only such topics to brokers. */
 export async function hasLedTopics(zookeeper: ZooKeeperSession): Promise<boolean> {
   const { children } = await zookeeper.getChildren(paths.topics)
   for (const topic of children) {
@@ -48,14 +48,14 @@ export async function hasLedTopics(zookeeper: ZooKeeperSession): Promise<boolean
   return false
 }
 
-/** Returns an unused broker id above `reserved.broker.max.id`. Each write to `/brokers/seqid` raises its version by one. */
+/** Returns an unused broker id above `reserved.broker.max.id`. Each write to `/brokers/seqid` increments its version. */
 export async function generateBrokerId(zookeeper: ZooKeeperSession, reservedMaxId: number): Promise<number> {
   await zookeeper.ensure(paths.brokerSequence)
   const { version } = await zookeeper.setData(paths.brokerSequence, '')
   return version + reservedMaxId
 }
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `BrokerRegistration` uses. */
 interface RegistrationHost {
   readonly id: number
   readonly settings: BrokerSettings
@@ -65,7 +65,7 @@ interface RegistrationHost {
   readonly log: Log
 }
 
-/** A broker's znode in `/brokers/ids`. It disappears with the ZooKeeper session, and is created again in the next one. */
+/** A broker's znode in `/brokers/ids`. It disappears with the ZooKeeper session, and is re-created in the next one. */
 export class BrokerRegistration {
   readonly #broker: RegistrationHost
   readonly #log: Log
@@ -115,7 +115,7 @@ export class BrokerRegistration {
     await this.#registerOnce(this.#epoch)
   }
 
-  /** Writes the registration again, because something in it has changed. */
+  /** Rewrites the registration, because something in it has changed. */
   async update(): Promise<void> {
     await this.#broker.zookeeper.setData(paths.broker(this.#broker.id), this.#data())
   }
@@ -176,7 +176,7 @@ export class BrokerRegistration {
     throw new Error(`${path} keeps changing. Is another broker with id ${id} starting?`)
   }
 
-  /** Ends the session of this broker's last run, which was killed. It may still hold the controller's znode. */
+  /** Closes the session of this broker's previous run, which was killed. It may still hold the controller's znode. */
   async #end(former: SessionSecret): Promise<void> {
     this.#log.info('This broker was killed; ending its old session')
     await this.#broker.zookeeper
@@ -233,7 +233,7 @@ export class BrokerRegistration {
       value: id,
       where: settings.given.get('broker.id')?.where ?? settings.file,
       problem: `is taken: another broker with this id is running (${paths.broker(id)} exists in ZooKeeper)`,
-      fix: 'give this broker an id of its own, or stop the other one',
+      fix: 'give this broker a unique id, or stop the other one',
     })
   }
 

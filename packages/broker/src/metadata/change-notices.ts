@@ -1,9 +1,9 @@
 import { background, type Clock, type Log } from '@vivarium/platform'
 import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from './zookeeper-session.ts'
 
-/** Notices older than this are deleted. Brokers that missed one read everything when they come back. */
+/** Notifications older than this are deleted. A broker that missed one reloads everything when it comes back. */
 const lifeMs = 15 * 60_000
-/** If ZooKeeper takes longer than this, clients are told what the broker knows already. */
+/** If ZooKeeper takes longer than this, clients get the broker's cached state. */
 const catchUpMs = 2_000
 
 interface NoticesHost {
@@ -15,8 +15,8 @@ interface NoticesHost {
 type Apply = (path: string, data: Buffer | null) => Promise<void>
 
 /**
- * Follows the sequential znodes below `root`, by which brokers tell each other what has changed. A notice that cannot be applied is
- * logged and skipped.
+ * Watches the change notifications below `root`: sequential znodes by which brokers tell each other what has changed. One that
+ * cannot be applied is logged and skipped.
  */
 export class ChangeNotices {
   readonly #broker: NoticesHost
@@ -24,7 +24,7 @@ export class ChangeNotices {
   readonly #apply: Apply
   #last = -1
   #running: Promise<unknown> = Promise.resolve()
-  /** A scan that has not begun yet. It serves everyone who asks for one meanwhile. */
+  /** A scan that has not started yet. Scan requests are coalesced into it until it does. */
   #next: Promise<void> | null = null
   #isStopped = false
 
@@ -34,7 +34,7 @@ export class ChangeNotices {
     this.#apply = apply
   }
 
-  /** Applies the notices that come from now on. Call it in each ZooKeeper session, and read everything afterwards. */
+  /** Applies the notifications that arrive from now on. Call it in each ZooKeeper session, and read everything afterwards. */
   follow(): Promise<void> {
     return this.#inTurn(async () => {
       const names = await this.#watch()
@@ -63,7 +63,7 @@ export class ChangeNotices {
 
   readonly #onNotice = (): void => {
     background(this.#scan(), error =>
-      this.#broker.log.error(`Could not read ${this.#root}; trying again with the next change`, error),
+      this.#broker.log.error(`Could not read ${this.#root}; retrying with the next change`, error),
     )
   }
 
@@ -84,7 +84,7 @@ export class ChangeNotices {
     return done
   }
 
-  /** Returns the names of all notices, oldest first. */
+  /** Returns the names of all notifications, oldest first. */
   async #watch(): Promise<string[]> {
     const { children } = await this.#broker.zookeeper.getChildren(this.#root, { watch: this.#onNotice })
     return children.filter(name => numberOf(name) >= 0).sort((a, b) => numberOf(a) - numberOf(b))

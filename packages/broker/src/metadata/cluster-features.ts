@@ -4,12 +4,12 @@ import { type BrokerZnode, paths, readBroker, ZnodeError } from './zookeeper-lay
 import type { ZooKeeperSession } from './zookeeper-session.ts'
 
 /**
- * Extensions that work only if every broker of the cluster has them, and their newest level. Apache's brokers know them, by the same
- * names, only without ZooKeeper.
+ * Features that work only if every broker of the cluster supports them, and their newest level. Apache's brokers know them, by the
+ * same names, only in KRaft mode.
  *
  *  group.version        1   groups with the consumer protocol (KIP-848)
  *  share.version        1   share groups (KIP-932)
- *  transaction.version  2   each transaction has an epoch of its own, and partitions join it with their first batch (KIP-890)
+ *  transaction.version  2   each transaction has its own epoch, and partitions join it with their first batch (KIP-890)
  */
 const newestLevels = { 'group.version': 1, 'share.version': 1, 'transaction.version': 2 } as const
 
@@ -27,7 +27,7 @@ export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
 }
 
 /**
- * Returns the features for a broker's registration. Level 0 means that a feature is off and is always possible, but Apache's
+ * Returns the features for a broker's registration. Level 0 means that a feature is disabled and is always possible, but Apache's
  * brokers before 3.9 refuse to read a 0.
  */
 export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZnode['features'] {
@@ -60,8 +60,8 @@ interface FeaturesHost {
 }
 
 /**
- * The levels of features that are in force, which follow from the registrations of the live brokers. A broker of Apache's that joins
- * switches all of them off.
+ * The feature levels in effect, derived from the registrations of the live brokers. An Apache Kafka broker that joins disables all
+ * of them.
  */
 export class ClusterFeatures {
   readonly #broker: FeaturesHost
@@ -79,12 +79,12 @@ export class ClusterFeatures {
     this.#log = broker.log.named('kafka.server.FinalizedFeatureChangeListener')
   }
 
-  /** The level in force; 0 means that the feature is off. */
+  /** The level in effect; 0 means that the feature is disabled. */
   level(name: FeatureName): number {
     return this.#levels.get(name) ?? 0
   }
 
-  /** Features that are on, with their newest and current level. */
+  /** The enabled features, with their maximum and current level. */
   inForce(): { name: FeatureName; newest: number; level: number }[] {
     return names
       .map(name => ({ name, newest: newestLevels[name], level: this.level(name) }))
@@ -92,8 +92,8 @@ export class ClusterFeatures {
   }
 
   /**
-   * zxid of the last change to the list of brokers. So it rises with each change, and brokers that know the same list return the
-   * same epoch. Clients use the features with the greatest epoch that they have seen.
+   * zxid of the last change to the list of brokers. So it increases with each change, and brokers that know the same list return
+   * the same epoch. Clients use the features with the highest epoch that they have seen.
    */
   get epoch(): number {
     return this.#epoch
@@ -133,12 +133,13 @@ export class ClusterFeatures {
   }
 
   /**
-   * Called when another broker has a new registration, although the old one never disappeared: it was killed and restarted at once.
+   * Called when another broker has a new registration, although the old one never disappeared: it was killed and restarted
+   * immediately.
    */
   onReturn: (broker: number) => void = () => {}
 
   /**
-   * Reads the registrations of the other brokers, and follows them. Clients may connect only afterwards: some exit if a broker does
+   * Reads the registrations of the other brokers, and watches them. Clients may connect only afterwards: some exit if a broker does
    * not offer them the feature that they need.
    */
   async start(): Promise<void> {
@@ -155,7 +156,7 @@ export class ClusterFeatures {
     background(this.#follow(), error => this.#log.error(`Could not read ${paths.brokerIds}`, error))
   }
 
-  /** Reads one after the other, so that the newest result stays. */
+  /** Reads sequentially, so that the newest result wins. */
   #follow(): Promise<void> {
     const reading = this.#running.then(() => this.#read())
     this.#running = reading.catch(() => {})
@@ -186,7 +187,7 @@ export class ClusterFeatures {
       return { id, epoch, endpoints, features }
     } catch (error) {
       if (!(error instanceof ZnodeError)) throw error
-      this.#log.error(`Broker ${id} counts as one without extensions`, error)
+      this.#log.error(`Treating broker ${id} as supporting no features`, error)
       return { id, epoch, endpoints: [], features: {} }
     }
   }

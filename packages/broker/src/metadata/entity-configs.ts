@@ -17,7 +17,7 @@ type EntityPath = `${ConfigEntityType}/${string}`
 
 const none: ReadonlyMap<string, string> = new Map()
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `EntityConfigs` uses. */
 interface ConfigsHost {
   readonly id: number
   readonly zookeeper: ZooKeeperSession
@@ -26,9 +26,9 @@ interface ConfigsHost {
 }
 
 /**
- * The configuration of topics, brokers and other entities in ZooKeeper. Notices in `/config/changes` say what has changed.
+ * The configuration of topics, brokers and other entities in ZooKeeper. Notifications in `/config/changes` say what has changed.
  *
- * An unreadable configuration is logged, and the previous one stays in force.
+ * An unreadable configuration is logged, and the previous one stays in effect.
  */
 export class EntityConfigs {
   readonly #broker: ConfigsHost
@@ -46,7 +46,7 @@ export class EntityConfigs {
     this.#notices = new ChangeNotices(host, paths.configChanges, (path, data) => this.#take(path, data))
   }
 
-  /** Loads all configurations, then follows the notices. */
+  /** Loads all configurations, then watches for change notifications. */
   async start(): Promise<void> {
     this.#broker.zookeeper.onSession({
       name: 'the configuration listener',
@@ -59,34 +59,34 @@ export class EntityConfigs {
     this.#notices.stop()
   }
 
-  /** Resolves when the changes that other brokers have confirmed are in force here. */
+  /** Resolves when the changes that other brokers have confirmed are in effect here. */
   catchUp(): Promise<void> {
     return this.#notices.catchUp()
   }
 
-  /** The topic's own settings by key, as text; empty if it has none. */
+  /** The topic's config overrides, as strings by key; empty if it has none. */
   topicTexts(name: string): ReadonlyMap<string, string> {
     return this.#texts.get(`topics/${name}`) ?? none
   }
 
-  /** Names of the topics with such settings of their own. */
+  /** Names of the topics whose overrides match. */
   topicsWhere(isSo: (texts: ReadonlyMap<string, string>) => boolean): string[] {
     return [...this.#texts].flatMap(([path, texts]) =>
       path.startsWith('topics/') && isSo(texts) ? [path.slice('topics/'.length)] : [],
     )
   }
 
-  /** Settings of one broker. */
+  /** The dynamic configuration of one broker. */
   brokerTexts(id: number = this.#broker.id): ReadonlyMap<string, string> {
     return this.#texts.get(`brokers/${id}`) ?? none
   }
 
-  /** Settings of all brokers. */
+  /** The cluster-wide dynamic broker defaults. */
   brokerDefaultTexts(): ReadonlyMap<string, string> {
     return this.#texts.get(`brokers/${defaultEntity}`) ?? none
   }
 
-  /** All groups that have settings of their own. */
+  /** All groups that have config overrides. */
   groups(): string[] {
     return this.#namesOf('groups')
   }
@@ -136,7 +136,7 @@ export class EntityConfigs {
     this.#brokerListeners.add(listener)
   }
 
-  /** Loads a new topic's configuration, for which ZooKeeper has no notice. */
+  /** Loads a new topic's configuration, for which ZooKeeper has no change notification. */
   async loadTopic(name: string): Promise<void> {
     await this.#load(`topics/${name}`)
   }
@@ -146,7 +146,7 @@ export class EntityConfigs {
     this.#texts.delete(`topics/${name}`)
   }
 
-  /** Replaces a configuration and creates the notice that tells the other brokers, which follow a moment later. */
+  /** Replaces a configuration and creates a change notification for the other brokers, which apply it a moment later. */
   async write(
     type: ConfigEntityType,
     entity: string,
@@ -210,7 +210,10 @@ export class EntityConfigs {
     try {
       texts = new Map(Object.entries(readConfig(path, found?.data ?? null)))
     } catch (error) {
-      this.#log.error(`Could not read the configuration of ${entity}; the previous one stays in force`, error)
+      this.#log.error(
+        `Could not read the configuration of ${entity}; the previous one stays in effect`,
+        error,
+      )
       return
     }
     const before = this.#texts.get(entity)

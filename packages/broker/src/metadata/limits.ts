@@ -3,10 +3,10 @@ import { errorCode } from '@vivarium/kafka-protocol'
 /** The limit of Apache's KRaft controllers. */
 export const maxNewPartitions = 10_000
 const maxPartitionsOfTopic = 30_000
-/** ZooKeeper closes the connection over a request above `jute.maxbuffer`, 1 MiB by default. */
+/** ZooKeeper closes the connection on a request larger than `jute.maxbuffer`, 1 MiB by default. */
 export const maxZnodeBytes = 1_000_000
 
-/** The refusal of a request whose topics together have too many new partitions. */
+/** The error for a request whose topics together have too many new partitions. */
 export const tooManyNewPartitions = {
   code: errorCode.POLICY_VIOLATION,
   message: `One request can create at most ${maxNewPartitions} partitions. Split it into several requests.`,

@@ -2,7 +2,7 @@ import type { UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 import { updateMetadataType, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { type AssignableBroker, machineOf } from './replica-assignment.ts'
 
-/** UpdateMetadata gives partitions that are being deleted this leader. */
+/** The leader id that UpdateMetadata gives partitions that are being deleted. */
 const leaderDuringDelete = -2
 
 export interface CachedPartition {
@@ -53,7 +53,7 @@ export class MetadataCache {
     return this.#controllerId
   }
 
-  /** Rises whenever a topic or partition is created or deleted. */
+  /** Incremented whenever a topic or partition is created or deleted. */
   get topicsVersion(): number {
     return this.#topicsVersion
   }
@@ -146,7 +146,7 @@ export class MetadataCache {
     return deleted
   }
 
-  /** Deletes partitions that this full list lacks. A topic with another id is a later one of the same name. */
+  /** Deletes partitions that this full list lacks. A topic with another id has been re-created. */
   #keepOnly(topics: UpdateMetadataRequest['topicStates']): { topic: string; partition: number }[] {
     const kept = new Map(topics.map(topic => [topic.topicName, topic]))
     const deleted: { topic: string; partition: number }[] = []

@@ -5,7 +5,7 @@ import { internalTopics } from './topic-names.ts'
 
 type Config = Readonly<Record<string, string>>
 
-/** Returns why a topic cannot have this configuration for remote storage, or null. `before` is the present one. */
+/** Returns why a topic cannot have this configuration for remote storage, or null. `before` is the current one. */
 export function remoteStorageProblem(
   settings: BrokerSettings,
   topic: string,
@@ -17,11 +17,11 @@ export function remoteStorageProblem(
   const isOn = (key: string) => text(key).trim().toLowerCase() === 'true'
   if (!isOn('remote.storage.enable')) {
     return usesRemoteStorage(new Map(Object.entries(before))) && !isOn('remote.log.delete.on.disable')
-      ? 'Without remote storage, the topic loses all records that are only there. To keep them and copy no more, set remote.storage.enable=true,remote.log.copy.disable=true. To delete them, set remote.storage.enable=false,remote.log.delete.on.disable=true'
+      ? 'Disabling remote storage loses all records that are only there. To keep them but stop copying, set remote.storage.enable=true,remote.log.copy.disable=true. To delete them, set remote.storage.enable=false,remote.log.delete.on.disable=true'
       : null
   }
   if (!settings.values['remote.log.storage.system.enable'])
-    return 'Tiered storage is off on this broker, so remote.storage.enable cannot be true. Fix: set remote.log.storage.system.enable=true in server.properties, and say where to store segments'
+    return 'Tiered storage is disabled on this broker, so remote.storage.enable cannot be true. Fix: set remote.log.storage.system.enable=true in server.properties, and configure a storage backend'
   if (internalTopics.has(topic) || topic === '__remote_log_metadata')
     return `The internal topic ${topic} cannot use remote storage`
   if (text('cleanup.policy').includes('compact'))
@@ -30,7 +30,7 @@ export function remoteStorageProblem(
     const [local, total] = [Number(text(`local.retention.${unit}`)), Number(text(`retention.${unit}`))]
     const isAsLong = local === -2 || local === total
     if (isOn('remote.log.copy.disable') && !isAsLong)
-      return `With remote.log.copy.disable=true, records stay on the disk as long as the topic keeps them. Fix: set local.retention.${unit}=-2`
+      return `With remote.log.copy.disable=true, records stay on local disk as long as the topic keeps them. Fix: set local.retention.${unit}=-2`
     if (!isAsLong && total >= 0 && (local === -1 || local > total))
       return `local.retention.${unit}=${local} is more than retention.${unit}=${total}. Fix: lower the former, or set it to -2`
   }

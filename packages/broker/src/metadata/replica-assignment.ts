@@ -8,8 +8,8 @@ export interface AssignableBroker {
 }
 
 /**
- * Names the machine of a broker by the hosts under which its listeners are reached. Brokers of two machines may share one of them, for
- * example that of a proxy, but not all.
+ * Identifies a broker's machine by the hosts of its advertised listeners. Brokers on two machines may share one of them, for
+ * example a proxy's, but not all.
  */
 export function machineOf(hosts: Iterable<string>): string {
   return [...new Set(hosts)].sort().join(' ')
@@ -29,7 +29,7 @@ export class AssignmentError extends Error {
 export interface AssignmentStart {
   firstIndex: number
   shift: number
-  /** Number of the first new partition. */
+  /** Index of the first new partition. */
   firstPartition: number
 }
 
@@ -86,7 +86,7 @@ export function assignReplicas(
     : withRacks(placed, partitionCount, replicationFactor, start)
 }
 
-/** Takes machines for racks. Null if every broker has its own, or all share one. */
+/** Treats machines as racks. Null if every broker has its own, or all share one. */
 function byMachine(brokers: readonly AssignableBroker[]): AssignableBroker[] | null {
   const placed = brokers.map(({ id, machine }) => ({ id, rack: machine ?? `broker ${id}` }))
   const count = new Set(placed.map(({ rack }) => rack)).size

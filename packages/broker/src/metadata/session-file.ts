@@ -6,8 +6,8 @@ import type { SessionSecret } from '@vivarium/zookeeper-client'
 const fileName = '.zookeeper-session'
 
 /**
- * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed broker last until
- * they expire. With this file, the restarted broker can end them at once.
+ * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed broker last until they
+ * expire. With this file, the restarted broker can close them immediately.
  */
 export class SessionFile {
   readonly #disk: Disk

@@ -32,7 +32,7 @@ export interface TopicPlan {
   config: Record<string, string>
 }
 
-/** The refusal of a request: Kafka's error code, and the reason as text. */
+/** Why a request is rejected: Kafka's error code, and a message. */
 export interface Refusal {
   code: number
   message: string
@@ -133,7 +133,7 @@ export async function storeTopic(broker: TopicHost, name: string, plan: TopicPla
       if (!isRace || attempt >= 3) throw error
       const found = await zookeeper.read(paths.topic(name))
       if (found === null) continue
-      // This request may have been repeated after a lost connection.
+      // This request may have been retried after a lost connection.
       if (readTopic(name, found.data).topicId === plan.topicId) return null
       return { code: errorCode.TOPIC_ALREADY_EXISTS, message: `Topic '${name}' already exists.` }
     }
@@ -143,8 +143,8 @@ export async function storeTopic(broker: TopicHost, name: string, plan: TopicPla
 const beingCreated = new WeakMap<TopicHost, Set<string>>()
 
 /**
- * Creates a missing topic with default settings. Returns the error code for the client: LEADER_NOT_AVAILABLE means that the
- * topic will exist in a moment and the client should ask again.
+ * Creates a missing topic with default settings. Returns the error code for the client: LEADER_NOT_AVAILABLE means that the topic
+ * will exist in a moment and the client should retry.
  */
 export async function autoCreateTopic(broker: TopicHost, name: string): Promise<number> {
   let names = beingCreated.get(broker)
@@ -174,7 +174,7 @@ export async function autoCreateTopic(broker: TopicHost, name: string): Promise<
   }
 }
 
-/** Settings that say how many replicas internal topics have. */
+/** The settings for the replication factors of internal topics. */
 const factorKeys: Readonly<Record<string, string>> = {
   __consumer_offsets: 'offsets.topic.replication.factor',
   __transaction_state: 'transaction.state.log.replication.factor',
@@ -275,7 +275,7 @@ function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readon
   return placeOrRefuse(() => assignReplicas(broker.metadata.liveBrokers(), count, factor, broker.random))
 }
 
-/** Returns the result of `place`, or a refusal if the replicas cannot be placed. */
+/** Returns the result of `place`, or an error if the replicas cannot be placed. */
 export function placeOrRefuse<T>(place: () => T): T | Refusal {
   try {
     return place()

@@ -5,7 +5,7 @@ export const internalTopics: ReadonlySet<string> = new Set([
   '__share_group_state',
 ])
 
-/** Returns the problem of a topic's name, or null. */
+/** Returns why a topic name is invalid, or null. */
 export function topicNameProblem(name: string): string | null {
   if (name === '') return 'Topic name is invalid: the empty string is not allowed'
   if (name === '.' || name === '..') return `Topic name is invalid: "${name}" is not allowed`

@@ -49,10 +49,10 @@ export const paths = {
   config: (type: ConfigEntityType, entity: string) => `/config/${type}/${entity}`,
 } as const
 
-/** Apache's brokers configure groups only without ZooKeeper, so `/config/groups` exists only once a group has settings. */
+/** Apache's brokers configure groups only in KRaft mode, so `/config/groups` exists only once a group has settings. */
 export type ConfigEntityType = 'topics' | 'clients' | 'users' | 'brokers' | 'ips' | 'groups'
 
-/** Created by every broker at its start, without data. */
+/** Created by every broker at startup, without data. */
 export const persistentPaths: readonly string[] = [
   '/consumers',
   paths.brokerIds,
@@ -101,7 +101,7 @@ export function parseObject(path: string, data: Buffer | null): Json {
   try {
     value = JSON.parse(data.toString('utf8'))
   } catch (cause) {
-    throw new ZnodeError(path, 'is not JSON', { cause })
+    throw new ZnodeError(path, 'is not valid JSON', { cause })
   }
   if (!isObject(value)) throw new ZnodeError(path, 'is JSON, but not an object')
   return value
@@ -113,7 +113,7 @@ function isObject(value: unknown): value is Json {
 
 export function integer(path: string, json: Json, key: string, fallback?: number): number {
   const value = json[key] ?? fallback
-  if (!Number.isSafeInteger(value)) throw new ZnodeError(path, `has no whole number in ${key}`)
+  if (!Number.isSafeInteger(value)) throw new ZnodeError(path, `has no integer in ${key}`)
   return value as number
 }
 
@@ -123,7 +123,7 @@ function isIntegers(value: unknown): value is number[] {
 
 export function integers(path: string, json: Json, key: string): number[] {
   const value = json[key]
-  if (!isIntegers(value)) throw new ZnodeError(path, `has no list of whole numbers in ${key}`)
+  if (!isIntegers(value)) throw new ZnodeError(path, `has no list of integers in ${key}`)
   return value
 }
 
@@ -154,7 +154,7 @@ export function readController(data: Buffer | null): ControllerZnode {
 
 export function readControllerEpoch(data: Buffer | null): number {
   const text = data?.toString('utf8') ?? ''
-  if (!/^\d{1,10}$/.test(text)) throw new ZnodeError(paths.controllerEpoch, 'holds no decimal number')
+  if (!/^\d{1,10}$/.test(text)) throw new ZnodeError(paths.controllerEpoch, 'does not hold a decimal number')
   return Number(text)
 }
 
@@ -162,7 +162,7 @@ export function readControllerEpoch(data: Buffer | null): number {
 
 export type SecurityProtocol = 'PLAINTEXT' | 'SSL' | 'SASL_PLAINTEXT' | 'SASL_SSL'
 
-/** Kafka's numbers for the protocols. */
+/** Kafka's codes for the security protocols. */
 export const securityProtocolIds: Record<SecurityProtocol, number> = {
   PLAINTEXT: 0,
   SSL: 1,
@@ -248,7 +248,9 @@ export function readBroker(id: number, data: Buffer | null): BrokerZnode {
 // ---- /brokers/topics/<topic> -------------------------------------------------------------------------------------------
 
 export interface PartitionAssignment {
-  /** All replicas; the first is the preferred leader. During a move, the new replicas come first, then those to be removed. */
+  /**
+   * All replicas; the first is the preferred leader. During a reassignment, the new replicas come first, then those to be removed.
+   */
   replicas: readonly number[]
   adding: readonly number[]
   removing: readonly number[]
@@ -379,7 +381,7 @@ export function writeClusterId(id: string): string {
 
 export function readClusterId(data: Buffer | null): string {
   const { id } = parseObject(paths.clusterId, data)
-  if (typeof id !== 'string' || id === '') throw new ZnodeError(paths.clusterId, 'has no text in id')
+  if (typeof id !== 'string' || id === '') throw new ZnodeError(paths.clusterId, 'has no string in id')
   return id
 }
 
@@ -414,7 +416,7 @@ export function readPartitionList(path: string, data: Buffer | null): TopicParti
   })
 }
 
-/** Reads the partitions that an old tool wants moved. Invalid data counts as empty, as for Apache's controller. */
+/** Reads the partitions that an old tool wants reassigned. Invalid data counts as empty, as for Apache's controller. */
 export function readReassignment(data: Buffer | null): (TopicPartition & { replicas: number[] })[] {
   try {
     const { partitions } = parseObject(paths.reassignPartitions, data)

@@ -33,7 +33,7 @@ export interface ZooKeeperSessionOptions {
   metrics: BrokerMetrics
 }
 
-/** Pause after the ensemble has refused the broker's login. Source: ZooKeeperClient of Apache's brokers. */
+/** Backoff after ZooKeeper has rejected the broker's credentials. Source: ZooKeeperClient of Apache Kafka. */
 const loginRetryMs = 1_000
 
 /** Called when a session expires and is replaced. Listeners are called in the order in which they were added. */
@@ -48,9 +48,9 @@ export interface SessionListener {
 /**
  * A broker's connection to ZooKeeper, which replaces expired sessions.
  *
- * A request is repeated after a lost connection, as long as its session lives. The first attempt of a write may have succeeded
- * without a response, so the repeated one can fail with NODEEXISTS or BADVERSION. Callers must handle that. If the session
- * expires, its requests reject with SESSIONEXPIRED.
+ * A request is retried after a lost connection, as long as its session lives. The first attempt of a write may have succeeded
+ * without a response, so the retry can fail with NODEEXISTS or BADVERSION. Callers must handle that. If the session expires, its
+ * requests reject with SESSIONEXPIRED.
  */
 export class ZooKeeperSession {
   readonly #options: ZooKeeperSessionOptions
@@ -83,7 +83,7 @@ export class ZooKeeperSession {
     return this.#client.state === 'connected'
   }
 
-  /** Whether the ensemble must have ended the session, because this broker has been disconnected for too long. */
+  /** Whether the ensemble must have expired the session, because this broker has been disconnected for too long. */
   get mustHaveExpired(): boolean {
     const { clock } = this.#options
     return this.#lostMs !== null && clock.monotonicMs() - this.#lostMs > this.#client.sessionTimeoutMs
@@ -106,7 +106,7 @@ export class ZooKeeperSession {
   }
 
   /**
-   * Runs the start of a broker. Meanwhile requests continue in the next session if theirs expires: the broker holds no role that
+   * Runs the broker's startup. During it, requests continue in the next session if theirs expires: the broker holds no role that
    * would end with it, and would otherwise exit.
    * @internal
    */
@@ -278,7 +278,7 @@ export class ZooKeeperSession {
     }
   }
 
-  /** Repeats a request after lost connections, as long as its session lives, unless the size of its `writes` may be the cause. */
+  /** Retries a request after lost connections, as long as its session lives, unless the size of its `writes` may be the cause. */
   async #retry<T>(
     request: (client: ZooKeeper) => Promise<T>,
     writes: readonly { path: string; data?: Uint8Array | string | null }[] = [],
@@ -302,7 +302,7 @@ export class ZooKeeperSession {
         const sizeBytes = writes.reduce((sum, { data }) => sum + Buffer.byteLength(data ?? ''), 0)
         if (sizeBytes > maxZnodeBytes)
           throw new Error(
-            `ZooKeeper closed the connection over ${sizeBytes} bytes for ${writes.at(-1)!.path}. Fix: raise jute.maxbuffer on its servers`,
+            `ZooKeeper closed the connection on a request of ${sizeBytes} bytes for ${writes.at(-1)!.path}. Fix: raise jute.maxbuffer on its servers`,
             { cause: error },
           )
         await client.connected().catch(reason => {

@@ -64,7 +64,7 @@ export class TrafficByTopic {
     }
   }
 
-  /** Call it when the topic was deleted. */
+  /** Call when the topic was deleted. */
   forget(topic: string): void {
     this.producers.forget(topic)
     const traffic = this.#topics.get(topic)

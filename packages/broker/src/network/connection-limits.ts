@@ -5,7 +5,10 @@ import { connectionsPerAddress } from '../settings/connections-per-address.ts'
 import { listenerProperty } from '../settings/listener-keys.ts'
 import type { BrokerSettings } from '../settings.ts'
 
-/** Most connections of a listener that wait for admission. More are closed, so that waiting ones do not use up the broker's files. */
+/**
+ * Maximum number of connections per listener that wait for admission. Further ones are closed, so that they do not use up the
+ * broker's file descriptors.
+ */
 const maxWaiting = 1000
 
 interface LimitsHost {
@@ -26,9 +29,10 @@ class Entry {
 /**
  * Decides which connections a broker accepts, and when, before anything is read from them.
  *
- *  max.connections.per.ip, .overrides   closed at once
- *  connection_creation_rate of an ip    closed after a while, so that the client cannot connect again sooner (KIP-612)
- *  max.connections                      waits until another one closes. Other brokers do not wait: the connection of a client that has
+ *  max.connections.per.ip, .overrides   closed immediately
+ *  connection_creation_rate of an ip    closed after a while, so that the client cannot reconnect sooner (KIP-612)
+ *  max.connections                      waits until another one closes. Other brokers do not wait: the connection of a client that
+ * has
  *                                       been silent for longest is closed for them (KIP-402)
  *  max.connection.creation.rate         waits
  */
@@ -40,7 +44,7 @@ export class ConnectionLimits {
   readonly #rate = new RateLimit()
   #count = 0
 
-  /** `closeIdlest` closes the connection that has been silent for longest, of another listener than the given one. */
+  /** `closeIdlest` closes the longest-idle connection of any listener other than the given one. */
   constructor(broker: LimitsHost, closeIdlest: (exceptListener: string) => void) {
     this.#broker = broker
     this.#closeIdlest = closeIdlest
@@ -62,7 +66,7 @@ export class ConnectionLimits {
     })
   }
 
-  /** Counts a connection that has been accepted. Returns false if others were faster, and it must be closed. */
+  /** Counts a connection that has been accepted. Returns false if others took the slot first, and it must be closed. */
   entered(host: string, listener: string): boolean {
     if (this.#isHostFull(host)) return false
     this.#perHost.set(host, (this.#perHost.get(host) ?? 0) + 1)
@@ -123,7 +127,7 @@ export class ConnectionLimits {
     return 0
   }
 
-  /** The limit of a listener alone. */
+  /** The listener's own limit. */
   #own(listener: string, key: 'max.connections' | 'max.connection.creation.rate'): number {
     const given = listenerProperty(this.#broker.settings, listener, key)
     return given === undefined ? Number.MAX_SAFE_INTEGER : Number(given.value)

@@ -10,7 +10,7 @@ export interface ServedRequest extends RequestContext {
   readonly servedMs: number
 }
 
-/** A response that is not sent yet. It must wait until those of all earlier requests are sent. */
+/** A pending response. It must wait until the responses to all earlier requests have been sent. */
 export class DueResponse implements Reply {
   readonly handler: Handler | PipelinedHandler
   readonly request: ServedRequest

@@ -17,7 +17,7 @@ import { RequestConnection, versionsForNewerClient } from './request-connection.
 
 const idleCheckMs = 10_000
 
-/** Time limit for receiving a request while memory is short. */
+/** Timeout for receiving a request while memory is short. */
 const maxReceivingMs = 30_000
 
 /** Memory for requests where `queued.max.request.bytes` sets no limit. */
@@ -31,12 +31,12 @@ export class Listeners {
   readonly #broker: Broker
   readonly #handlers: ReadonlyMap<number, Handler | PipelinedHandler>
   readonly #listeners = new Map<string, Listener>()
-  /** Clients that are logging in. */
+  /** Clients that are authenticating. */
   readonly #entering = new Set<Entrance>()
   readonly #connections = new Set<RequestConnection>()
   readonly #limits: ConnectionLimits
   readonly #memory: BlockPool
-  /** Memory for requests of the controller. If it has a listener of its own, clients cannot use that up. */
+  /** Memory for requests of the controller. If it has a dedicated listener, clients cannot use that up. */
   readonly #controlMemory: BlockPool
   readonly #responseMemory = new BlockPool(responseBytes)
   #timer: Timer | null = null
@@ -58,8 +58,8 @@ export class Listeners {
   }
 
   /**
-   * Takes the addresses, but closes all connections at once until `open` is called. Returns the port of each listener by name. Rejects
-   * with a ConfigError if an address cannot be used.
+   * Binds the addresses, but closes all connections immediately until `open` is called. Returns the port of each listener by name.
+   * Rejects with a ConfigError if an address cannot be used.
    */
   async start(): Promise<Map<string, number>> {
     const { network, settings, security, clock, log } = this.#broker
@@ -138,10 +138,10 @@ export class Listeners {
       (found, one) => (found !== null && found.lastActiveMs <= one.lastActiveMs ? found : one),
       null,
     )
-    idlest?.close('the broker has max.connections, and another broker needs one')
+    idlest?.close('the broker has reached max.connections, and another broker needs a connection')
   }
 
-  /** Answers ApiVersions, which clients may send before they log in. */
+  /** Serves ApiVersions, which clients may send before they authenticate. */
   #versions(request: DecodedRequest | UnsupportedVersionError): Buffer[] {
     if (request instanceof UnsupportedVersionError) return versionsForNewerClient(this.#broker, request)
     const { api, apiVersion, correlationId, body } = request
@@ -161,7 +161,7 @@ export class Listeners {
       const idleMs = nowMs - connection.lastActiveMs
       if (this.#memory.isShort && connection.isReceiving && idleMs > maxReceivingMs)
         connection.close(
-          `it has sent part of a request for ${maxReceivingMs / 1000} s, and others need the memory`,
+          `it has been sending one request for ${maxReceivingMs / 1000} s, and other connections need the memory`,
         )
       else if (connection.isIdle && maxIdleMs >= 0 && idleMs > maxIdleMs) connection.end()
     }
@@ -178,7 +178,7 @@ export class Listeners {
 
 function cannotListen(error: NodeJS.ErrnoException, listener: ListenerSettings, file: string): Error {
   const nameless: [string, string] = [
-    'names a host that has no address',
+    'names a host that does not resolve',
     `correct listeners in ${file}, or add the name to the DNS or /etc/hosts`,
   ]
   const problems: Record<string, [string, string]> = {

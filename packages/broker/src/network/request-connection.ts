@@ -18,7 +18,7 @@ import type { Block, BlockPool } from '../requests/block-pool.ts'
 import type { Handler, PipelinedHandler } from '../requests/handler.ts'
 import { CloseConnection } from '../requests/late-requests.ts'
 import { ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
-import { type Abilities, versionsToTell } from '../requests/versions.ts'
+import { type Capabilities, versionsToTell } from '../requests/versions.ts'
 import type { Client } from '../security/client.ts'
 import { DueResponse, type ServedRequest } from './due-response.ts'
 import { sendWithStored } from './stored-records.ts'
@@ -29,10 +29,10 @@ const maxQueuedBytes = 1024 * 1024
 /** Size of responses that the client has not read yet, above which no more of its requests are served. */
 const maxUnsentBytes = 1024 * 1024
 
-/** Limit of unanswered requests. Kafka's producers send up to five without waiting for responses. */
+/** Limit of in-flight requests. Kafka's producers send up to five without waiting for responses. */
 const maxDueResponses = 100
 
-/** Requests that a client may send after its login has expired. */
+/** Requests that a client may send after its SASL session has expired. */
 const mayRenewLogin: ReadonlySet<number> = new Set([apiVersions.key, saslHandshake.key, saslAuthenticate.key])
 
 interface Frame {
@@ -43,8 +43,8 @@ interface Frame {
 }
 
 /**
- * A client's connection. Consecutive Produce requests are served without waiting for each other's disks and followers. Any other
- * request is served after all earlier ones are answered, and before later ones, so that it sees the effects of the former.
+ * A client's connection. Consecutive Produce requests are pipelined: they do not wait for each other's writes and replication. Any
+ * other request is served after all earlier ones are answered, and before later ones, so that it sees the effects of the former.
  * Responses are sent in the order of the requests. Waiting requests are queued here, and in the client's socket when the queue is
  * full.
  */
@@ -72,7 +72,7 @@ export class RequestConnection {
   #mutedUntilMs = 0
   /** Number of changes to the cluster's features before this connection, which the client can know. */
   readonly #knownFeatures: number
-  /** Time of the last request or response. Idle connections are closed by it. */
+  /** Time of the last request or response, for the idle timeout. */
   lastActiveMs: number
 
   constructor(
@@ -213,7 +213,7 @@ export class RequestConnection {
     const received = block.bytes.subarray(start, end)
     let request: DecodedRequest
     try {
-      // Other handlers than Produce may keep parts of the request, so they get a copy. Such requests are small.
+      // Handlers other than Produce may keep parts of the request, so they get a copy. Such requests are small.
       request = decodeRequest(isProduce(frame) ? received : Buffer.from(received))
     } catch (error) {
       return this.#refuse(error as Error)
@@ -224,7 +224,7 @@ export class RequestConnection {
       return this.#refuse(new UnsupportedVersionError(api.key, apiVersion, correlationId))
     }
     if (this.#client.login?.isExpired === true && !mayRenewLogin.has(api.key))
-      return this.close('its login has expired, and it sent a request instead of logging in again')
+      return this.close('its SASL session has expired, and it sent a request instead of re-authenticating')
     const context = {
       apiVersion,
       correlationId,
@@ -277,8 +277,8 @@ export class RequestConnection {
   }
 
   /**
-   * Sends all responses that are known and have no unknown one before them. Requests are often settled together, because the log
-   * wrote their batches together: then their responses leave together, too.
+   * Sends all ready responses that are not behind a pending one. Requests often complete together, because the log wrote their
+   * batches together; their responses are then sent together, too.
    */
   sendDue(): void {
     if (this.#isSendScheduled) return
@@ -311,7 +311,7 @@ export class RequestConnection {
     return undefined
   }
 
-  /** Returns false if the response is wrong. The connection is closed then. */
+  /** Returns false if the response is invalid. The connection is closed then. */
   #encode(
     writer: MessageWriter,
     { api }: Handler | PipelinedHandler,
@@ -392,7 +392,7 @@ export class RequestConnection {
 
 /** The response to an unknown version of ApiVersions. */
 export function versionsForNewerClient(
-  abilities: Abilities,
+  abilities: Capabilities,
   { correlationId }: UnsupportedVersionError,
 ): Buffer[] {
   const apiKeys = versionsToTell(abilities)

@@ -22,7 +22,7 @@ export async function sendWithStored(
 ): Promise<void> {
   const deadlineMs = clock.monotonicMs() + maxDrainMs
   let last: Buffer = nothing
-  /** Whether the system has taken everything that was written. */
+  /** Whether the kernel has accepted everything that was written. */
   let isTaken = true
   try {
     for (const piece of pieces) {
@@ -78,8 +78,8 @@ async function sendFromFile(
 }
 
 /**
- * Reads the records that the system has not taken into `memory`, and returns them. Writes the part of the head that it has not
- * taken.
+ * Reads the records that the kernel has not accepted into `memory`, and returns them. Writes the part of the head that it has not
+ * accepted.
  */
 async function readRest(
   connection: Connection,

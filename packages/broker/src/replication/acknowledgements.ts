@@ -6,7 +6,7 @@ import type { Partition } from './partition.ts'
 export interface Appender {
   /** The log has written the batch and does not use its bytes any more. After a failure, the disk may still read them. */
   written(hasFailed: boolean): void
-  /** The batch is as safe as `acks` demands, or the error says why it is not. */
+  /** The batch is as durable as `acks` requires, or the error says why it is not. */
   settled(errorCode: number): void
 }
 
@@ -19,8 +19,8 @@ interface AppendedBatch {
 }
 
 /**
- * Tells the senders of appended batches when these are safe. Each partition has one queue for the disk and one for the in-sync
- * replicas, both in the order of offsets, so that progress costs nothing for batches that still have to wait.
+ * Notifies the senders of appended batches when these are as durable as `acks` requires. Each partition has one queue for the disk
+ * and one for the in-sync replicas, both in offset order, so that progress costs nothing for batches that still have to wait.
  */
 export class Acknowledgements {
   readonly #partition: Partition
@@ -53,7 +53,7 @@ export class Acknowledgements {
     this.#unwritten.push(batch)
     const { log } = this.#partition
     this.#stopWatchingLog ??= log.onWritten(this.#onWritten)
-    // A repeated batch was already written before.
+    // A duplicate batch has already been written.
     if (lastOffset < log.writtenOffset) queueMicrotask(this.#onWritten)
   }
 

@@ -22,7 +22,7 @@ export interface AppendRequest {
 export interface AppendOutcome {
   errorCode: number
   errorMessage: string | null
-  /** The records for which a batch was refused. */
+  /** The records for which a batch was rejected. */
   recordErrors: readonly RecordError[]
   baseOffset: number
   logAppendTimeMs: number
@@ -43,7 +43,7 @@ interface Replicas {
   missingError(topic: string, index: number): number
 }
 
-/** Appends records to the partitions that this broker leads, and says when they are safe. */
+/** Appends records to the partitions that this broker leads, and reports when they can be acknowledged. */
 export class Appends {
   readonly #replicas: Replicas
   readonly #clock: Clock
@@ -54,7 +54,7 @@ export class Appends {
     this.#clock = clock
   }
 
-  /** Resolves when the batch is as safe as `acks` demands; errors are in the outcome. */
+  /** Resolves when the batch is as durable as `acks` requires; errors are in the outcome. */
   append(request: AppendRequest): Promise<AppendOutcome> {
     return new Promise(resolve => {
       const outcome = this.begin(request, {
@@ -66,8 +66,8 @@ export class Appends {
   }
 
   /**
-   * Calls `append` when it is the turn of a client's batch; it must append at once. Compressed records are unpacked elsewhere, and
-   * batches of one partition keep their order.
+   * Calls `append` when it is the turn of a client's batch; it must append synchronously. Compressed records are decompressed in
+   * another thread, and batches of one partition keep their order.
    */
   whenInspected(
     { topic, partition, records }: Pick<AppendRequest, 'topic' | 'partition' | 'records'>,
@@ -80,7 +80,7 @@ export class Appends {
 
   /**
    * Appends a batch to a partition that this broker leads. If the outcome has no error, `appender` is notified later when the batch
-   * is safe. Until then `request.records` must stay as they are.
+   * can be acknowledged. Until then `request.records` must stay as they are.
    */
   begin(request: AppendRequest, appender: Appender): AppendOutcome {
     const { topic, partition: index } = request

@@ -13,7 +13,7 @@ import type { Isolation } from './isolation.ts'
 import type { LostRecords } from './lost-records.ts'
 import type { Partition, PartitionState } from './partition.ts'
 
-/** The part of ReplicaManager that carries out the controller's requests. */
+/** The part of ReplicaManager that executes the controller's requests. */
 export interface ControlledReplicas {
   partition(topic: string, index: number): Partition | null
   /** Resolves to an error code. */
@@ -47,11 +47,11 @@ const concurrentRoles = 8
 type States = LeaderAndIsrRequest['ungroupedPartitionStates']
 
 /**
- * Requests of the controller, carried out one after another. Refuses those of controllers that have been replaced, and those meant
- * for an earlier run of this broker: it may have lost records that the controller still counts on.
+ * Executes the controller's requests sequentially. Rejects those with a stale controller epoch, and those with a stale broker
+ * epoch: since its previous run, this broker may have lost records that the controller still counts on.
  */
 export class ControlRequests {
-  /** A late request could delete the log of a new topic, or end a role that the controller has given since. */
+  /** A stale request could delete the log of a new topic, or end a role that the controller has assigned since. */
   readonly lateRequests = new LateRequests()
   readonly #replicas: ControlledReplicas
   readonly #broker: { readonly epoch: number }
@@ -65,12 +65,12 @@ export class ControlRequests {
     this.#broker = broker
   }
 
-  /** Call it when the broker has an epoch. Requests wait until then, because it is unknown for which run they are meant. */
+  /** Call when the broker has an epoch. Requests wait until then, because it is unknown for which run they are meant. */
   registered(): void {
     this.#registration.resolve()
   }
 
-  /** Resolves when the current request is complete. Later ones are refused. */
+  /** Resolves when the current request is complete. Later ones are rejected. */
   async stop(): Promise<void> {
     this.#isStopped = true
     this.#registration.resolve()
@@ -83,7 +83,7 @@ export class ControlRequests {
     return result
   }
 
-  /** Resolves to the error with which a request must be refused, or to NONE. */
+  /** Resolves to the error with which a request must be rejected, or to NONE. */
   async check(request: { controllerEpoch: number; brokerEpoch: number }): Promise<number> {
     await this.#registration.promise
     return this.#check(request)
@@ -106,7 +106,7 @@ export class ControlRequests {
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))
       const answers = await this.#becomeAll(topics)
-      // Controllers of old versions do not name the registration. Others may see a new one before this broker has ZooKeeper's response.
+      // Old controllers do not send a broker epoch. Others may see a new one before this broker has ZooKeeper's response.
       this.#replicas.isolation.rolesGiven(request.brokerEpoch < 0 ? this.#broker.epoch : request.brokerEpoch)
       return {
         errorCode: errorCode.NONE,

@@ -1,6 +1,6 @@
 import type { Partition } from './partition.ts'
 
-/** Longest wait of a fetch whose follower is expected. */
+/** Maximum wait of a fetch whose follower is expected. */
 const shortWaitMs = 20
 /** A follower that takes longer than this to ask for a partition is down or busy. */
 const expectedForMs = 2_000
@@ -15,7 +15,7 @@ export class ExpectedFollowers {
   readonly #expected = new Map<number, { partitions: Set<Partition>; untilMs: number }>()
   readonly #listeners = new Map<() => void, number>()
 
-  /** Call it when this broker has become the leader of a partition, or leads it in a new epoch. */
+  /** Call when this broker has become the leader of a partition, or leads it in a new epoch. */
   add(partition: Partition, nowMs: number): void {
     for (const id of partition.followers.keys()) {
       if (!partition.isr.includes(id)) continue

@@ -19,18 +19,18 @@ export interface FollowedPartition {
   /** The leader epoch in which it is followed. Responses for another epoch are ignored. */
   readonly leaderEpoch: number
   state: FetchState
-  /** End of its log at the last request. */
+  /** Its log end offset at the last request. */
   fetchOffset: number
-  /** Start of its log at the last request. */
+  /** Its log start offset at the last request. */
   startOffset: number
-  /** How often it was delayed in this leader epoch. */
+  /** How many times it was delayed in this leader epoch. */
   retries: number
 }
 
 export interface PlannedFetch {
   sessionId: number
   sessionEpoch: number
-  /** Partitions to ask for. In a running session only those whose position has changed; the leader knows the others. */
+  /** Partitions to request. In an established session, only those whose position has changed; the leader knows the others. */
   named: readonly FollowedPartition[]
   /** Partitions that the leader must remove from the session. */
   forgotten: readonly Partition[]
@@ -76,7 +76,7 @@ export class FetchPlan {
     return this.#followed.get(followed.partition) === followed
   }
 
-  /** Begins to follow a partition in its current epoch. */
+  /** Starts following a partition in its current epoch. */
   add(partition: Partition): FollowedPartition {
     this.remove(partition)
     const { leaderEpoch } = partition
@@ -104,7 +104,7 @@ export class FetchPlan {
     if (partition.log.topicId === null) this.#withoutId--
   }
 
-  /** Includes the partition in the next request, because its log has another end, or an obstacle is gone. */
+  /** Includes the partition in the next request, because its log end offset has changed, or it is no longer blocked. */
   resume(followed: FollowedPartition): void {
     if (this.#enter(followed, fetching)) this.#changed.add(followed)
   }
@@ -167,7 +167,7 @@ export class FetchPlan {
     return { sessionId: this.#sessionId, sessionEpoch: this.#sessionEpoch, named, forgotten }
   }
 
-  /** Call it when the leader has answered. `sessionId`: 0 if it has no room for a session. */
+  /** Call when the leader has responded. `sessionId`: 0 if it has no room for a session. */
   answered(sessionId: number): void {
     this.#sessionId = sessionId
     if (sessionId === 0) this.#sessionEpoch = 0

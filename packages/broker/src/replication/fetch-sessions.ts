@@ -95,7 +95,7 @@ export class FetchSession {
 /** After being idle for this long, a session may be replaced by another. */
 const evictAfterMs = 120_000
 
-/** Each request can add partitions to its session, also some that do not exist. A larger fetch works without a session. */
+/** Each request can add partitions to its session, even nonexistent ones. A larger fetch works without a session. */
 const maxPartitions = 100_000
 
 export type SessionVerdict =
@@ -111,7 +111,7 @@ export type SessionVerdict =
 export class FetchSessions {
   readonly #sessions = new Map<number, FetchSession>()
   readonly #maxSessions: number
-  /** Number of sessions that were replaced by others. */
+  /** Number of sessions that were evicted. */
   evictions = 0
   readonly #randomBelow: (bound: number) => number
 

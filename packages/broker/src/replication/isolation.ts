@@ -23,9 +23,9 @@ export class Isolation {
   readonly #options: IsolationOptions
   /** Time of each follower's last request. */
   readonly #heardMs = new Map<number, number>()
-  /** The registration that ended with the last expired session. */
+  /** The broker epoch that ended with the last expired session. */
   #endedEpoch = Number.NEGATIVE_INFINITY
-  /** The registration for which the controller has given out roles. */
+  /** The broker epoch for which the controller has assigned roles. */
   #epochOfRoles = -1
   /** The last registration that was fenced while this broker was running. */
   #fencedEpoch = Number.NEGATIVE_INFINITY
@@ -41,20 +41,20 @@ export class Isolation {
     })
   }
 
-  /** Call it when a follower has sent a Fetch request, for any partitions. */
+  /** Call when a follower has sent a Fetch request, for any partitions. */
   heardOf(followerId: number): void {
     const { clock, metadata } = this.#options
     if (metadata.isAlive(followerId)) this.#heardMs.set(followerId, clock.monotonicMs())
   }
 
-  /** Call it when the controller has given this broker its roles, for the registration of this epoch. */
+  /** Call when the controller has given this broker its roles, for the registration of this epoch. */
   rolesGiven(brokerEpoch = this.#options.broker.epoch): void {
     this.#epochOfRoles = Math.max(this.#epochOfRoles, brokerEpoch)
     this.#hasComplained = false
   }
 
   /**
-   * Call it when this broker learns that it was fenced. Other replicas lead by now.
+   * Call when this broker learns that it was fenced. Other replicas lead by now.
    * @internal
    */
   fenced(): void {
@@ -78,7 +78,7 @@ export class Isolation {
     if (others.length === 0 || !others.every(isSilent)) return false
     if (!this.#hasComplained)
       this.#options.log.warn(
-        `Another broker may lead ${log.name} and other partitions by now: this one reaches neither ZooKeeper nor their in-sync replicas. It sends clients away until the controller has told it its roles`,
+        `Another broker may have become leader of ${log.name} and other partitions: this one can reach neither ZooKeeper nor their in-sync replicas. It rejects clients until the controller has sent it its roles`,
       )
     this.#hasComplained = true
     return true

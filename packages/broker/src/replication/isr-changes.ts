@@ -6,15 +6,15 @@ import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import { byTopic } from './by-topic.ts'
 import type { Partition } from './partition.ts'
 
-/** Pause before a proposal is sent again. */
+/** Backoff before a proposal is retried. */
 const retryMs = 50
-/** How long the controller's newer state may take to arrive here before a refused proposal is repeated. */
+/** How long the controller's newer state may take to arrive here before a rejected proposal is retried. */
 const staleRetryMs = 500
 
 /** The last version that names topics, for those without an id. */
 const versionWithNames = 1
 const versionWithIds = 2
-/** KIP-903: names the run of each member's broker. */
+/** KIP-903: includes the broker epoch of each member. */
 const versionWithBrokerEpochs = 3
 
 export interface IsrChangesOptions {
@@ -25,7 +25,7 @@ export interface IsrChangesOptions {
   metadata: MetadataCache
   metrics: BrokerMetrics
   timeoutMs: number
-  /** Whether the other brokers know Kafka 3.5's protocol. */
+  /** Whether the other brokers support Kafka 3.5's protocol. */
   sendsBrokerEpoch: boolean
 }
 
@@ -37,9 +37,10 @@ interface Proposal {
 }
 
 /**
- * Asks the controller to change in-sync replicas. Sends one request at a time, with all waiting proposals. If the response is lost,
- * the controller may still have stored a proposal, and one of its replicas may be the next leader. So a proposal is repeated until
- * the controller has answered or sent a newer state. Until then, records must reach both the old and the new in-sync replicas.
+ * Asks the controller to change the ISR (AlterPartition). Sends one request at a time, with all waiting proposals. If the response
+ * is lost, the controller may still have stored a proposal, and one of its replicas may be the next leader. So a proposal is
+ * retried until the controller has responded or sent a newer state. Until then, records must reach both the old and the new in-sync
+ * replicas.
  */
 export class IsrChanges {
   readonly #options: IsrChangesOptions
@@ -89,8 +90,7 @@ export class IsrChanges {
         for (const proposal of stale) clock.after(staleRetryMs, () => this.#add(proposal))
         hasComplained = false
       } catch (error) {
-        if (!hasComplained)
-          log.warn(`In-sync replicas cannot be changed for now: ${(error as Error).message}`)
+        if (!hasComplained) log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`)
         hasComplained = true
         this.#waiting.push(...sent)
         await sleep(clock, retryMs)
@@ -99,7 +99,7 @@ export class IsrChanges {
     this.#isSending = false
   }
 
-  /** The same, but rejects when another controller is elected, because the old one may never answer. */
+  /** Like `#send`, but rejects when another controller is elected, because the old one may never respond. */
   #sendUnlessReplaced(proposals: readonly Proposal[]): Promise<Proposal[]> {
     const { promise, resolve, reject } = Promise.withResolvers<Proposal[]>()
     this.#asked = { controllerId: this.#options.metadata.controllerId, reject }
@@ -108,7 +108,7 @@ export class IsrChanges {
   }
 
   /**
-   * Returns the proposals that the controller has neither granted nor refused, because it has a newer state that will arrive here.
+   * Returns the proposals that the controller has neither granted nor rejected, because it has a newer state that will arrive here.
    */
   async #send(proposals: readonly Proposal[]): Promise<Proposal[]> {
     const { broker, channels, clock, log, metadata, metrics, timeoutMs, sendsBrokerEpoch } = this.#options
@@ -125,7 +125,7 @@ export class IsrChanges {
       { timeoutMs },
     )
     if (response.errorCode !== errorCode.NONE)
-      throw new Error(`the controller answered ${errorName(response.errorCode)}`)
+      throw new Error(`the controller returned ${errorName(response.errorCode)}`)
     const results = response.topics.flatMap(({ topicId, topicName, partitions }) =>
       partitions.map(result => ({
         ...result,
@@ -134,7 +134,7 @@ export class IsrChanges {
     )
     const byKey = new Map(results.map(result => [result.key, result]))
     return proposals.filter(({ partition, isr }) => {
-      // A newer state has arrived meanwhile, and ended the proposal.
+      // A newer state has arrived in the meantime, and ended the proposal.
       if (!partition.isProposed(isr)) return false
       const { topic, partition: index } = partition
       const result = byKey.get(`${hasIds ? partition.log.topicId : topic} ${index}`)
@@ -144,7 +144,9 @@ export class IsrChanges {
         if (result.isr.length > partition.isr.length) metrics.isrExpands++
         partition.settle(result, clock.monotonicMs())
       } else if (isRefusal(code)) {
-        log.info(`[Partition ${partition.log.name}] the controller refused the ISR: ${errorName(code)}`)
+        log.info(
+          `[Partition ${partition.log.name}] the controller rejected the ISR change: ${errorName(code)}`,
+        )
         partition.settle(null, clock.monotonicMs())
       } else return true
       return false
@@ -175,7 +177,7 @@ export class IsrChanges {
   }
 }
 
-/** Whether the controller has refused a proposal, so that the old ISR stays. */
+/** Whether the controller has rejected a proposal, so that the old ISR stays. */
 function isRefusal(code: number): boolean {
   return code === errorCode.INELIGIBLE_REPLICA || code === errorCode.OPERATION_NOT_ATTEMPTED
 }

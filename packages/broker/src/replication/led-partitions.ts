@@ -19,7 +19,7 @@ export class LedPartitions {
   /** @internal */
   readonly expected = new ExpectedFollowers()
   readonly #options: LedPartitionsOptions
-  /** Partitions that some in-sync replica may still lack records of. Only these are checked regularly. */
+  /** Partitions in which some in-sync replica may not have caught up. Only these are checked periodically. */
   readonly #unsettled = new Set<Partition>()
   #timer: Timer | null = null
 
@@ -39,7 +39,7 @@ export class LedPartitions {
     this.#options.isrChanges.stop()
   }
 
-  /** Begins to track a partition that this broker now leads. */
+  /** Starts tracking a partition that this broker now leads. */
   add(partition: Partition): void {
     this.expected.add(partition, this.#options.clock.monotonicMs())
     this.#unsettled.add(partition)
@@ -52,14 +52,14 @@ export class LedPartitions {
     this.#unsettled.add(partition)
   }
 
-  /** Call it when a follower fetches, because that tells its position. The follower may then join the ISR, or must leave it. */
+  /** Call when a follower fetches, because that reveals its position. The follower may then join the ISR, or must leave it. */
   followerFetched(partition: Partition, followerId: number, position: FollowerPosition): void {
     const { clock, metadata, isrChanges } = this.#options
     this.expected.arrived(partition, followerId)
     const isr = partition.followerFetched(followerId, position, clock.monotonicMs())
     if (isr === null || (!metadata.isAlive(followerId) && isr.includes(followerId))) return
-    // A follower that must leave may catch up before the controller has answered, and then sends no further requests that could add
-    // it again.
+    // A follower that must leave may catch up before the controller has responded, and then sends no further requests that could
+    // add it again.
     this.#unsettled.add(partition)
     isrChanges.propose(partition, isr)
   }

@@ -17,16 +17,16 @@ interface Circumstances {
 }
 
 /**
- * The log directories that may lack records which were appended before this run. A killed broker loses none, since the system still
- * has its writes. A machine that goes down loses unsynced records, and an empty disk in the place of a broken one has nothing.
+ * The log directories that may lack records which were appended before this run. A killed broker loses none, since its writes are
+ * still in the page cache. A machine that goes down loses unsynced records, and a replacement disk is empty.
  *
- * A file in the directory records the loss until a controller knows of it, because the broker may be killed before.
+ * A file in the directory records the loss until a controller knows of it, because the broker may be killed first.
  */
 export class LostRecords {
   readonly #disk: Disk
   readonly #log: Log
   readonly #folders = new Set<string>()
-  /** Directories whose disk fails. */
+  /** Directories whose disk has failed. */
   readonly failed = new Map<string, Error>()
   /** Called when a controller knows of the losses. */
   onNoted: () => void = () => {}
@@ -71,14 +71,14 @@ export class LostRecords {
     return mayLack || (await exists(lossFile))
   }
 
-  /** Call it when a controller has sent roles to this run of the broker, because it has then taken the losses into account. */
+  /** Call when a controller has sent roles to this run of the broker, because it has then taken the losses into account. */
   async noted(): Promise<void> {
     if (!this.exist) return
     const folders = [...this.#folders]
     this.#folders.clear()
     for (const folder of folders)
       await this.#disk.remove(join(folder, lossFile)).catch(error => {
-        // If this fails, the next start only reports the losses again.
+        // If this fails, the next startup only reports the losses again.
         if (!isDiskError(error)) throw error
       })
     this.onNoted()

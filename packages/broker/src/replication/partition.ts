@@ -9,9 +9,9 @@ export interface PartitionState {
   leaderEpoch: number
   isr: readonly number[]
   partitionEpoch: number
-  /** All replicas, also those of the next two lists. */
+  /** All replicas, including those in the next two lists. */
   replicas: readonly number[]
-  /** New replicas of a partition that is being moved. */
+  /** Replicas that a reassignment is adding. */
   adding: readonly number[]
   /** Replicas that are removed once the new ones are in sync. */
   removing: readonly number[]
@@ -21,7 +21,7 @@ export interface PartitionState {
 export interface FollowerPosition {
   fetchOffset: number
   logStartOffset: number
-  /** Epoch of its broker's registration; −1 if it does not send one (before KIP-903). */
+  /** Its broker epoch; −1 if it does not send one (before KIP-903). */
   brokerEpoch: number
 }
 
@@ -59,12 +59,14 @@ export class Partition {
   readonly followers = new Map<number, FollowerProgress>()
   /** An ISR that was proposed to the controller and has not been decided yet. */
   #proposedIsr: readonly number[] | null = null
-  /** The replicas that must have a record before it is acknowledged: members of the ISR and of the proposed one. */
+  /**
+   * The maximal ISR: the replicas that must have a record before it is acknowledged: members of the ISR and of the proposed one.
+   */
   #maximalIsr: ReadonlySet<number> = new Set()
   #epochStartOffset = 0
   #isStopped = false
   #leaderHighWatermark = 0
-  /** Called when the high watermark or the end changes, or the role: waiting requests may be ready. */
+  /** Called when the high watermark, the log end offset or the role changes: waiting requests may be ready. */
   readonly #waiting = new Set<() => void>()
 
   constructor(log: PartitionLog, options: PartitionOptions) {
@@ -102,7 +104,7 @@ export class Partition {
     return this.log.highWatermark
   }
 
-  /** End of the records that consumers of committed records see, exclusive. */
+  /** End of the records that `read_committed` consumers see, exclusive. */
   get lastStableOffset(): number {
     return this.log.lastStableOffset
   }
@@ -111,7 +113,7 @@ export class Partition {
     return this.#state.isr
   }
 
-  /** Whether this leader lacks replicas in sync. Those that are still being added do not count, as in Kafka. */
+  /** Whether this leader's partition is under-replicated. Replicas that are still being added do not count, as in Kafka. */
   get isUnderReplicated(): boolean {
     const { isr, replicas, adding } = this.#state
     return this.isLeader && isr.length < replicas.length - adding.length
@@ -122,7 +124,10 @@ export class Partition {
     return this.#proposedIsr === isr
   }
 
-  /** Whether the leader of this epoch knows how far consumers had read. */
+  /**
+   * Whether the high watermark has caught up with the start of this leader epoch, so that it is at least as far as consumers had
+   * read.
+   */
   get isHighWatermarkKnown(): boolean {
     return this.highWatermark >= this.#epochStartOffset || this.#state.replicas.length <= 1
   }
@@ -169,7 +174,7 @@ export class Partition {
     this.wake()
   }
 
-  /** The error for a request that names a leader epoch, or 0. −1 names none. */
+  /** The error for a request that carries a leader epoch, or 0. −1 means none. */
   checkEpoch(currentLeaderEpoch: number): number {
     if (currentLeaderEpoch === -1 || currentLeaderEpoch === this.leaderEpoch) return errorCode.NONE
     return currentLeaderEpoch < this.leaderEpoch
@@ -203,7 +208,9 @@ export class Partition {
     return !isMember && this.#hasCaughtUp(fetchOffset) ? [...isr, id] : null
   }
 
-  /** Marks complete in-sync followers as up to date, because they may send no requests while there are no new records. */
+  /**
+   * Marks in-sync followers that have everything as caught up, because they may send no requests while there are no new records.
+   */
   noteComplete(nowMs: number): void {
     for (const id of this.isr) {
       const progress = this.followers.get(id)
@@ -225,7 +232,7 @@ export class Partition {
     return fetchOffset >= this.highWatermark && fetchOffset >= this.#epochStartOffset
   }
 
-  /** Raises the high watermark as far as it may go. */
+  /** Advances the high watermark as far as it may go. */
   advance(nowMs: number): void {
     if (!this.isLeader) return
     const raised = highWatermarkAfter({
@@ -261,7 +268,7 @@ export class Partition {
     if (!this.isLeader) return true
     if (this.#proposedIsr !== null) return false
     const { highWatermark, followers, log, isr } = this
-    // A new leader does not know yet how far its followers are.
+    // A new leader does not know its followers' positions yet.
     const isKnown = isr.every(id => followers.get(id)?.logEndOffset !== -1)
     return highWatermark >= log.logEndOffset && isr.length >= this.#state.replicas.length && isKnown
   }
@@ -290,7 +297,7 @@ export class Partition {
     this.#maximalIsr = new Set([...state.isr, ...(proposed ?? [])])
   }
 
-  /** Ends a proposal: the controller has stored this ISR, or (null) refused the proposed one. */
+  /** Ends a proposal: the controller has stored this ISR, or (null) rejected the proposed one. */
   settle(
     accepted: { isr: readonly number[]; partitionEpoch: number; leaderEpoch: number } | null,
     nowMs: number,

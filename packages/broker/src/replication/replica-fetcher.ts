@@ -17,22 +17,22 @@ import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
 
-/** KIP-903: the leader learns which run of this broker is asking. Names topics by id. */
+/** KIP-903: the leader learns this broker's epoch. Identifies topics by id. */
 const fetchVersion = 15
 /** For older leaders, and topics without an id. */
 const fetchVersionWithNames = 12
 const listOffsetsVersion = 5
-/** First version that knows the first offset on the leader's disk. */
+/** First version that can return the leader's local log start offset. */
 const listLocalOffsetsVersion = 8
 const latestOffset = -1
 const earliestOffset = -2
 const earliestLocalOffset = -4
 /** How long the next request waits for logs that are still being written. */
 const writeWaitMs = 50
-/** First backoff after an error of a partition. Usually its leader has just not got its role yet. */
+/** Initial backoff after a partition error. Usually its leader has simply not got its role yet. */
 const initialBackoffMs = 10
 
-/** Finds what a follower needs to begin behind the part of its leader's log that is only in remote storage. */
+/** Finds what a follower needs in order to start after the part of its leader's log that is only in remote storage. */
 export type FindRemotePart = (
   partition: Partition,
   from: { leader: number; localStartOffset: number },
@@ -44,7 +44,7 @@ export interface FetcherOptions {
   channels: BrokerChannels
   clock: Clock
   log: Log
-  /** How long a leader may hold back an answer that has no records. */
+  /** How long a leader may delay an empty Fetch response. */
   waitMs: number
   /** How much longer a leader may be silent before the connection is considered dead. */
   silenceMs: number
@@ -52,7 +52,7 @@ export interface FetcherOptions {
   minBytes: number
   maxBytes: number
   maxPartitionBytes: number
-  /** Whether the other brokers know Kafka 3.5's protocol. */
+  /** Whether the other brokers support Kafka 3.5's protocol. */
   sendsBrokerEpoch: boolean
   throttle: ReplicationThrottle
   findRemotePart: FindRemotePart
@@ -61,12 +61,12 @@ export interface FetcherOptions {
 type Fetched = FetchResponse['responses'][number]['partitions'][number]
 
 /**
- * Copies the partitions that one broker leads. Sends one request at a time, and appends all records of a response together. A
- * partition whose log is damaged, busy or being truncated is left out, without effect on the others.
+ * Replicates the partitions that one broker leads. Sends one request at a time, and appends all records of a response together. A
+ * partition whose log is corrupt, busy or being truncated is left out, without effect on the others.
  */
 export class ReplicaFetcher {
   readonly #leader: number
-  /** Each fetcher of a leader has a connection of its own. */
+  /** Each fetcher of a leader has its own connection. */
   readonly #id: number
   readonly #options: FetcherOptions
   readonly #log: Log
@@ -75,12 +75,12 @@ export class ReplicaFetcher {
   readonly #cuts = new Map<Partition, Promise<void>>()
   #isRunning = false
   #isStopped = false
-  /** Resolves the pause of a fetcher that has nothing to ask for. */
+  /** Wakes an idle fetcher. */
   #wake: (() => void) | null = null
   #hasComplained = false
   /** Whether the session names topics by id. */
   #usesIds = true
-  /** Time when the unanswered request was sent. */
+  /** When the request in flight was sent. */
   #askedMs = Number.POSITIVE_INFINITY
 
   constructor({ leader, id }: { leader: number; id: number }, options: FetcherOptions) {
@@ -148,7 +148,7 @@ export class ReplicaFetcher {
       } catch (error) {
         if (this.#isStopped) break
         if (!this.#hasComplained)
-          this.#log.warn(`${this.#name} cannot fetch, and tries again: ${(error as Error).message}`)
+          this.#log.warn(`${this.#name} cannot fetch, and will retry: ${(error as Error).message}`)
         this.#hasComplained = true
         this.#plan.restartSession()
         await this.#pause(backoffMs)
@@ -216,10 +216,10 @@ export class ReplicaFetcher {
     })
     if (response.errorCode !== errorCode.NONE) {
       release(true)
-      // The leader has forgotten the session, or missed a request of it.
+      // The leader has evicted the session, or missed one of its requests.
       this.#plan.restartSession()
       if (planned.sessionEpoch > 0) return
-      throw new Error(`the leader answered ${errorName(response.errorCode)}`)
+      throw new Error(`the leader returned ${errorName(response.errorCode)}`)
     }
     this.#plan.answered(response.sessionId)
     await this.#takeAll(response, release)
@@ -236,7 +236,7 @@ export class ReplicaFetcher {
     }
   }
 
-  // ---- answers -------------------------------------------------------------------------------------------------------------
+  // ---- responses -------------------------------------------------------------------------------------------------------------
 
   /** Releases the memory of the response when the logs have written its records. */
   async #takeAll(response: FetchResponse, release: Release): Promise<void> {
@@ -251,7 +251,7 @@ export class ReplicaFetcher {
         } else if (isAwaited(one) && this.#take(one, fetched)) {
           writes.push(this.#write(one, fetched.logStartOffset))
         }
-        // Also after an error: the batches before a damaged one have been appended.
+        // Also after an error: the batches before a corrupt one have been appended.
         if (one !== null && fetched.records !== null && fetched.records.length > 0)
           uses.push(one.partition.log.written())
       }
@@ -360,9 +360,9 @@ export class ReplicaFetcher {
     this.#wake?.()
   }
 
-  // ---- cutting -------------------------------------------------------------------------------------------------------------
+  // ---- truncation -------------------------------------------------------------------------------------------------------------
 
-  /** Changes where a log ends. The partition gets no new role before that is complete. */
+  /** Truncates a log. The partition gets no new role until that is complete. */
   #cut(one: FollowedPartition, task: () => Promise<void>): void {
     const { partition } = one
     this.#plan.suspend(one)
@@ -393,7 +393,7 @@ export class ReplicaFetcher {
     })
   }
 
-  /** Handles a leader that has the next records only in remote storage. This replica does without them, too. */
+  /** Handles a leader that has the next records only in remote storage. This replica skips them, too. */
   async #beginBehindRemotePart(one: FollowedPartition): Promise<void> {
     const { partition } = one
     const localStartOffset = await this.#leaderOffset(one, earliestLocalOffset)
@@ -423,12 +423,12 @@ export class ReplicaFetcher {
     )
     const result = response.topics[0]?.partitions[0]
     if (result === undefined || result.errorCode !== errorCode.NONE)
-      throw new Error(`the leader does not tell its offsets (${errorName(result?.errorCode ?? -1)})`)
+      throw new Error(`the leader did not return its offsets (${errorName(result?.errorCode ?? -1)})`)
     return result.offset
   }
 }
 
-/** Whether an answer still concerns the partition: its role or its log may have changed meanwhile. */
+/** Whether a response still applies to the partition: its role or its log may have changed in the meantime. */
 function isAwaited({ partition, leaderEpoch, fetchOffset, state }: FollowedPartition): boolean {
   const isCurrent = partition.leaderEpoch === leaderEpoch && !partition.isLeader
   return isCurrent && state.kind === 'fetching' && partition.log.logEndOffset === fetchOffset

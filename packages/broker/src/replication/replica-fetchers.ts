@@ -15,7 +15,7 @@ export class ReplicaFetchers {
     this.#perLeader = perLeader
   }
 
-  /** Copies from the partition's leader, if it has one. Call `remove` first if it had another. */
+  /** Replicates from the partition's leader, if it has one. Call `remove` first if it had another. */
   add(partition: Partition): void {
     const { leader } = partition.state
     if (leader < 0) return

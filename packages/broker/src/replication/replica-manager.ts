@@ -32,7 +32,7 @@ import { ReplicationThrottle } from './replication-throttle.ts'
 export interface ReplicationHost {
   readonly id: number
   readonly clusterId: string
-  /** Epoch of its registration; changes with each. */
+  /** The broker epoch; changes with each registration. */
   readonly epoch: number
   readonly settings: BrokerSettings
   readonly configs: EntityConfigs
@@ -58,7 +58,7 @@ export interface LeaderChange {
 }
 
 const tieredStorageIsOff =
-  'the leader has older records in remote storage. Fix: configure this broker for tiered storage as the leader is'
+  'the leader has older records in remote storage. Fix: configure this broker with the same tiered storage as the leader'
 
 const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
   ['ENOSPC', 'Free some space'],
@@ -68,7 +68,7 @@ const directoryFixes: ReadonlyMap<string | undefined, string> = new Map([
   ['EIO', 'Replace the disk'],
 ])
 
-/** All replicas on this broker, and their roles, which the controller gives them. */
+/** All replicas on this broker, and their roles, which the controller assigns. */
 export class ReplicaManager implements ControlledReplicas {
   /** Requests of the controller. */
   readonly control: ControlRequests
@@ -89,9 +89,9 @@ export class ReplicaManager implements ControlledReplicas {
   #logs!: LogManager
   /** Partitions whose logs should have been here. */
   readonly #missing = new Set<string>()
-  /** Partitions whose log was missing when this broker became their leader, so that they began again without records. */
+  /** Partitions whose log was missing when this broker became their leader, so that they restarted empty. */
   lostLogs = 0
-  /** Null if tiered storage is off. */
+  /** Null if tiered storage is disabled. */
   findRemotePart: FindRemotePart | null = null
   readonly #listeners = new Set<(change: LeaderChange) => void>()
   readonly #fetchers: ReplicaFetchers
@@ -184,7 +184,7 @@ export class ReplicaManager implements ControlledReplicas {
     const fix = directoryFixes.get(code) ?? 'Check that it is mounted and writable,'
     this.#broker.log
       .named('kafka.log.LogManager')
-      .error(`Stopping serving logs in dir ${path}. ${fix} and start the broker again`, error)
+      .error(`Stopping serving logs in dir ${path}. ${fix} and restart the broker`, error)
   }
 
   /** The other directories stay in use. */
@@ -267,14 +267,14 @@ export class ReplicaManager implements ControlledReplicas {
     return this.#logs.moves
   }
 
-  /** Begins to move a replica to the log directory at `path`. Returns an error code. */
+  /** Starts moving a replica to the log directory at `path`. Returns an error code. */
   moveReplica(topic: string, index: number, path: string): number {
     const to = this.#logs.directories.find(directory => directory.path === path)
     if (to === undefined) return errorCode.LOG_DIR_NOT_FOUND
     if (to.failure !== null) return errorCode.KAFKA_STORAGE_ERROR
     const partition = this.partition(topic, index)
     if (partition === null) {
-      // A replica that the controller is about to place here begins there.
+      // A replica that the controller is about to assign to this broker will be created there.
       this.#logs.prefer(topic, index, path)
       return errorCode.REPLICA_NOT_AVAILABLE
     }
@@ -329,7 +329,7 @@ export class ReplicaManager implements ControlledReplicas {
   #reportLostLog(name: string): void {
     this.lostLogs++
     this.#log.error(
-      `[Broker id=${this.#broker.id}] leads ${name} with an empty log: this was the last in-sync replica, and its disk has nothing of it. Other replicas delete their records to match`,
+      `[Broker id=${this.#broker.id}] leads ${name} with an empty log: this was the last in-sync replica, and its disk has none of its data. Other replicas will truncate their logs to match`,
     )
   }
 
@@ -341,8 +341,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Sets the log of an earlier topic of the same name aside. It is still here if the broker missed the deletion, for example because
-   * its disk had failed.
+   * Sets aside the log of an earlier topic of the same name. It is still here if the broker missed the deletion, for example
+   * because its disk had failed.
    */
   async #makeRoom(topic: string, topicId: string, index: number): Promise<void> {
     const known = this.partition(topic, index)
@@ -388,7 +388,7 @@ export class ReplicaManager implements ControlledReplicas {
       if (partition !== null) await this.#endRole(partition)
       return errorCode.NONE
     }
-    // The deletion must wait until the disk works again. Otherwise the log would return with it.
+    // The deletion must wait until the disk works again. Otherwise the log would reappear with it.
     const isDamaged = this.directories().some(each => each.failure === null && each.isDamaged(topic, index))
     if (isDamaged) this.#offline.delete(`${topic}-${index}`)
     if (partition === null && this.#offline.has(`${topic}-${index}`)) return errorCode.KAFKA_STORAGE_ERROR
@@ -400,8 +400,8 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   /**
-   * Ends the roles of all replicas but these. The others were moved or deleted while this broker was unreachable. Their logs stay,
-   * because the controller may have forgotten them after an operator's mistake.
+   * Ends the roles of all replicas but these. The others were reassigned or deleted while this broker was unreachable. Their logs
+   * stay, because the controller may have forgotten them after an operator's mistake.
    */
   async keepOnly(names: ReadonlySet<string>): Promise<void> {
     for (const partition of [...this.#partitions.values()])
@@ -438,7 +438,7 @@ export class ReplicaManager implements ControlledReplicas {
   }
 }
 
-/** Whether brokers of this inter.broker.protocol.version know the requests and records of Kafka 3.5. */
+/** Whether brokers of this inter.broker.protocol.version support the requests and records of Kafka 3.5. */
 export function isSince35(version: string): boolean {
   const [major = 0, minor = 0] = version.split(/[.-]/).map(Number)
   return major > 3 || (major === 3 && minor >= 5)

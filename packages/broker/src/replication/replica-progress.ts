@@ -2,16 +2,19 @@
 export interface FollowerProgress {
   logEndOffset: number
   logStartOffset: number
-  /** When it last had everything. */
+  /** When it was last fully caught up. */
   caughtUpMs: number
-  /** Time of its last request, and the end of the leader's log then. */
+  /** Time of its last request, and the leader's log end offset at that time. */
   lastFetchMs: number
   endAtLastFetch: number
-  /** Distinguishes the runs of the follower's broker (KIP-903); −1 if unknown. */
+  /** The follower's broker epoch, which changes with each restart (KIP-903); −1 if unknown. */
   brokerEpoch: number
 }
 
-/** Source: Replica.updateFetchStateOrThrow: a follower is as fresh as the leader's end it has reached. */
+/**
+ * Source: Replica.updateFetchStateOrThrow. A follower counts as caught up as of the last time at which it had reached the leader's
+ * log end offset.
+ */
 export function noteFetch(
   progress: FollowerProgress,
   fetchOffset: number,

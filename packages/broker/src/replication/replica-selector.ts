@@ -3,14 +3,14 @@ export interface ReadableFollower {
   readonly id: number
   readonly rack: string | null
   readonly logEndOffset: number
-  /** When it last had everything that its leader had. */
+  /** When it was last fully caught up with its leader. */
   readonly caughtUpMs: number
 }
 
 /**
- * The follower that a consumer should read from instead of its leader, or null to stay with the leader.
+ * The preferred read replica: the follower that a consumer should read from, or null to stay with the leader.
  *
- * A leader in the consumer's rack is never given up. Among several followers there, the furthest one is chosen.
+ * A leader in the consumer's rack always wins. Among several followers there, the most caught-up one is chosen.
  */
 export function preferredFollower(
   consumerRack: string,

@@ -10,13 +10,13 @@ export interface ThrottleHost {
   readonly clock: Clock
 }
 
-/** Longest pause of a throttled replica, so that it soon notices a higher limit. */
+/** Maximum delay of a throttled replica, so that it soon notices a higher limit. */
 const longestWaitMs = 1_000
 
 /**
- * Limits the traffic of replicas that are being moved, so that it leaves room for clients (KIP-73). An operator sets the rate of
- * each broker, and per topic which replicas it concerns; `kafka-reassign-partitions --throttle` sets both. Replicas that are in
- * sync are never held back, but their traffic counts.
+ * Limits the traffic of replicas that are being reassigned, so that it leaves room for clients (KIP-73). An operator sets the rate
+ * of each broker, and per topic which replicas are throttled; `kafka-reassign-partitions --throttle` sets both. Replicas that are
+ * in sync are never throttled, but their traffic counts.
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'
@@ -38,7 +38,7 @@ export class ReplicationThrottle {
   /** How long `replica` of the partition must wait for more records: 0 if it need not. */
   waitMs(partition: Partition, replica: number): number {
     if (!this.#concerns(partition) || partition.isr.includes(replica)) return 0
-    // The traffic of one second may be sent at once.
+    // Allow a burst of one second's traffic.
     const waitMs = (this.#owed() / this.#bytesPerSecond - 1) * 1_000
     return Math.min(longestWaitMs, Math.max(0, Math.ceil(waitMs)))
   }

@@ -18,9 +18,9 @@ const uncountedBytes = 5 * 1024
  * Larger blocks hold the Fetch responses that followers receive, and large requests. Their size changes each time, so a block
  * serves everything that fits, and a new one replaces one that was too small.
  */
-const largestExactBytes = 2 * 1024 * 1024
+const maxExactBytes = 2 * 1024 * 1024
 /** Larger blocks are not kept for reuse, because they are rare. */
-const largestKeptBytes = 16 * 1024 * 1024
+const maxKeptBlockBytes = 16 * 1024 * 1024
 /** Total size of unused blocks that are kept for later. */
 const maxKeptBytes = 32 * 1024 * 1024
 
@@ -35,7 +35,7 @@ export class BlockPool {
   readonly #limitBytes: number
   #usedBytes = 0
   #keptBytes = 0
-  /** Unused blocks by size, up to `largestExactBytes`. */
+  /** Unused blocks by size, up to `maxExactBytes`. */
   readonly #kept = new Map<number, Block[]>()
   /** Unused blocks above that size. */
   readonly #keptLarge: Block[] = []
@@ -62,7 +62,7 @@ export class BlockPool {
   /** Returns a block of at least `sizeBytes` with one reference, even above the limit. */
   take(sizeBytes: number): Block {
     const blockBytes = roundedUp(sizeBytes)
-    const known = blockBytes > largestExactBytes ? this.#takeLarge(sizeBytes) : this.#takeExact(blockBytes)
+    const known = blockBytes > maxExactBytes ? this.#takeLarge(sizeBytes) : this.#takeExact(blockBytes)
     const block = known ?? {
       bytes: Buffer.allocUnsafeSlow(blockBytes),
       users: 1,
@@ -82,7 +82,7 @@ export class BlockPool {
   }
 
   #takeLarge(sizeBytes: number): Block | undefined {
-    if (sizeBytes > largestKeptBytes) return undefined
+    if (sizeBytes > maxKeptBlockBytes) return undefined
     const fitting = this.#keptLarge.findIndex(({ bytes }) => bytes.length >= sizeBytes)
     const [taken] = this.#keptLarge.splice(Math.max(0, fitting), 1)
     if (taken !== undefined) this.#keptBytes -= taken.bytes.length
@@ -113,9 +113,9 @@ export class BlockPool {
     if (--block.users > 0) return
     this.#discount(block)
     const { length } = block.bytes
-    if (block.isReusable && length <= largestKeptBytes && this.#keptBytes + length <= maxKeptBytes) {
+    if (block.isReusable && length <= maxKeptBlockBytes && this.#keptBytes + length <= maxKeptBytes) {
       this.#keptBytes += length
-      if (length > largestExactBytes) this.#keptLarge.push(block)
+      if (length > maxExactBytes) this.#keptLarge.push(block)
       else this.#keep(block)
     }
     this.#serveWaiting()

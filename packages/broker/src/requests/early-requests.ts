@@ -7,10 +7,10 @@ const maxWaiting = 5_000
 const maxBytes = 16 * 1024 * 1024
 
 /** After this time the client is disconnected, because another broker may have the cluster metadata. */
-const longestWaitMs = 5_000
+const maxWaitMs = 5_000
 
 /** Interval between checks of whether the controller still has topics to send. */
-const lookAgainMs = 5_000
+const recheckMs = 5_000
 
 const shuttingDown = 'this broker is shutting down'
 
@@ -63,7 +63,7 @@ export class EarlyRequests {
         if (error === null) resolve()
         else reject(error)
       }
-      const timer = this.#options.clock.after(longestWaitMs, () =>
+      const timer = this.#options.clock.after(maxWaitMs, () =>
         settle(new CloseConnection('no controller has sent the cluster metadata to this broker yet')),
       )
       this.#waiting.add(settle)
@@ -72,32 +72,32 @@ export class EarlyRequests {
   }
 
   /**
-   * Call on each metadata update. A broker that joins gets everything at once. A new controller first sends only the brokers, and
-   * later all topics together, which can be slow in a large cluster.
+   * Call on each metadata update. A broker that joins gets everything in one request. A new controller first sends only the
+   * brokers, and later all topics together, which can be slow in a large cluster.
    */
-  told({
+  onMetadataUpdate({
     topicStates,
     ungroupedPartitionStates,
   }: Pick<UpdateMetadataRequest, 'topicStates' | 'ungroupedPartitionStates'>): void {
     if (this.#isClusterKnown || this.#isStopped) return
     if (!this.#hasTopics || topicStates.length + ungroupedPartitionStates.length > 0) this.#serveAll()
-    else if (this.#timer === null) this.#lookLater()
+    else if (this.#timer === null) this.#scheduleRecheck()
   }
 
   /** The topics may have been deleted before the controller sent them. */
-  #lookLater(): void {
+  #scheduleRecheck(): void {
     const { clock, log, hasTopics } = this.#options
     const decide = (areThere: boolean) => {
       if (this.#isClusterKnown || this.#isStopped) return
-      if (areThere) this.#lookLater()
+      if (areThere) this.#scheduleRecheck()
       else this.#serveAll()
     }
-    const look = () =>
+    const check = () =>
       background(hasTopics().then(decide), error => {
         log.warn(`Clients are waiting for the controller to send the topic metadata: ${error.message}`)
         decide(true)
       })
-    this.#timer = clock.after(lookAgainMs, look)
+    this.#timer = clock.after(recheckMs, check)
   }
 
   #serveAll(): void {

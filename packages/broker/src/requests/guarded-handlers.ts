@@ -60,7 +60,7 @@ type Judge = (request: Message, client: Client) => Verdict
 function judgeOf(permission: Permission): Judge {
   const needs = (permission.needs ?? []).map(needOf)
   const { listed } = permission
-  const siftListed = listed === undefined ? wholly : sifterOf(listed)
+  const siftListed = listed === undefined ? wholly : authorizationFilterOf(listed)
   return (request, client) => {
     for (const { operation, type, nameOf } of needs) {
       const name = nameOf(request)
@@ -95,7 +95,7 @@ function refuseAll({ refuse, listed }: Permission, request: Message, code: numbe
 }
 
 /** Splits the resources that a request lists into authorized and unauthorized ones. */
-function sifterOf({ right, fields: [asked, answered], nameOf, typeOf, refuse }: Listed): Judge {
+function authorizationFilterOf({ right, fields: [asked, answered], nameOf, typeOf, refuse }: Listed): Judge {
   const [operation, usualType] = partsOf(right)
   const typeIn = typeOf ?? (() => usualType)
   return (request, client) => {

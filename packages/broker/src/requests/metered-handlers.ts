@@ -90,7 +90,7 @@ class Meter {
   /** Caps the size of a response, so that it does not cause a long throttle time. */
   withinQuota(request: FetchRequest): FetchRequest {
     const { client, clientId } = this.#context
-    const maxBytes = this.#broker.security.quotas.largestResponse(client.principal, clientId)
+    const maxBytes = this.#broker.security.quotas.maxResponseBytes(client.principal, clientId)
     return maxBytes < request.maxBytes ? { ...request, maxBytes } : request
   }
 }

@@ -38,7 +38,7 @@ export class ResponseMemory {
     return bytes
   }
 
-  /** Call it when the response is complete. Returns its memory and files, or null. Release them when the response has been sent. */
+  /** Call when the response is complete. Returns its memory and files, or null. Release them when the response has been sent. */
   finish(): ResponseParts | null {
     const parts = this.#parts
     if (parts.blocks.length === 0) return null

@@ -22,11 +22,11 @@ export interface Supported {
   readonly versions: readonly [number, number]
   readonly extension?: Extension | undefined
   /** Whether ApiVersions lists it for a client with this software name; by default it does. */
-  readonly isAnnounced?: (abilities: Abilities, software?: string) => boolean
+  readonly isAnnounced?: (abilities: Capabilities, software?: string) => boolean
 }
 
 /** The parts of a broker that ApiVersions reports. */
-export interface Abilities {
+export interface Capabilities {
   readonly handlers: readonly Supported[]
   readonly features: ClusterFeatures
   readonly settings: BrokerSettings
@@ -35,7 +35,7 @@ export interface Abilities {
 const namePattern = /^[a-zA-Z0-9][a-zA-Z0-9\-.]*$/
 
 export function answerVersions(
-  abilities: Abilities,
+  abilities: Capabilities,
   { clientSoftwareName, clientSoftwareVersion }: ApiVersionsRequest,
   apiVersion: number,
 ): Encodable<ApiVersionsResponse> {
@@ -59,7 +59,7 @@ export function answerVersions(
   }
 }
 
-export function versionsToTell(abilities: Abilities, software = ''): ApiVersionsResponse['apiKeys'] {
+export function versionsToTell(abilities: Capabilities, software = ''): ApiVersionsResponse['apiKeys'] {
   const { handlers, features } = abilities
   return handlers
     .filter(({ isAnnounced }) => isAnnounced?.(abilities, software) ?? true)

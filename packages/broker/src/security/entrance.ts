@@ -15,33 +15,33 @@ import type { SaslSession } from './sasl-session.ts'
 const lengthBytes = 4
 /** The first byte of a GSSAPI token. No API key begins with it. */
 const gssapiTag = 0x60
-/** Time in which a refused client can read the reason. */
+/** Time for a rejected client to read the reason. */
 const lingerMs = 1_000
 
 export interface EntranceOptions {
   readonly session: SaslSession
   readonly clock: Clock
-  /** Largest message before the client is known. */
+  /** Maximum message size before the client is authenticated. */
   readonly maxFrameBytes: number
-  /** Time limit for the login. */
+  /** Timeout for authentication. */
   readonly timeoutMs: number
-  /** How long a client waits for a refusal, so that it cannot try many passwords. */
+  /** Delay before reporting a failed authentication, which slows down password guessing. */
   readonly refusalDelayMs: number
-  /** Answers ApiVersions, the only request that needs no login. */
+  /** Serves ApiVersions, the only request that needs no authentication. */
   versions(request: DecodedRequest | UnsupportedVersionError): Buffer[]
   /**
-   * Called when the client has logged in. The connection then belongs to the caller. The last response is sent just after this
-   * call. `received` is what a client has sent meanwhile, if its mechanism has no last response.
+   * Called when the client has authenticated. The connection then belongs to the caller. The last response is sent just after this
+   * call. `received` is what a client has sent in the meantime, if its mechanism has no last response.
    */
   onAdmitted(user: string, received: Buffer): void
   /** Called when the connection is being closed for this reason. */
   onRefused(reason: string): void
-  /** Called when the connection has closed before the client had logged in. */
+  /** Called when the connection has closed before the client authenticated. */
   onClosed(): void
 }
 
 /**
- * Logs a client in, and only then lets its connection reach the broker. Its memory grows with the received bytes, up to one
+ * Authenticates a client, and only then lets its connection reach the broker. Its memory grows with the received bytes, up to one
  * message. Messages are processed one at a time.
  *
  *  SaslHandshake v1   SaslAuthenticate requests follow
@@ -64,7 +64,7 @@ export class Entrance {
     this.#connection = connection
     this.#options = options
     this.#timer = options.clock.after(options.timeoutMs, () =>
-      this.#refuse(`it did not log in within ${options.timeoutMs / 1000} s`),
+      this.#refuse(`it did not authenticate within ${options.timeoutMs / 1000} s`),
     )
     connection.onData = chunk => this.#receive(chunk)
     connection.onClose = () => {
@@ -85,7 +85,7 @@ export class Entrance {
     this.#chunks.push(chunk)
     this.#bytes += chunk.length
     if (this.#isBusy && this.#bytes > this.#options.maxFrameBytes)
-      return this.#refuse('it sends more before its login is answered')
+      return this.#refuse('it sent more data before its authentication request was answered')
     this.#serve()
   }
 
@@ -113,11 +113,11 @@ export class Entrance {
       const { errorCode: code, mechanisms } = session.choose('GSSAPI')
       if (code !== errorCode.NONE)
         return this.#refuse(
-          `it wants the SASL mechanism GSSAPI, and this listener offers ${mechanisms.join(', ')}`,
+          `it requested the SASL mechanism GSSAPI, but this listener offers ${mechanisms.join(', ')}`,
         )
       this.#isBare = true
     }
-    // In bare GSSAPI, the client has the last word.
+    // In bare GSSAPI, the client sends the last token.
     const isOver = () => session.mechanism === 'GSSAPI' && session.user !== null
     if (this.#isBare)
       return this.#authenticate(frame, ({ authBytes }) => (isOver() ? [] : [withLength(authBytes)]))
@@ -143,7 +143,7 @@ export class Entrance {
       }
       const offered = answer.mechanisms.join(', ')
       return this.#refuse(
-        `it wants the SASL mechanism ${printable(mechanism)}, and this listener offers ${offered}`,
+        `it requested the SASL mechanism ${printable(mechanism)}, but this listener offers ${offered}`,
         response,
       )
     }
@@ -154,7 +154,7 @@ export class Entrance {
       )
     }
     this.#refuse(
-      `it sent ${api.name} without having logged in. Its security.protocol must be that of this listener`,
+      `it sent ${api.name} without authenticating. Its security.protocol must match this listener's`,
     )
   }
 
@@ -168,7 +168,7 @@ export class Entrance {
     if (answer.errorCode !== errorCode.NONE) {
       this.#timer.cancel()
       clock.after(refusalDelayMs, () =>
-        this.#refuse(answer.errorMessage ?? 'the login failed', this.#isBare ? [] : encode(answer)),
+        this.#refuse(answer.errorMessage ?? 'authentication failed', this.#isBare ? [] : encode(answer)),
       )
       return
     }
@@ -176,7 +176,7 @@ export class Entrance {
     if (user === null) return this.#reply(encode(answer))
     const reply = encode(answer)
     if (this.#bytes > 0 && reply.length > 0)
-      return this.#refuse('it sent requests before its login was answered')
+      return this.#refuse('it sent requests before authentication completed')
     this.#isOver = true
     this.#timer.cancel()
     this.#options.onAdmitted(user, Buffer.concat(this.#chunks))
@@ -217,7 +217,7 @@ function withLength(bytes: Buffer): Buffer {
   return frame
 }
 
-/** Text from strangers goes into the log without control characters, and shortened. */
+/** Untrusted text is logged truncated and without control characters. */
 function printable(text: string): string {
   return JSON.stringify(text.slice(0, 100))
 }

@@ -39,8 +39,8 @@ export class ListenerKerberos {
     if (entry === null)
       throw new ConfigError({
         ...source,
-        problem: `is missing, and so is a ${kerberosModule} in the section KafkaServer of a JAAS file, but the listener offers GSSAPI`,
-        fix: 'add one of them, or name other mechanisms in sasl.enabled.mechanisms',
+        problem: `is missing, and so is a ${kerberosModule} in the KafkaServer section of a JAAS file, but the listener offers GSSAPI`,
+        fix: 'add one of them, or list other mechanisms in sasl.enabled.mechanisms',
       })
     const given = readKerberosOptions(entry, settings.jvmFlags ?? new Map(), source, 'acceptor')
     const serviceName = given.serviceName ?? parsePrincipal(given.principal ?? '')?.primary
@@ -81,7 +81,7 @@ export class ListenerKerberos {
     return this.#service.check()
   }
 
-  /** Begins the exchange with a client. */
+  /** Starts the exchange with a client. */
   newExchange(): SaslServerExchange {
     const exchange = this.#service.exchange()
     return {
@@ -105,10 +105,10 @@ export class ListenerKerberos {
     const parts = parsePrincipal(principal)
     const user = parts && parseAuthToLocal(this.#valueOf(rulesKey).join(' '))(parts, defaultRealm)
     if (user) return { reply: Buffer.alloc(0), user }
-    return { refused: `Authentication failed: no rule of ${rulesKey} makes a user name of ${principal}` }
+    return { refused: `Authentication failed: no rule of ${rulesKey} maps ${principal} to a user name` }
   }
 
-  /** Authenticates this broker with others. */
+  /** Authenticates this broker to other brokers. */
   get ownLogin(): OwnLogin {
     const warn = (message: string) => this.#log.warn(message)
     return {

@@ -20,7 +20,7 @@ interface LoginsHost {
   readonly log: Log
 }
 
-/** The SASL mechanisms of each listener, with the users that each knows. */
+/** The SASL mechanisms of each listener, with their users. */
 export class Logins {
   readonly #broker: LoginsHost
   readonly #tokens: DelegationTokens | null
@@ -84,7 +84,7 @@ export class Logins {
     return { credential, user: principalParts(token.owner).principalName, lifetimeMs }
   }
 
-  /** The login of this broker at others, through their listener of the same name. */
+  /** This broker's credentials for the listener of the same name on other brokers. */
   ownLogin(texts: ListenerTexts): OwnLogin {
     const { given, file, values } = this.#broker.settings
     const mechanism = values['sasl.mechanism.inter.broker.protocol']
@@ -107,7 +107,7 @@ export class Logins {
     throw new ConfigError({
       key: texts.prefixed(`${mechanism.toLowerCase()}.sasl.jaas.config`),
       where: file,
-      problem: 'lacks username and password, with which this broker logs in at others',
+      problem: 'lacks the username and password with which this broker authenticates to other brokers',
       fix: 'add them',
     })
   }

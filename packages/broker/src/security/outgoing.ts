@@ -23,15 +23,15 @@ import {
 
 const maxResponseBytes = 512 * 1024
 const handshakeVersion = 1
-/** The first version that says how long a login is valid. Brokers since Kafka 2.2 have it. */
+/** The first version that reports the SASL session lifetime. Brokers since Kafka 2.2 support it. */
 const authenticateVersion = 1
-/** Part of a login's lifetime in which its connection is used. */
+/** Fraction of a SASL session's lifetime for which its connection is used. */
 const usableShare = 0.85
 
 /** Sends a message of a SASL mechanism, and resolves to the reply. */
 type Exchange = (message: Buffer) => Promise<Buffer>
 
-/** How this broker authenticates with another one: credentials, or a mechanism that holds its own. */
+/** How this broker authenticates to another one: credentials, or a mechanism that holds its own. */
 export type OwnLogin =
   | Sasl
   | { readonly mechanism: 'GSSAPI'; authenticate(exchange: Exchange, broker: Address): Promise<void> }
@@ -41,7 +41,7 @@ export interface OutgoingSecurity {
   readonly sasl: OwnLogin | null
 }
 
-/** Adds TLS and login to outgoing connections. `security` is asked for each, because certificates can change. */
+/** Adds TLS and SASL to outgoing connections. `security` is called for each, because certificates can change. */
 export function securedNetwork(network: Network, clock: Clock, security: () => OutgoingSecurity): Network {
   return {
     listen: (address, onConnection, options) => network.listen(address, onConnection, options),
@@ -61,7 +61,7 @@ export function securedNetwork(network: Network, clock: Clock, security: () => O
   }
 }
 
-/** Resolves with the lifetime of the login in milliseconds; 0 if it does not end. */
+/** Resolves with the SASL session lifetime in milliseconds; 0 if it never expires. */
 async function logIn(connection: Connection, address: Address, sasl: OwnLogin): Promise<number> {
   const where = formatAddress(address)
   const frames = new FrameDecoder(maxResponseBytes)
@@ -79,7 +79,8 @@ async function logIn(connection: Connection, address: Address, sasl: OwnLogin): 
       fail(error as Error)
     }
   }
-  connection.onClose = error => fail(error ?? new Error(`${where} closed the connection during the login`))
+  connection.onClose = error =>
+    fail(error ?? new Error(`${where} closed the connection during authentication`))
   const request = async <Q extends Fields, R extends Fields>(
     api: Api<Q, R>,
     version: number,
@@ -101,7 +102,7 @@ async function logIn(connection: Connection, address: Address, sasl: OwnLogin): 
     const exchange: Exchange = async authBytes => {
       const reply = await request(saslAuthenticate, authenticateVersion, { authBytes })
       if (reply.errorCode !== errorCode.NONE)
-        throw new Error(`${where} refuses the login of this broker: ${reply.errorMessage}`)
+        throw new Error(`${where} rejected this broker's credentials: ${reply.errorMessage}`)
       lifetimeMs = reply.sessionLifetimeMs
       return reply.authBytes
     }

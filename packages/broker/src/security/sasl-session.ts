@@ -1,6 +1,6 @@
 import { errorCode, type SaslServerExchange } from '@vivarium/kafka-protocol'
 
-/** Begins a login with a mechanism. */
+/** Starts a SASL exchange with a mechanism. */
 export type NewExchange = () => SaslServerExchange
 
 export interface SaslAnswer {
@@ -11,8 +11,8 @@ export interface SaslAnswer {
 }
 
 /**
- * The login of one connection. A client first names a mechanism, then exchanges its messages. It may repeat that later, because a
- * login expires (KIP-368), but only as the same user.
+ * The SASL session of one connection. A client first selects a mechanism, then exchanges its messages. It may re-authenticate
+ * later, because the session expires (KIP-368), but only as the same user.
  */
 export class SaslSession {
   readonly #mechanisms: ReadonlyMap<string, NewExchange>
@@ -24,14 +24,14 @@ export class SaslSession {
   #isToken = false
   #expiresMs = Number.POSITIVE_INFINITY
 
-  /** `maxSessionMs`: 0 for logins that do not expire. */
+  /** `maxSessionMs`: 0 for sessions that do not expire. */
   constructor(mechanisms: ReadonlyMap<string, NewExchange>, maxSessionMs: number, nowMs: () => number) {
     this.#mechanisms = mechanisms
     this.#maxSessionMs = maxSessionMs
     this.#nowMs = nowMs
   }
 
-  /** Null before the first login. */
+  /** Null until the client has authenticated. */
   get user(): string | null {
     return this.#user
   }
@@ -41,7 +41,7 @@ export class SaslSession {
     return this.#mechanism
   }
 
-  /** The client has logged in with a delegation token. */
+  /** Whether the client authenticated with a delegation token. */
   get isToken(): boolean {
     return this.#isToken
   }

@@ -34,12 +34,12 @@ import { replacementProblem } from './replaced-identity.ts'
 import { type NewExchange, SaslSession } from './sasl-session.ts'
 import { DelegationTokens } from './tokens/delegation-tokens.ts'
 
-/** How often key stores are read again, so that a certificate can be replaced without a restart. */
+/** How often key stores are reloaded, so that a certificate can be replaced without a restart. */
 const keyStoreCheckMs = 10_000
-/** Time for a login, slow OAuth providers included. */
+/** Timeout for authentication, which allows for slow OAuth providers. */
 const loginTimeoutMs = 30_000
 
-/** The parts of its broker that this uses. */
+/** The parts of the broker that `Security` uses. */
 interface SecurityHost {
   readonly settings: BrokerSettings
   readonly metrics: BrokerMetrics
@@ -52,14 +52,14 @@ interface SecurityHost {
   readonly log: Log
 }
 
-/** Decides who may connect: certificates and logins, for clients and for this broker at others. */
+/** Authentication: TLS certificates and SASL, for clients and for this broker's connections to other brokers. */
 export class Security {
   readonly #broker: SecurityHost
   readonly #log: Log
   readonly #texts = new Map<string, ListenerTexts>()
   /** The SASL mechanisms of each listener. */
   readonly #mechanisms = new Map<string, ReadonlyMap<string, NewExchange>>()
-  /** The logins of this broker at others, by listener. */
+  /** This broker's credentials for other brokers, by listener. */
   readonly #ownLogins = new Map<string, OwnLogin>()
   readonly #identities = new Map<string, TlsIdentity>()
   readonly #logins: Logins
@@ -68,7 +68,7 @@ export class Security {
   readonly quotas: Quotas
   /** Null if there are no delegation tokens. */
   readonly tokens: DelegationTokens | null
-  /** Null: everybody may do everything. */
+  /** Null: no authorization. */
   readonly authorizer: Authorizer | null
 
   constructor(broker: SecurityHost) {
@@ -98,14 +98,14 @@ export class Security {
     this.quotas = new Quotas(broker)
   }
 
-  /** Names the listeners through which anybody in the network can use the broker. */
+  /** Warns about listeners through which anybody on the network can use the broker. */
   #warnOfOpenListeners(): void {
     const log = this.#broker.log.named('kafka.server.KafkaServer')
     for (const { name, host, port, securityProtocol } of this.#broker.settings.listeners) {
       if (securityProtocol !== 'PLAINTEXT' || isLoopback(host)) continue
       const address = formatAddress({ host, port })
       log.warn(
-        `Listener ${name} is open to everybody who can reach ${address}, without encryption and login. Use SASL_SSL, or listen on 127.0.0.1`,
+        `Listener ${name} is open to everybody who can reach ${address}, without encryption or authentication. Use SASL_SSL, or listen on 127.0.0.1`,
       )
     }
   }
@@ -165,11 +165,11 @@ export class Security {
       key: 'ssl.keystore.location',
       where: this.#broker.settings.file,
       problem: `is missing or holds no private key, and the listener ${name} uses TLS`,
-      fix: 'name a key store with the key and certificate of this broker',
+      fix: 'set it to a key store with this broker’s key and certificate',
     })
   }
 
-  /** Reads the next key store of a running listener. Rejects if clients could refuse the listener then (KIP-226). */
+  /** Reads the next key store of a running listener. Rejects if clients could reject the listener then (KIP-226). */
   async #readNext(listener: ListenerSettings, texts = this.#texts.get(listener.name)!): Promise<TlsIdentity> {
     const next = await this.#read(listener, texts)
     const found = replacementProblem(this.#identities.get(listener.name)!, next, {
@@ -194,7 +194,7 @@ export class Security {
     }
   }
 
-  /** Follows changes of the key stores and of their settings. `open` are the listeners by name. */
+  /** Watches for changes to the key stores and of their settings. `open` are the listeners by name. */
   watch(open: ReadonlyMap<string, Listener>): void {
     if (this.#identities.size === 0) return
     const log = this.#broker.log.named('kafka.server.DynamicBrokerConfig')
@@ -217,8 +217,8 @@ export class Security {
   }
 
   /**
-   * Finds out who has connected. Returns the client if that is known already. Otherwise returns null, and the entrance that calls
-   * `onAdmitted` after the login.
+   * Identifies who has connected. Returns the client if no SASL exchange is needed. Otherwise returns null, and the handshake that
+   * calls `onAdmitted` after authentication.
    */
   admit(
     connection: Connection,
@@ -235,7 +235,7 @@ export class Security {
       if (connection.peerName === undefined) return new Client(anonymous, common)
       const user = this.#mapping(connection.peerName)
       if (user !== null) return new Client(`User:${user}`, common)
-      this.#refused(name, host, `no rule of ssl.principal.mapping.rules is for ${connection.peerName}`)
+      this.#refused(name, host, `no rule of ssl.principal.mapping.rules matches ${connection.peerName}`)
       return null
     }
     const { values } = this.#broker.settings
@@ -263,7 +263,7 @@ export class Security {
     this.#log.info(`Failed authentication with /${host} (${reason})`)
   }
 
-  /** Connects to other brokers as their listener of this name demands. */
+  /** Connects to other brokers as their listener of this name requires. */
   networkFor(listener: string): Network {
     const texts = this.#texts.get(listener)!
     const sasl = this.#ownLogins.get(listener) ?? null

@@ -9,48 +9,48 @@ import { type BrokerValues, brokerKeys } from './keys.ts'
 const bounds = {
   'consumer.heartbeat.interval.ms': {
     min: 1,
-    least: 'group.consumer.min.heartbeat.interval.ms',
-    most: 'group.consumer.max.heartbeat.interval.ms',
+    minKey: 'group.consumer.min.heartbeat.interval.ms',
+    maxKey: 'group.consumer.max.heartbeat.interval.ms',
   },
   'consumer.session.timeout.ms': {
     min: 1,
-    least: 'group.consumer.min.session.timeout.ms',
-    most: 'group.consumer.max.session.timeout.ms',
+    minKey: 'group.consumer.min.session.timeout.ms',
+    maxKey: 'group.consumer.max.session.timeout.ms',
   },
   'consumer.assignment.interval.ms': {
     min: 0,
-    least: 'group.consumer.min.assignment.interval.ms',
-    most: 'group.consumer.max.assignment.interval.ms',
+    minKey: 'group.consumer.min.assignment.interval.ms',
+    maxKey: 'group.consumer.max.assignment.interval.ms',
   },
   'share.heartbeat.interval.ms': {
     min: 1,
-    least: 'group.share.min.heartbeat.interval.ms',
-    most: 'group.share.max.heartbeat.interval.ms',
+    minKey: 'group.share.min.heartbeat.interval.ms',
+    maxKey: 'group.share.max.heartbeat.interval.ms',
   },
   'share.session.timeout.ms': {
     min: 1,
-    least: 'group.share.min.session.timeout.ms',
-    most: 'group.share.max.session.timeout.ms',
+    minKey: 'group.share.min.session.timeout.ms',
+    maxKey: 'group.share.max.session.timeout.ms',
   },
   'share.assignment.interval.ms': {
     min: 0,
-    least: 'group.share.min.assignment.interval.ms',
-    most: 'group.share.max.assignment.interval.ms',
+    minKey: 'group.share.min.assignment.interval.ms',
+    maxKey: 'group.share.max.assignment.interval.ms',
   },
   'share.record.lock.duration.ms': {
     min: 1000,
-    least: 'group.share.min.record.lock.duration.ms',
-    most: 'group.share.max.record.lock.duration.ms',
+    minKey: 'group.share.min.record.lock.duration.ms',
+    maxKey: 'group.share.max.record.lock.duration.ms',
   },
   'share.delivery.count.limit': {
     min: 2,
-    least: 'group.share.min.delivery.count.limit',
-    most: 'group.share.max.delivery.count.limit',
+    minKey: 'group.share.min.delivery.count.limit',
+    maxKey: 'group.share.max.delivery.count.limit',
   },
   'share.partition.max.record.locks': {
     min: 100,
-    least: 'group.share.min.partition.max.record.locks',
-    most: 'group.share.max.partition.max.record.locks',
+    minKey: 'group.share.min.partition.max.record.locks',
+    maxKey: 'group.share.max.partition.max.record.locks',
   },
 } as const
 
@@ -129,8 +129,8 @@ export function checkGroupNumbers(
     throw new ConfigError({ key, value: values[key], where, problem, fix: 'change one of the two settings' })
   }
   for (const key of groupNumbers) {
-    const { least, most } = bounds[key]
-    check(most, values[most] < values[least] ? `must be greater than or equals to ${least}` : null)
+    const { minKey, maxKey } = bounds[key]
+    check(maxKey, values[maxKey] < values[minKey] ? `must be greater than or equals to ${minKey}` : null)
     // Kafka 4.2 had no bounds for this setting, and configurations written for it remain valid.
     if (key === 'share.partition.max.record.locks') continue
     check(`group.${key}`, brokenBound(values, key, values[`group.${key}`]))
@@ -139,9 +139,9 @@ export function checkGroupNumbers(
 
 /** Describes the bound that a value violates, in Apache Kafka's words; null if there is none. */
 function brokenBound(values: BrokerValues, key: GroupNumber, value: number): string | null {
-  const { least, most } = bounds[key]
-  if (value < values[least]) return `must be greater than or equals to ${least}`
-  return value > values[most] ? `must be less than or equals to ${most}` : null
+  const { minKey, maxKey } = bounds[key]
+  if (value < values[minKey]) return `must be greater than or equals to ${minKey}`
+  return value > values[maxKey] ? `must be less than or equals to ${maxKey}` : null
 }
 
 /** Returns why these group configs are invalid, or null. */

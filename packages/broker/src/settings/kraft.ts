@@ -24,7 +24,7 @@ export function withoutKraft(file: string, properties: Properties): Properties {
   const key = ['process.roles', ...quorumKeys].find(one => listIn(properties, one).length > 0)
   if (key === undefined) return properties
   const changes = changesFor(properties)
-  const obstacle = whyNotAlone(properties)
+  const obstacle = singleNodeObstacle(properties)
   if (obstacle !== null) throw refusal(file, properties, key, obstacle, changes)
 
   const changed = new Map(properties)
@@ -54,7 +54,7 @@ function changesFor(properties: Properties): Map<string, string | null> {
 }
 
 /** Says why this node cannot run with an embedded server; null if it can. */
-function whyNotAlone(properties: Properties): string | null {
+function singleNodeObstacle(properties: Properties): string | null {
   if (listIn(properties, 'zookeeper.connect').length > 0) return 'zookeeper.connect is set as well'
   const roles = listIn(properties, 'process.roles')
   if (!roles.includes('broker') || !roles.includes('controller'))

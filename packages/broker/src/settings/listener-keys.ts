@@ -2,7 +2,7 @@ import type { ConfigKey, Property } from '@vivarium/platform'
 import type { BrokerSettings } from '../settings.ts'
 import { brokerKeys } from './keys.ts'
 
-/** Settings of key stores, which running brokers replace only for one listener at a time. */
+/** Key store settings, which can be updated dynamically only per listener. */
 export const keyStoreKeys: readonly string[] = [
   'ssl.keystore.type',
   'ssl.keystore.location',
@@ -38,7 +38,7 @@ export function liveListenerKey(name: string): ListenerKey | null {
   return { listener: name.slice(prefix.length, dot), key, declaration }
 }
 
-/** The setting that one for a single listener, or for one of its SASL mechanisms, replaces; null if there is none. */
+/** The broker-wide key that a per-listener or per-mechanism key overrides; null if there is none. */
 export function keyOfAllListeners(name: string): string | null {
   const key = /^listener\.name\.[^.]+\.(.+)$/.exec(name)?.[1]
   if (key === undefined) return null

@@ -68,12 +68,12 @@ function readAdvertised(
   given: Property,
 ): readonly Parsed[] {
   const key = 'advertised.listeners'
-  const stranger = advertised.find(({ name }) => !own.some(other => other.name === name))
-  if (stranger !== undefined)
+  const unknown = advertised.find(({ name }) => !own.some(other => other.name === name))
+  if (unknown !== undefined)
     throw new ConfigError({
       key,
       ...given,
-      problem: `names ${stranger.name}, which is not among listeners`,
+      problem: `names ${unknown.name}, which is not among listeners`,
       fix: `use the names of listeners: ${own.map(({ name }) => name).join(', ')}`,
     })
   if (advertised.some(({ host }) => host === '0.0.0.0'))

@@ -13,7 +13,7 @@ export function declarationOf(name: string): ConfigKey<unknown> | undefined {
   return keys[name] ?? liveListenerKey(name)?.declaration
 }
 
-/** Whether a running broker can change the setting. */
+/** Whether the setting is dynamic, that is, can be changed at runtime. */
 export function isLive(name: string): boolean {
   if (liveListenerKey(name) !== null) return true
   return keys[name]?.dynamic !== undefined && !keyStoreKeys.includes(name)
@@ -33,8 +33,7 @@ export function passwordEncryption(values: BrokerValues): PasswordEncryption | n
 }
 
 /**
- * Decrypts the passwords among the settings that ZooKeeper holds for this broker. Those that it cannot decrypt are left out, and
- * `notes` says why.
+ * Decrypts the passwords in this broker's dynamic configuration. Those that cannot be decrypted are omitted, and `notes` says why.
  */
 export function decodePasswords(
   texts: ReadonlyMap<string, string>,
@@ -68,10 +67,10 @@ function decodeWithAny(text: string, secrets: readonly (string | null)[]): strin
 }
 
 /**
- * Applies the settings that ZooKeeper holds for brokers (KIP-226). Those for this broker take precedence over those for all, and
- * both over `server.properties`. Returns warnings for the operator.
+ * Applies the dynamic broker configuration (KIP-226). Per-broker values take precedence over cluster-wide defaults, and both over
+ * `server.properties`. Returns warnings for the operator.
  */
-export function putInForce(settings: BrokerSettings, stored: StoredSettings): string[] {
+export function applyDynamicConfig(settings: BrokerSettings, stored: StoredSettings): string[] {
   const { values, notes } = valuesWith(settings, stored)
   for (const { keys: involved, problem } of brokenRules(values)) {
     const ignored = involved.filter(name => textsOf(stored, name).length > 0)
@@ -82,7 +81,7 @@ export function putInForce(settings: BrokerSettings, stored: StoredSettings): st
   }
   for (const [name, before] of Object.entries(settings.values)) {
     const value = values[name as keyof BrokerValues]
-    if (String(value) !== String(before)) notes.push(`${name} is ${configText(value)} now`)
+    if (String(value) !== String(before)) notes.push(`${name} is now ${configText(value)}`)
   }
   // Change the object in place, because other parts of the broker refer to it.
   Object.assign(settings.values, values)
@@ -113,7 +112,7 @@ function valuesWith(
   return { values: values as BrokerValues, notes }
 }
 
-/** A value for all brokers counts only if a setting can be the same for all. */
+/** A cluster-wide default is ignored for a setting that is per-broker only. */
 function textsOf({ own, shared }: StoredSettings, name: string): string[] {
   const forAll = keys[name]!.dynamic === 'per-broker' ? undefined : shared.get(name)
   return [own.get(name), forAll].filter(text => text !== undefined)
@@ -141,8 +140,8 @@ function firstUsable(
 }
 
 /**
- * Returns why running brokers do not accept a change of their settings in ZooKeeper, or null. Keeps unknown ones, which plugins may
- * read. `changed` are the entries with a new value, `config` are all. `isShared`: they are for all brokers.
+ * Returns why a dynamic configuration change is invalid, or null. Unknown keys are kept, as plugins may read them. `changed` has
+ * the entries with a new value, `config` all entries. `isShared`: the change is cluster-wide.
  */
 export function liveConfigProblem(
   { config, changed }: Readonly<Record<'config' | 'changed', Readonly<Record<string, string>>>>,
@@ -157,7 +156,7 @@ export function liveConfigProblem(
   const next = new Map(Object.entries(config))
   const before = brokenRules(valuesWith(settings, stored).values)
   const after = valuesWith(settings, isShared ? { ...stored, shared: next } : { ...stored, own: next }).values
-  // A contradiction that existed before is not in force, and must not prevent other changes.
+  // A contradiction that existed before is not in effect, and must not prevent other changes.
   const broken = brokenRules(after).find(rule => !before.includes(rule))
   if (broken === undefined) return null
   const name = broken.keys.find(key => Object.hasOwn(changed, key)) ?? broken.keys[0]!
@@ -174,11 +173,11 @@ function liveValueProblem(
   const key = declarationOf(name)
   if (key === undefined && !name.startsWith('listener.name.')) return null
   if (keyStoreKeys.includes(name))
-    return `${name} can change only for one listener at a time: use listener.name.<listener>.${name}`
+    return `${name} can only be updated per listener: use listener.name.<listener>.${name}`
   if (key === undefined || !isLive(name))
-    return `${name} cannot change while a broker runs: set it in server.properties and restart the broker`
+    return `${name} cannot be updated dynamically: set it in server.properties and restart the broker`
   if (isShared && key.dynamic === 'per-broker')
-    return `${name} can change only for one broker at a time: name its id`
+    return `${name} can only be updated per broker: specify a broker id`
   if (own !== null && !listeners.some(one => one.name.toLowerCase() === own.listener))
     return `${name} is for a listener that this broker does not have`
   if (key.type === 'password' && values['password.encoder.secret'] === null)

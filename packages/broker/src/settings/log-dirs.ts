@@ -58,7 +58,7 @@ async function refuseKraftData(disk: Disk, { key, path, where }: DirectorySettin
   })
 }
 
-/** Returns the folder of an embedded ZooKeeper server, which `kafka-storage.sh format --standalone` creates; null if there is none. */
+/** Returns the directory of an embedded ZooKeeper server, which `kafka-storage.sh format --standalone` creates; null if there is none. */
 export async function findStandaloneFolder(disk: Disk, logDirs: readonly string[]): Promise<string | null> {
   for (const folder of logDirs.map(path => join(path, embeddedFolder))) {
     // A failing disk is reported when the broker opens it.

@@ -1,17 +1,23 @@
 import { ConfigError, type Property } from '@vivarium/platform'
 
-const javaClass = 'names a Java class that decides who may connect, and this broker loads none'
+const javaClass = 'names a Java class for authentication, but this broker cannot load Java classes'
 const oauth = 'org.apache.kafka.common.security.oauthbearer'
 
-/** Protective settings that this broker does not support, with the values that demand no protection, and the problem. */
+/** Security settings that this broker does not support, each with its harmless values and the problem to report otherwise. */
 export const protections: Readonly<Record<string, readonly [harmless: readonly string[], problem: string]>> =
   {
     'authorizer.class.name': [
       ['', 'kafka.security.authorizer.AclAuthorizer', 'kafka.security.auth.SimpleAclAuthorizer'],
-      'names a Java class that decides who may do what, and this broker loads none',
+      'names a Java authorizer class, but this broker cannot load Java classes',
     ],
-    'zookeeper.ssl.crl.enable': [['false'], 'asks for revocation lists, which this broker does not read'],
-    'zookeeper.ssl.ocsp.enable': [['false'], 'asks for a check of revocations, which this broker lacks'],
+    'zookeeper.ssl.crl.enable': [
+      ['false'],
+      'requires certificate revocation lists, which this broker does not support',
+    ],
+    'zookeeper.ssl.ocsp.enable': [
+      ['false'],
+      'requires OCSP revocation checks, which this broker does not support',
+    ],
     'principal.builder.class': [
       ['', 'org.apache.kafka.common.security.authenticator.DefaultKafkaPrincipalBuilder'],
       javaClass,
@@ -26,12 +32,12 @@ export const protections: Readonly<Record<string, readonly [harmless: readonly s
     ],
     'sasl.login.callback.handler.class': [
       ['', `${oauth}.OAuthBearerLoginCallbackHandler`, `${oauth}.secured.OAuthBearerLoginCallbackHandler`],
-      'names a Java class that provides the login of this broker, and this broker loads none',
+      'names a Java class for this broker’s own credentials, but this broker cannot load Java classes',
     ],
     'ssl.engine.factory.class': [[''], javaClass],
   }
 
-/** Refuses to run with less protection than the operator asked for. */
+/** Refuses to run with weaker security than the operator configured. */
 export function refuseMissingProtection(properties: ReadonlyMap<string, Property>): void {
   for (const [name, given] of properties) {
     const key = Object.keys(protections).find(one => name === one || isForListener(name, one))

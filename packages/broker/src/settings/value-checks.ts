@@ -34,8 +34,8 @@ export function protocolMapProblem(text: string | null): string | null {
 /** Checks `leader.replication.throttled.replicas` and its sibling, such as `0:101,1:102`. */
 export function throttledReplicasProblem(replicas: readonly string[]): string | null {
   if (replicas.length === 1 && replicas[0] === '*') return null
-  const stranger = replicas.find(replica => !/^\d+:\d+$/.test(replica))
-  return stranger === undefined ? null : `contains "${stranger}" instead of * or [partitionId]:[brokerId]`
+  const invalid = replicas.find(replica => !/^\d+:\d+$/.test(replica))
+  return invalid === undefined ? null : `contains "${invalid}" instead of * or [partitionId]:[brokerId]`
 }
 
 /** Kafka's releases with the number of protocol versions that led to each, which end in -IV0, -IV1 and so on. */

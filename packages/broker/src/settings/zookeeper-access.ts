@@ -6,7 +6,7 @@ type Properties = ReadonlyMap<string, Property>
 
 /**
  * Reads how a broker connects to ZooKeeper from server.properties and from the flags in KAFKA_OPTS. Rejects with a ConfigError if a
- * file cannot be used, or if the broker must own its znodes, but does not authenticate at ZooKeeper.
+ * file cannot be used, or if the broker must own its znodes, but does not authenticate to ZooKeeper.
  */
 export async function readZooKeeperAccess(
   properties: Properties,
@@ -23,7 +23,7 @@ export async function readZooKeeperAccess(
     key: 'zookeeper.set.acl',
     value: 'true',
     where: setAcl.where,
-    problem: 'protects znodes for the user of this broker, but it tells ZooKeeper no user',
-    fix: 'name a JAAS file with a section Client in KAFKA_OPTS, or set zookeeper.ssl.client.enable=true and zookeeper.ssl.keystore.location',
+    problem: 'restricts znodes to this broker’s identity, but the broker does not authenticate to ZooKeeper',
+    fix: 'pass a JAAS file with a Client section in KAFKA_OPTS, or set zookeeper.ssl.client.enable=true and zookeeper.ssl.keystore.location',
   })
 }

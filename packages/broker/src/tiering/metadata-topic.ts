@@ -228,18 +228,18 @@ export class MetadataTopic {
   }
 
   async #readWhileNeeded(leader: number): Promise<void> {
-    let hasComplained = false
+    let hasWarned = false
     while (!this.#isStopped) {
       const readings = [...this.#readings.values()].filter(({ index }) => this.#leaderOf(index) === leader)
       if (readings.length === 0) break
       try {
         await this.#read(leader, readings)
-        hasComplained = false
+        hasWarned = false
       } catch (error) {
         if (this.#isStopped) break
-        if (!hasComplained)
+        if (!hasWarned)
           this.#log.warn(`Cannot read ${metadataTopic} from broker ${leader}: ${(error as Error).message}`)
-        hasComplained = true
+        hasWarned = true
         await sleep(this.#host.clock, retryBackoffMs)
       }
     }

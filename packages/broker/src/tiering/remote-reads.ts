@@ -39,7 +39,7 @@ export class RemoteReads {
   readonly #clock: Clock
   readonly #log: Log
   readonly #failures: Failures
-  /** The read that failed last in each log. Other consumers may succeed in other segments meanwhile. */
+  /** The read that failed last in each log. Other consumers may succeed in other segments in the meantime. */
   readonly #failedReads = new WeakMap<PartitionLog, string>()
 
   constructor(

@@ -15,7 +15,7 @@ import { findLineages, type Lineage } from './lineages.ts'
 import type { MetadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { type NewSegment, planRestore } from './restore-plan.ts'
-import type { SegmentUpkeep, UpkeepHost } from './segment-upkeep.ts'
+import type { SegmentMaintenance, SegmentMaintenanceHost } from './segment-maintenance.ts'
 import { readSegments } from './stored-segments.ts'
 
 const retryBackoffMs = 1_000
@@ -52,7 +52,7 @@ interface Parts {
   readonly topic: MetadataTopic
   readonly reader: RemoteReader
   readonly inventory: Inventory
-  readonly upkeep: SegmentUpkeep
+  readonly maintenance: SegmentMaintenance
   /** Runs the task while nothing else copies or deletes segments of the partition. */
   readonly exclusively: (partition: Partition, task: (remote: RemoteLog) => Promise<void>) => Promise<void>
 }
@@ -62,13 +62,13 @@ interface Parts {
  * after the last segment, in one step. Followers do the same as any new replica. No existing object is changed.
  */
 export class Restorer {
-  readonly #host: UpkeepHost
+  readonly #host: SegmentMaintenanceHost
   readonly #parts: Parts
   readonly #log: Log
   readonly #restores = new WeakMap<Partition, Restore>()
   #isStopped = false
 
-  constructor(host: UpkeepHost, parts: Parts) {
+  constructor(host: SegmentMaintenanceHost, parts: Parts) {
     this.#host = host
     this.#parts = parts
     this.#log = host.log.named('kafka.log.remote.RemoteLogManager')
@@ -215,7 +215,7 @@ export class Restorer {
   async #upload({ segment, content }: NewSegment, check: () => void, restore: Restore): Promise<void> {
     check()
     const { batches, indexes } = await content(this.#parts.store)
-    await this.#parts.upkeep.upload(segment, { batches: paced(batches, async () => check()), indexes })
+    await this.#parts.maintenance.upload(segment, { batches: paced(batches, async () => check()), indexes })
     restore.copiedBytes += segment.sizeBytes
   }
 

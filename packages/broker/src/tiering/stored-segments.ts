@@ -16,7 +16,7 @@ export interface StoredSegments {
   readonly unreadable: readonly string[]
 }
 
-/** Reads the manifests of these segments. Leaves out those that were deleted meanwhile. */
+/** Reads the manifests of these segments. Leaves out those that were deleted in the meantime. */
 export async function readSegments(
   store: ObjectStore,
   names: readonly SegmentName[],

@@ -25,7 +25,7 @@ import { MetadataTopic, metadataTopic } from './metadata-topic.ts'
 import type { RemoteLog } from './remote-log.ts'
 import { RemoteReads } from './remote-reads.ts'
 import { RestoreError, Restorer } from './restorer.ts'
-import { SegmentUpkeep, type UpkeepHost } from './segment-upkeep.ts'
+import { SegmentMaintenance, type SegmentMaintenanceHost } from './segment-maintenance.ts'
 
 /** Memory for the indexes of remote segments. */
 const indexCacheBytes = 64 * 1024 * 1024
@@ -38,7 +38,7 @@ const toleratedStallMs = 120_000
 const toleratedReadFailureMs = 60_000
 
 /** The parts of the broker that `TieredStorage` uses. */
-export interface TieringHost extends UpkeepHost {
+export interface TieringHost extends SegmentMaintenanceHost {
   readonly replicas: ReplicaManager
   readonly metadata: MetadataCache
   readonly configs: EntityConfigs
@@ -54,7 +54,7 @@ export interface TieringHost extends UpkeepHost {
 export class TieredStorage {
   readonly reads: RemoteReads
   readonly reader: RemoteReader
-  readonly upkeep: SegmentUpkeep
+  readonly maintenance: SegmentMaintenance
   /** @internal */
   readonly restorer: Restorer
   /** Number of requests to the store since the start. */
@@ -91,9 +91,15 @@ export class TieredStorage {
     })
     this.#inventory = new Inventory(store, this.#topic, host)
     this.reads = new RemoteReads(this.#topic, this.reader, this.#inventory, host)
-    this.upkeep = new SegmentUpkeep(host, store, this.#topic, this.#inventory)
+    this.maintenance = new SegmentMaintenance(host, store, this.#topic, this.#inventory)
     this.restorer = new Restorer(host, {
-      ...{ store, topic: this.#topic, reader: this.reader, inventory: this.#inventory, upkeep: this.upkeep },
+      ...{
+        store,
+        topic: this.#topic,
+        reader: this.reader,
+        inventory: this.#inventory,
+        maintenance: this.maintenance,
+      },
       exclusively: (partition, task) => this.#restoreIn(partition, task),
     })
     host.replicas.onLeaderChange(change => this.#roleChanged(change))
@@ -124,7 +130,7 @@ export class TieredStorage {
     this.#isStopped = true
     for (const timer of this.#timers) timer.cancel()
     this.#topic.stop()
-    this.upkeep.stop()
+    this.maintenance.stop()
     this.restorer.stop()
   }
 
@@ -293,7 +299,7 @@ export class TieredStorage {
     await this.#inventory.markOrphans(log, remote, this.#electionEpochs.get(partition) ?? log.leaderEpochs)
     // Copying the backlog may take a long time.
     const onCopied = () => this.#failures.recovered(log.name)
-    if (isCurrent()) await this.upkeep.tend(partition, remote, { isCurrent, onCopied })
+    if (isCurrent()) await this.maintenance.maintain(partition, remote, { isCurrent, onCopied })
   }
 
   async #deleteUnused(index: number): Promise<void> {
@@ -301,8 +307,9 @@ export class TieredStorage {
     for (const remote of [...this.#topic.logsIn(index)]) {
       const isEmpty = remote.size === 0 && remote.abandoned.length === 0
       if (isEmpty || !(await isGivenUp(remote, this.#host))) continue
-      for (const { segment } of [...remote.listed]) if (!this.#isStopped) await this.upkeep.remove(segment)
-      await this.upkeep.removeLateObjects(remote)
+      for (const { segment } of [...remote.listed])
+        if (!this.#isStopped) await this.maintenance.remove(segment)
+      await this.maintenance.removeLateObjects(remote)
     }
   }
 }

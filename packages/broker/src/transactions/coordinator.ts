@@ -24,7 +24,7 @@ export interface TransactionHost extends MarkerHost {
   readonly producerIds: ProducerIds
 }
 
-type Place = Coordinated<TransactionsOfPartition>
+type StatePartition = Coordinated<TransactionsOfPartition>
 
 /**
  * Coordinates the transactional ids that map to the partitions of `__transaction_state` that this broker leads. transaction.ts
@@ -54,7 +54,7 @@ export class TransactionCoordinator {
       appendTimeoutMs: values['request.timeout.ms'],
       loads: broker.metrics.transactionLoads,
       create: () => new TransactionsOfPartition(),
-      onLoaded: place => this.#serve(place),
+      onLoaded: statePartition => this.#serve(statePartition),
     })
   }
 
@@ -84,12 +84,15 @@ export class TransactionCoordinator {
   }
 
   /** The previous coordinator may not have finished these transactions. */
-  #serve(place: Place): void {
-    const { entries } = place.state
+  #serve(statePartition: StatePartition): void {
+    const { entries } = statePartition.state
     for (const entry of entries.values())
-      if (entry.transaction !== null && decide.isEnding(entry.transaction)) this.#finish(place, entry)
+      if (entry.transaction !== null && decide.isEnding(entry.transaction))
+        this.#finish(statePartition, entry)
     if (entries.size > 0)
-      this.#log.info(`Loaded ${entries.size} transactional ids from ${transactionTopic}-${place.index}`)
+      this.#log.info(
+        `Loaded ${entries.size} transactional ids from ${transactionTopic}-${statePartition.index}`,
+      )
   }
 
   // ---- producer requests --- ------------------------------------------------------------------------------------------------
@@ -137,8 +140,8 @@ export class TransactionCoordinator {
     const isBusy = ({ isChanging, transaction }: Entry) =>
       isChanging || (protocol === 0 && transaction !== null && decide.isEnding(transaction))
     for (;;) {
-      const place = this.#runtime.coordinated(id)
-      const entry = typeof place === 'number' ? undefined : place.state.entries.get(id)
+      const statePartition = this.#runtime.coordinated(id)
+      const entry = typeof statePartition === 'number' ? undefined : statePartition.state.entries.get(id)
       const leftMs = endMs - clock.monotonicMs()
       if (entry === undefined || !isBusy(entry) || leftMs <= 0) break
       await this.#nextChange(entry, leftMs)
@@ -187,9 +190,9 @@ export class TransactionCoordinator {
   /** Returns the open transaction of this producer, or the error code (KIP-890). */
   openTransaction(id: string, producer: ProducerIdentity): Transaction | number {
     if (id === '') return errorCode.INVALID_REQUEST
-    const place = this.#runtime.coordinated(id)
-    if (typeof place === 'number') return place
-    const transaction = place.state.entries.get(id)?.transaction ?? null
+    const statePartition = this.#runtime.coordinated(id)
+    if (typeof statePartition === 'number') return statePartition
+    const transaction = statePartition.state.entries.get(id)?.transaction ?? null
     const error = decide.checkProducer(transaction, producer)
     if (transaction === null || error !== errorCode.NONE) return error
     return decide.isEnding(transaction) ? errorCode.CONCURRENT_TRANSACTIONS : transaction
@@ -202,9 +205,9 @@ export class TransactionCoordinator {
     decision: (current: Transaction | null, nowMs: number) => Decision,
   ): Promise<number> {
     if (id === '') return errorCode.INVALID_REQUEST
-    const place = this.#runtime.coordinated(id)
-    if (typeof place === 'number') return place
-    if (!place.state.entries.has(id)) return errorCode.INVALID_PRODUCER_ID_MAPPING
+    const statePartition = this.#runtime.coordinated(id)
+    if (typeof statePartition === 'number') return statePartition
+    if (!statePartition.state.entries.has(id)) return errorCode.INVALID_PRODUCER_ID_MAPPING
     return this.#change(id, decision)
   }
 
@@ -213,14 +216,14 @@ export class TransactionCoordinator {
     id: string,
     decision: (current: Transaction | null, nowMs: number) => Decision,
   ): Promise<number> {
-    const place = this.#runtime.coordinated(id)
-    if (typeof place === 'number') return place
-    const entry = place.state.getOrCreate(id)
+    const statePartition = this.#runtime.coordinated(id)
+    if (typeof statePartition === 'number') return statePartition
+    const entry = statePartition.state.getOrCreate(id)
     if (entry.isChanging) return errorCode.CONCURRENT_TRANSACTIONS
     const next = decision(entry.transaction, this.#broker.clock.wallMs())
     if (typeof next === 'number') return next
-    const code = await this.#store(place, entry, next)
-    if (code === errorCode.NONE && decide.isEnding(next)) this.#finish(place, entry)
+    const code = await this.#store(statePartition, entry, next)
+    if (code === errorCode.NONE && decide.isEnding(next)) this.#finish(statePartition, entry)
     return code
   }
 
@@ -248,26 +251,32 @@ export class TransactionCoordinator {
   }
 
   /** Writes the next state of an id, null to delete it. It takes effect when all in-sync replicas have it. */
-  async #store(place: Place, entry: Entry, next: Transaction | null): Promise<number> {
+  async #store(statePartition: StatePartition, entry: Entry, next: Transaction | null): Promise<number> {
     entry.isChanging = true
     const records = [recordOf(entry.id, next, this.#broker.clock.wallMs(), this.#valueVersion)]
-    const error = await this.#runtime.append(place, buildBatch({ records })).settled
+    const error = await this.#runtime.append(statePartition, buildBatch({ records })).settled
     entry.isChanging = false
     if (error === errorCode.NONE) entry.transaction = next
-    if (entry.transaction === null) place.state.entries.delete(entry.id)
+    if (entry.transaction === null) statePartition.state.entries.delete(entry.id)
     for (const wake of entry.waiting) wake()
     return coordinatorErrors.get(error) ?? error
   }
 
   /** Sends the markers of a prepared commit or abort, then stores that the transaction is complete. */
-  #finish(place: Place, entry: Entry): void {
+  #finish(statePartition: StatePartition, entry: Entry): void {
     const ended = entry.transaction!
     const isWanted = () =>
-      !this.#isStopped && this.#runtime.at(place.index) === place && entry.transaction === ended
+      !this.#isStopped &&
+      this.#runtime.at(statePartition.index) === statePartition &&
+      entry.transaction === ended
     const complete = async () => {
-      const isWritten = await this.#markers.write(ended, () => (isWanted() ? place.epoch : null))
+      const isWritten = await this.#markers.write(ended, () => (isWanted() ? statePartition.epoch : null))
       while (isWritten && isWanted()) {
-        const code = await this.#store(place, entry, decide.complete(ended, this.#broker.clock.wallMs()))
+        const code = await this.#store(
+          statePartition,
+          entry,
+          decide.complete(ended, this.#broker.clock.wallMs()),
+        )
         if (code === errorCode.NONE) return
         this.#log.warn(`Could not store that the transaction of ${entry.id} is complete (error ${code})`)
         this.unstoredEnds++
@@ -280,11 +289,11 @@ export class TransactionCoordinator {
 
   // ---- periodic tasks ----------------------------------------------------------------------------------------------------------
 
-  *#idle(): Generator<{ place: Place; entry: Entry; transaction: Transaction }> {
-    for (const place of this.#runtime.loaded()) {
-      for (const entry of [...place.state.entries.values()]) {
+  *#idle(): Generator<{ statePartition: StatePartition; entry: Entry; transaction: Transaction }> {
+    for (const statePartition of this.#runtime.loaded()) {
+      for (const entry of [...statePartition.state.entries.values()]) {
         const { transaction, isChanging } = entry
-        if (transaction !== null && !isChanging) yield { place, entry, transaction }
+        if (transaction !== null && !isChanging) yield { statePartition, entry, transaction }
       }
     }
   }
@@ -306,9 +315,9 @@ export class TransactionCoordinator {
   #forgetUnused(): void {
     const nowMs = this.#broker.clock.wallMs()
     const expirationMs = this.#broker.settings.values['transactional.id.expiration.ms']
-    for (const { place, entry, transaction } of this.#idle()) {
+    for (const { statePartition, entry, transaction } of this.#idle()) {
       if (!decide.hasExpired(transaction, nowMs, expirationMs)) continue
-      background(this.#store(place, entry, null), error =>
+      background(this.#store(statePartition, entry, null), error =>
         this.#log.error(`Could not expire the transactional id ${entry.id}`, error),
       )
     }
@@ -323,8 +332,10 @@ export class TransactionCoordinator {
 
   /** Returns the state of a transactional id; null if there is none, or the error code. */
   find(id: string): Transaction | null | number {
-    const place = this.#runtime.coordinated(id)
-    return typeof place === 'number' ? place : (place.state.entries.get(id)?.transaction ?? null)
+    const statePartition = this.#runtime.coordinated(id)
+    return typeof statePartition === 'number'
+      ? statePartition
+      : (statePartition.state.entries.get(id)?.transaction ?? null)
   }
 
   /** The partitions of a transaction, as `topic partition`, without those that already have its marker. */

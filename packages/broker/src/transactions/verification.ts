@@ -25,7 +25,7 @@ export interface TransactionalProducer extends ProducerIdentity {
   readonly protocol: TransactionProtocol
 }
 
-interface Question {
+interface PendingVerification {
   readonly producer: TransactionalProducer
   readonly key: string
   readonly answer: (code: number) => void
@@ -51,7 +51,7 @@ export class TransactionVerification {
   readonly #partitionFor: (transactionalId: string) => number
   readonly #underway = new Map<string, Promise<number>>()
   /** Verifications queued for the next request to each coordinator. */
-  readonly #questions = new Map<number, Question[]>()
+  readonly #verifications = new Map<number, PendingVerification[]>()
   /** A late marker would end the next transaction of its producer. */
   readonly lateMarkers = new LateRequests()
 
@@ -82,7 +82,7 @@ export class TransactionVerification {
       return null
     }
     const admission = producers.awaitAdmission(producer, baseSequence, protocol >= 2)
-    const verdict = this.#askUntilEnded(producer, name).then(code => {
+    const verdict = this.#verifyWithRetries(producer, name).then(code => {
       this.#underway.delete(key)
       if (code !== errorCode.NONE) return code
       return admission.grant() ? errorCode.NONE : errorCode.INVALID_TXN_STATE
@@ -95,7 +95,7 @@ export class TransactionVerification {
    * In protocol 2 a producer starts its next transaction while the markers of the previous one are still being written. Retrying
    * here is faster than leaving it to the producer.
    */
-  async #askUntilEnded(producer: TransactionalProducer, key: string): Promise<number> {
+  async #verifyWithRetries(producer: TransactionalProducer, key: string): Promise<number> {
     const { clock, metrics } = this.#host
     const startMs = clock.monotonicMs()
     for (;;) {
@@ -122,28 +122,28 @@ export class TransactionVerification {
       return Promise.resolve(errorCode.COORDINATOR_NOT_AVAILABLE)
     const { leader } = coordinator
     return new Promise(answer => {
-      const waiting = this.#questions.get(leader)
-      const question = { producer, key, answer }
-      if (waiting !== undefined) return waiting.push(question)
-      this.#questions.set(leader, [question])
+      const waiting = this.#verifications.get(leader)
+      const verification = { producer, key, answer }
+      if (waiting !== undefined) return waiting.push(verification)
+      this.#verifications.set(leader, [verification])
       // Batch everything that is queued in this tick into one request.
       queueMicrotask(() => {
-        const questions = this.#questions.get(leader)!
-        this.#questions.delete(leader)
-        this.#send(leader, questions)
+        const verifications = this.#verifications.get(leader)!
+        this.#verifications.delete(leader)
+        this.#send(leader, verifications)
       })
     })
   }
 
-  #send(coordinator: number, all: readonly Question[]): void {
-    const { questions, others } = oneProducerPerId(all)
+  #send(coordinator: number, all: readonly PendingVerification[]): void {
+    const { verifications, others } = oneProducerPerId(all)
     if (others.length > 0) this.#send(coordinator, others)
-    const transactions = [...Map.groupBy(questions, ({ producer }) => producer.transactionalId).values()].map(
-      list => {
-        const { protocol, ...producer } = list[0]!.producer
-        return { ...producer, verifyOnly: protocol < 2, topics: topicsOf(list.map(({ key }) => key)) }
-      },
-    )
+    const transactions = [
+      ...Map.groupBy(verifications, ({ producer }) => producer.transactionalId).values(),
+    ].map(list => {
+      const { protocol, ...producer } = list[0]!.producer
+      return { ...producer, verifyOnly: protocol < 2, topics: topicsOf(list.map(({ key }) => key)) }
+    })
     const timeoutMs = this.#host.settings.values['request.timeout.ms']!
     this.#host.channels
       .request(
@@ -160,33 +160,36 @@ export class TransactionVerification {
             for (const { name, resultsByPartition } of topicResults)
               for (const { partitionIndex, partitionErrorCode } of resultsByPartition)
                 codes.set(`${transactionalId} ${name} ${partitionIndex}`, partitionErrorCode)
-          for (const { producer, key, answer } of questions)
+          for (const { producer, key, answer } of verifications)
             answer(code || (codes.get(`${producer.transactionalId} ${key}`) ?? errorCode.INVALID_TXN_STATE))
         },
         error => {
           this.#log.info(
             `Could not verify transactions with broker ${coordinator}: ${(error as Error).message}`,
           )
-          for (const { answer } of questions) answer(errorCode.NETWORK_EXCEPTION)
+          for (const { answer } of verifications) answer(errorCode.NETWORK_EXCEPTION)
         },
       )
   }
 }
 
 /** Responses carry only the transactional id, so producers that share one (the newer fences the older) go in separate requests. */
-function oneProducerPerId(all: readonly Question[]): { questions: Question[]; others: Question[] } {
+function oneProducerPerId(all: readonly PendingVerification[]): {
+  verifications: PendingVerification[]
+  others: PendingVerification[]
+} {
   const first = new Map<string, TransactionalProducer>()
   for (const { producer } of all)
     if (!first.has(producer.transactionalId)) first.set(producer.transactionalId, producer)
-  const isFirst = ({ producer: { transactionalId, producerId, producerEpoch } }: Question) => {
+  const isFirst = ({ producer: { transactionalId, producerId, producerEpoch } }: PendingVerification) => {
     const found = first.get(transactionalId)!
     return found.producerId === producerId && found.producerEpoch === producerEpoch
   }
-  return { questions: all.filter(isFirst), others: all.filter(question => !isFirst(question)) }
+  return { verifications: all.filter(isFirst), others: all.filter(verification => !isFirst(verification)) }
 }
 
 /** Retriable errors: the producer should retry its batch. */
-const passing: ReadonlySet<number> = new Set([
+const retriable: ReadonlySet<number> = new Set([
   errorCode.CONCURRENT_TRANSACTIONS,
   errorCode.NETWORK_EXCEPTION,
   errorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -198,7 +201,7 @@ const passing: ReadonlySet<number> = new Set([
 
 /** Maps the result to a Produce error. Clients since Kafka 3.8 understand abortable errors. */
 export function produceError(code: number, knowsAbortable: boolean): number {
-  if (passing.has(code)) return errorCode.NOT_ENOUGH_REPLICAS
+  if (retriable.has(code)) return errorCode.NOT_ENOUGH_REPLICAS
   return verificationError(code, knowsAbortable)
 }
 

@@ -11,7 +11,7 @@ const host = '10.0.3.1'
 const loginPort = 9093
 const module = 'org.apache.kafka.common.security.plain.PlainLoginModule'
 
-/** A listener with logins, before the login, and after that of a user who may do nothing. */
+/** A SASL listener, before authentication, and after that of a user without permissions. */
 export const broker: TargetKind = {
   inputsPerSeed: 4_000,
   share: 0.02,
@@ -28,7 +28,7 @@ export const broker: TargetKind = {
         'listener.name.login.plain.sasl.jaas.config': `${module} required user_anna="right";`,
         'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
         'super.users': 'User:ANONYMOUS',
-        // After the login, the memory for a request is taken when its length arrives.
+        // After authentication, the memory for a request is allocated when its length arrives.
         'socket.request.max.bytes': 1024 * 1024,
         'default.replication.factor': 1,
         'min.insync.replicas': 1,

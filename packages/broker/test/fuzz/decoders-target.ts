@@ -24,7 +24,7 @@ const rules = {
 }
 const credential = decoyCredential('SCRAM-SHA-256', 'anna', Buffer.from('secret'))
 
-/** Begins a login, and completes its first step half of the time. */
+/** Starts a SASL exchange, and completes its first step half of the time. */
 function exchange(chance: Chance): SaslServerExchange {
   const kind = chance.below(4)
   if (kind === 0) return plainServer(() => 'right')
@@ -38,7 +38,7 @@ function exchange(chance: Chance): SaslServerExchange {
   return scram
 }
 
-/** The functions that read requests and login messages, without a broker around them. */
+/** The functions that read requests and SASL messages, without a broker around them. */
 export const decoders: TargetKind = {
   inputsPerSeed: 50_000,
   share: 0.5,

@@ -15,7 +15,7 @@ export const saslMessages: readonly Buffer[] = [
   `n,a=anna,\x01${'key=value\x01'.repeat(50)}auth=Bearer ${'a'.repeat(500)}\x01\x01`,
 ].map(text => Buffer.from(text))
 
-/** A request that may come before the login is done, with its length. */
+/** A request that may come before authentication is complete, with its length. */
 export function loginRequest(chance: Chance, authBytes: Buffer = chance.pick(saslMessages)): Buffer {
   switch (chance.below(6)) {
     case 0:
@@ -31,7 +31,7 @@ export function loginRequest(chance: Chance, authBytes: Buffer = chance.pick(sas
   }
 }
 
-/** The whole login of a user. */
+/** A user's complete SASL exchange. */
 export const rightLogin: readonly Buffer[] = [
   encodeRequest(saslHandshake, 1, header, { mechanism: 'PLAIN' }),
   encodeRequest(saslAuthenticate, 1, header, { authBytes: saslMessages[0]! }),

@@ -3,5 +3,5 @@ import { broker } from './broker-target.ts'
 import { decoders } from './decoders-target.ts'
 import { tls } from './tls-target.ts'
 
-/** All ways in which input from strangers reaches a broker. */
+/** All ways in which untrusted input reaches a broker. */
 export const targets: Record<string, TargetKind> = { broker, decoders, tls }

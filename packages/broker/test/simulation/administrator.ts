@@ -61,7 +61,7 @@ export class Administrator extends ClusterClient {
     }
   }
 
-  /** Carries out random administrative tasks on `topics` until stopped. */
+  /** Executes random administrative tasks on `topics` until stopped. */
   async run(topics: readonly string[]): Promise<void> {
     const { chance } = this.world
     while (!this.isStopped) {
@@ -100,7 +100,7 @@ export class Administrator extends ClusterClient {
     if (code === errorCode.NONE) this.#events.add('reassignment cancelled')
   }
 
-  /** Moves a partition; null cancels a running move. Resolves to an error code, or to null without an answer. */
+  /** Reassigns a partition; null cancels a reassignment. Resolves to an error code, or to null without a response. */
   async move(
     controller: number,
     topic: string,

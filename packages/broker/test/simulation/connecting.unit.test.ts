@@ -4,7 +4,7 @@ import { apiVersions } from '@vivarium/kafka-protocol'
 import { World } from '@vivarium/simulator'
 import { brokerPort, clusterOf, during, start } from '../../../test-support/src/simulation/cluster.ts'
 
-test('the time limit for connecting to another broker doubles with each attempt, up to the longest, until one succeeds', async () => {
+test('the timeout for connecting to another broker doubles with each attempt, up to the maximum, until one succeeds', async () => {
   const world = new World(1)
   const settings = {
     'socket.connection.setup.timeout.ms': 100,

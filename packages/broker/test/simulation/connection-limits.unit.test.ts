@@ -85,7 +85,7 @@ test('a broker that is full closes the connection of the idlest client for anoth
   )
 })
 
-test('connections above the limit of an address are closed at once', async () => {
+test('connections above the limit of an address are closed immediately', async () => {
   const { world, visit } = await brokerWith({ 'max.connections.per.ip.overrides': '10.0.9.1:1' })
   const visitors = [await visit('10.0.9.1'), await visit('10.0.9.1'), await visit('10.0.9.2')]
   await world.pass(1_000)

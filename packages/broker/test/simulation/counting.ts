@@ -107,7 +107,7 @@ class Counter extends ClusterClient {
     if (protocol < 2 && !(await this.#addPartitions(life))) return null
     const written = await Promise.all(countsPartitions.map(partition => this.#write(life, partition, count)))
     if (written.includes(false)) return null
-    // A counter that pauses here may be fenced meanwhile, and must not be able to do any harm afterwards.
+    // A counter that pauses here may be fenced in the meantime, and must not be able to do any harm afterwards.
     if (chance.happens(0.1)) await this.pause(chance.between(100, 2 * transactionTimeoutMs))
     const addOffsets = async (coordinator: number) =>
       (await this.ask(coordinator, addOffsetsToTxn, 3, { ...producer, groupId: name }))?.errorCode
@@ -179,18 +179,18 @@ class Counter extends ClusterClient {
     })
   }
 
-  /** Repeats a request while its outcome is unknown or the error passes. Returns false after any other error. */
+  /** Retries a request while its outcome is unknown or its error is retriable. Returns false after any other error. */
   async #repeat(send: () => Promise<number | undefined>): Promise<boolean> {
     for (;;) {
       const code = await send()
       if (code === errorCode.NONE) return true
-      if (code !== undefined && !passing.has(code)) return false
+      if (code !== undefined && !retriable.has(code)) return false
       await this.pause(this.world.chance.between(20, 200))
     }
   }
 }
 
-const passing: ReadonlySet<number> = new Set([...retriableErrors, errorCode.UNSTABLE_OFFSET_COMMIT])
+const retriable: ReadonlySet<number> = new Set([...retriableErrors, errorCode.UNSTABLE_OFFSET_COMMIT])
 
 /** Reads the committed numbers of one partition, and records each that is not the next one. */
 class CountReader extends ClusterClient {
@@ -239,7 +239,7 @@ class CountReader extends ClusterClient {
   }
 }
 
-/** Two counters and their readers, at work from the start. */
+/** Two counters and their readers, running from the start. */
 export class Counting {
   readonly #cluster: SimulatedCluster
   readonly #counters: readonly Counter[]

@@ -139,7 +139,7 @@ test('one observer alone fences nobody', async () => {
   assert.equal(stateOf(made).leader, made.victim.id)
 })
 
-test('a wrong suspicion is not repeated at once, and fast failover works again later', async () => {
+test('a wrong suspicion is not repeated immediately, and fast failover works again later', async () => {
   const made = await scene(7)
   const { world, victim } = made
   await suspectWrongly(made)

@@ -125,7 +125,7 @@ export function strike(
       }
     },
     'refused connections during a pause': () => {
-      // The others cannot tell this from a crash, so they fence a broker that goes on afterwards.
+      // The others cannot tell this from a crash, so they fence a broker that continues afterwards.
       happened('refused connections during a pause')
       for (const { host } of others) network.reject(host, victim.host)
       const machine = world.machine(victim.host)

@@ -64,7 +64,7 @@ test('a response names only the partitions that have changed since the last one'
   assert.deepEqual(await during(world, 'it is read', read({ 7: 1 }, [], 100)), [])
 })
 
-test('a request that waits is answered when a record comes to a partition that was idle for long', async () => {
+test('a waiting request is answered when a record arrives in a long-idle partition', async () => {
   const { world, read, write } = await session()
   await during(world, 'nothing is read', read({}, [], 100))
   const calledMs = world.nowMs

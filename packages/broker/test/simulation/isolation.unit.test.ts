@@ -48,7 +48,7 @@ async function write(client: ClusterClient, name: string): Promise<number | null
   return answer?.responses[0]?.partitionResponses[0]?.errorCode ?? null
 }
 
-test('a leader that is cut off from all others refuses clients, unless no other replica could lead', async () => {
+test('a leader that is isolated from all others refuses clients, unless no other replica could lead', async () => {
   const { world, cluster, client } = await clusterWithBoth(1)
   const run = async () => {
     assert.equal(await write(client, replicated), errorCode.NONE)
@@ -117,7 +117,7 @@ test('a leader that is cut off only from ZooKeeper notices that the others have 
   await during(world, 'it notices', run())
 })
 
-test('a group coordinator that is cut off from all others refuses members', async () => {
+test('a group coordinator that is isolated from all others refuses members', async () => {
   const { world, cluster, client } = await clusterWithBoth(4)
   const key = 'readers'
   const find = async () => {

@@ -13,15 +13,15 @@ import { recordsOf } from './replicas.ts'
 const groupId = 'workers'
 const topic = 'events'
 const lockMs = 1_000
-const mostDeliveries = 10
+const maxDeliveries = 10
 const accept = 1
 const release = 2
 
-/** Settings that end locks soon and make the state of share groups change its form often. */
+/** Settings that expire locks quickly and make the state of share groups change its form often. */
 export const shareLimits = {
   'group.share.record.lock.duration.ms': lockMs,
   'group.share.min.record.lock.duration.ms': lockMs,
-  'group.share.delivery.count.limit': mostDeliveries,
+  'group.share.delivery.count.limit': maxDeliveries,
   'share.coordinator.state.topic.num.partitions': 1,
   'share.coordinator.snapshot.update.records.per.snapshot': 5,
 }
@@ -246,14 +246,14 @@ class Worker extends ClusterClient {
     const atMs = this.clock.monotonicMs()
     // Late answers about records that are done or deleted do no harm, and get no error.
     const { logStartOffset = 0 } = this.#led(broker, partition)?.log ?? {}
-    const isOpen = others.size === 0 && known.deliveryCount < mostDeliveries && offset >= logStartOffset
+    const isOpen = others.size === 0 && known.deliveryCount < maxDeliveries && offset >= logStartOffset
     if (isLate && isOpen)
       this.#ledger.problems.push(`job ${key} was acknowledged by ${this.name}, which no longer had it`)
     if (type === release) known.stored = { deliveryCount, atMs }
     else known.acceptedMs = Math.min(known.acceptedMs, atMs)
   }
 
-  /** Whether the session goes on. Otherwise the next request opens another. */
+  /** Whether the session continues. Otherwise the next request opens another. */
   #continues(broker: number, askedMs: number, answer: { errorCode: number } | null): boolean {
     const continues = answer?.errorCode === errorCode.NONE
     // The broker may have ended the session before this worker knew.
@@ -270,7 +270,7 @@ class Worker extends ClusterClient {
   }
 }
 
-/** Three workers that share the records of a topic, at work from the start. */
+/** Three workers that share the records of a topic, running from the start. */
 export class Jobs {
   readonly #cluster: SimulatedCluster
   readonly #ledger = new Ledger()
@@ -307,7 +307,7 @@ export class Jobs {
     const isDone = (key: string) => {
       const job = this.#ledger.jobs.get(key)
       if (job === undefined) return false
-      return job.acceptors.size > 0 || job.deliveryCount >= mostDeliveries / 2
+      return job.acceptors.size > 0 || job.deliveryCount >= maxDeliveries / 2
     }
     const endMs = world.nowMs + 60_000
     await world.until('the workers have done what they can', 61_000, () => {

@@ -100,7 +100,7 @@ export class LedgerPartition extends ClusterClient {
       for (const batch = new BatchCursor(result.records); batch.next(); ) position = batch.lastOffset + 1
       if (position <= from) return false
     }
-    // Retention may have gone on meanwhile.
+    // Retention may have gone on in the meantime.
     const startNow = await this.startOffset(leader.id, ledgerTopic, this.#index)
     if (startNow === null) return false
     this.#check(startNow, found, isQuiet)

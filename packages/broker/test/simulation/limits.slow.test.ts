@@ -28,7 +28,7 @@ async function start() {
   return { ...made, controller, ask, topicsOf }
 }
 
-test('a request for too many partitions is refused at once, and names the limit', async () => {
+test('a request for too many partitions is refused immediately, and names the limit', async () => {
   const { controller, ask, topicsOf } = await start()
   const create = async (...counts: number[]) =>
     (await ask(controller.id, createTopics, 5, { topics: topicsOf(counts), timeoutMs: 1_000 }))!.topics

@@ -11,7 +11,7 @@ import { disks } from './faults.ts'
 import { type Demands, LedgerPartition, ledgerTopic, retentionBytes, retentionMs } from './ledger-topic.ts'
 
 /** Settings that let retention and compaction act within a run. */
-export const upkeepLimits = {
+export const maintenanceLimits = {
   'log.initial.task.delay.ms': 500,
   'log.retention.check.interval.ms': 500,
   'log.segment.delete.delay.ms': 1_000,
@@ -134,7 +134,7 @@ export class Operator extends Administrator {
     }
   }
 
-  /** Stops the writers, and reads everything once more. Call it when all faults have ended. Returns what was wrong. */
+  /** Stops the writers, and reads everything once more. Call when all faults have ended. Returns what was wrong. */
   async check(): Promise<string[]> {
     const { world } = this
     await during(world, 'the writers have ended', this.#stopWriters())

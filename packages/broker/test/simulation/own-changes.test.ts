@@ -46,7 +46,7 @@ const quotaOf = (entityName: string) => ({
   validateOnly: false,
 })
 
-test('a topic that was created, enlarged or deleted is so on every broker when the client hears of it', async () => {
+test('a topic’s creation, new partitions or deletion are visible on every broker when the client gets the response', async () => {
   const { world, client, controller, late, delay, create } = await clusterWithLateBroker()
   const partitions = async () => {
     const asked = { topics: [{ name: 'notes' }], allowAutoTopicCreation: false }
@@ -88,7 +88,7 @@ test('a stopping controller waits until the other brokers know that it has left'
   assert.ok(!inSync().includes(controller.id))
 })
 
-test('quotas and ACLs that one broker has stored can be listed and deleted through another at once', async () => {
+test('quotas and ACLs that one broker has stored can be listed and deleted through another immediately', async () => {
   const { world, cluster, client, controller, late, delay } = await clusterWithLateBroker({
     'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
     'super.users': 'User:ANONYMOUS',

@@ -8,11 +8,11 @@ interface Batch {
   records: Buffer
 }
 
-const mostInFlight = 3
+const maxInFlight = 3
 
 /**
- * Writes records to one partition with acks=all, and repeats every request that was not acknowledged. An idempotent producer has
- * up to three unanswered requests.
+ * Writes records to one partition with acks=all, and retries every request that was not acknowledged. An idempotent producer has up
+ * to three requests in flight.
  */
 export class Producer extends ClusterClient {
   readonly #topic: string
@@ -44,7 +44,7 @@ export class Producer extends ClusterClient {
     const { chance } = this.world
     if (this.#isIdempotent) await this.#beginAnew()
     while (!this.isStopped) {
-      const count = this.#isIdempotent ? chance.between(1, mostInFlight) : 1
+      const count = this.#isIdempotent ? chance.between(1, maxInFlight) : 1
       await this.#deliver(Array.from({ length: count }, () => this.#nextBatch()))
       await this.pause(chance.between(1, 150))
     }

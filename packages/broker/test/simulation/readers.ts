@@ -17,7 +17,7 @@ const groupId = 'readers'
 const topic = 'events'
 const timeoutMs = 2_000
 
-/** Settings that end sessions soon, and have committed offsets compacted. */
+/** Settings that expire sessions quickly, and have committed offsets compacted. */
 export const groupLimits = {
   'group.min.session.timeout.ms': 1_000,
   'group.consumer.min.session.timeout.ms': 1_000,
@@ -37,7 +37,7 @@ interface Progress {
   readonly committed: Map<number, number>
 }
 
-/** A member of a consumer group. It continues at the committed offset with every fetch, so that a wrong one shows at once. */
+/** A member of a consumer group. It continues at the committed offset with every fetch, so that a wrong one shows immediately. */
 abstract class Member extends ClusterClient {
   protected memberId = ''
   /** Generation, or member epoch. */
@@ -168,7 +168,7 @@ class ClassicMember extends Member {
   }
 }
 
-/** A consumer group with two members, at work from the start. */
+/** A consumer group with two members, running from the start. */
 export class Readers {
   readonly #cluster: SimulatedCluster
   readonly #progress: Progress

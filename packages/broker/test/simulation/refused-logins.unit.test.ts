@@ -46,7 +46,7 @@ test('a refused client has time to read the reason before the connection ends', 
   assert.equal(client.isClosed, false)
 })
 
-test('a refused client that does not close its connection is cut off', async () => {
+test('a refused client that does not close its connection is disconnected', async () => {
   const { world, client } = await refusedClient()
   await world.until('the connection ends', 2_000, () => client.isClosed)
 })

@@ -17,7 +17,7 @@ import { clusterWithOrders as cluster, createTopic } from './orders.ts'
 const isrOf = ({ brokers }: SimulatedCluster, index: number) =>
   brokers[2]!.broker!.metadata.partition('orders', index)!.isr
 
-test('a broker reports lost records until a controller knows of them, even if it is killed before', async () => {
+test('a broker reports lost records until a controller knows of them, even if it is killed first', async () => {
   for (let seed = 1; seed <= 10; seed++) {
     const { world, cluster: made, client } = await cluster(seed, [[1, 2]], { 'min.insync.replicas': 2 })
     assert.equal(await during(world, 'it is written', client.write(1, 'orders', 0, 'x')), errorCode.NONE)
@@ -91,7 +91,7 @@ test('a write that waits for a dying follower is acknowledged once, and stored o
   )
 })
 
-test('a follower reports only records that it has written, even if its leader begins a new epoch meanwhile', async () => {
+test('a follower reports only records that it has written, even if its leader begins a new epoch in the meantime', async () => {
   const { world, cluster: made, client } = await cluster(6, [[1, 2, 3]])
   const [leader, follower, other] = made.brokers.map(({ broker }) => broker!.replicas.partition('orders', 0)!)
   world.machine(made.brokers[1]!.host).disk.faults.latencyMs = [1_000, 1_000]
@@ -106,7 +106,7 @@ test('a follower reports only records that it has written, even if its leader be
   assert.equal(await during(world, 'it is written', written), errorCode.NONE)
 })
 
-test('a broker that returns on another machine under its old name gets its partitions at once', async () => {
+test('a broker that returns on another machine under its old name gets its partitions immediately', async () => {
   const { world, cluster: made } = await cluster(7, [[1, 2, 3]], { 'controller.socket.timeout.ms': 30_000 })
   const moved = made.brokers.find(({ broker }) => !broker!.controller.isActive)!
   moved.losePower()
@@ -118,7 +118,7 @@ test('a broker that returns on another machine under its old name gets its parti
   })
 })
 
-test('followers copy at once from a controller that came back on another machine', async () => {
+test('followers replicate immediately from a controller that came back on another machine', async () => {
   const settings = { 'min.insync.replicas': 3, 'replica.lag.time.max.ms': 30_000 }
   const everyLeader = [
     [1, 2, 3],
@@ -143,7 +143,7 @@ test('followers copy at once from a controller that came back on another machine
   assert.ok(world.nowMs - sentMs < 1_000, `after ${world.nowMs - sentMs} ms`)
 })
 
-test('a producer is redirected at once when its broker loses its replica', async () => {
+test('a producer is redirected immediately when its broker loses its replica', async () => {
   const { world, client } = await cluster(3, [[1, 2]])
   const controller = (await during(world, 'a controller is known', client.controller()))!
   assert.equal(await during(world, 'it moves', client.move(controller, 'orders', 0, [2, 3])), errorCode.NONE)
@@ -160,7 +160,7 @@ test('a producer is redirected at once when its broker loses its replica', async
   assert.notEqual((await during(world, 'a leader is known', client.leader('orders', 0)))!.id, 1)
 })
 
-test('a topic that is being moved to an unreachable broker can be deleted when that returns', async () => {
+test('a topic that is being reassigned to an unreachable broker can be deleted when that returns', async () => {
   const { world, cluster: made, client } = await cluster(4, [[1, 2]])
   const controller = (await during(world, 'a controller is known', client.controller()))!
   const target = [1, 2, 3].find(id => id !== controller)!
@@ -175,7 +175,7 @@ test('a topic that is being moved to an unreachable broker can be deleted when t
   )
 })
 
-test('a move can get another target while its new replica is still unreachable', async () => {
+test('a reassignment can get another target while its new replica is still unreachable', async () => {
   const { world, cluster: made, client } = await cluster(11, [[1, 2]])
   const controller = (await during(world, 'a controller is known', client.controller()))!
   world.partition(['10.0.3.1'], ['10.0.3.3'], false)
@@ -249,7 +249,7 @@ test('a broker starts with the log directories that work, and serves their parti
   assert.match(made.brokers[0]!.log, /Stopping serving logs in dir \/kafka\/a/)
 })
 
-test('num.replica.fetchers sets the number of connections over which a broker copies from a leader', async () => {
+test('num.replica.fetchers sets the number of connections over which a broker replicates from a leader', async () => {
   const assignments = Array.from({ length: 6 }, () => [1, 2])
   const { world, cluster: made } = await cluster(10, assignments, { 'num.replica.fetchers': 3 })
   await world.until('all are in sync', 5_000, () =>
@@ -258,7 +258,7 @@ test('num.replica.fetchers sets the number of connections over which a broker co
   assert.equal(made.brokers[0]!.broker!.fetchSessions.count, 3)
 })
 
-test('a deletion that arrives late, over a connection that the controller has given up, deletes nothing', async () => {
+test('a deletion that arrives late, over a connection that the controller has abandoned, deletes nothing', async () => {
   const { world, cluster: made, client: earlier } = await cluster(12, [[1]])
   await during(world, 'a connection is open', earlier.ask(1, apiVersions, 0, {}))
   const later = new Administrator('10.0.4.1', made, new Set())
@@ -289,7 +289,7 @@ test('a broker forgets a topic that was deleted while it had lost ZooKeeper', as
   assert.notEqual(broker!.metadata.topic('orders'), null)
 })
 
-test('a broker gives up a partition that was moved away while it had lost ZooKeeper', async () => {
+test('a broker drops a partition that was reassigned away while it had lost ZooKeeper', async () => {
   const { world, cluster: made, client } = await cluster(6, [[1, 2]])
   const controller = (await during(world, 'a controller is known', client.controller()))!
   const away = [1, 2].find(id => id !== controller)!
@@ -340,7 +340,7 @@ test('a broker logs that it leads a partition whose log was lost with its disk',
   assert.match(last.log, /leads orders-0 with an empty log/)
 })
 
-test('a group coordinator that was replaced unnoticed returns no old offsets', async () => {
+test('a group coordinator that was replaced unnoticed returns no stale offsets', async () => {
   const { world, cluster: made, client } = await cluster(6, [[1, 2, 3]])
   const coordinatorAt = async (broker: number) => {
     const found = await client.ask(broker, findCoordinator, 1, { key: 'readers', keyType: 0 })

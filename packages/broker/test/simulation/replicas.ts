@@ -103,10 +103,10 @@ async function readAll(brokers: readonly SimulatedBroker[], log: Log, start: num
 
 /**
  * Readers share requests and connections. Those that began before the repair may still fail: one to remote storage, and one to each
- * other broker, because the list of segments can move meanwhile. After that, the read must succeed.
+ * other broker, because the list of segments can move in the meantime. After that, the read must succeed.
  */
-async function afterOldFailures<T>(mostFailures: number, read: () => Promise<T>): Promise<T> {
-  return mostFailures === 0 ? read() : read().catch(() => afterOldFailures(mostFailures - 1, read))
+async function afterOldFailures<T>(maxFailures: number, read: () => Promise<T>): Promise<T> {
+  return maxFailures === 0 ? read() : read().catch(() => afterOldFailures(maxFailures - 1, read))
 }
 
 /** Whether each object in remote storage belongs to a segment that readers may use. */

@@ -150,7 +150,7 @@ for (const [way, restart] of Object.entries<(made: SimulatedCluster, one: Simula
     }
   })
 
-test('a broker that no controller reaches answers logins, and disconnects clients after a while', async () => {
+test('a broker that no controller reaches authenticates clients, and disconnects clients after a while', async () => {
   const made = await cluster(1)
   const { world, brokers } = made
   const controller = brokers.find(({ broker }) => broker!.controller.isActive)!

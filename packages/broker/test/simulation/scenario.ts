@@ -17,7 +17,7 @@ import { type Features, featuresOf, hasRequiredFeatures } from './features.ts'
 import { Jobs, shareLimits } from './jobs.ts'
 import { objectsLostWithDisks } from './lost-disks.ts'
 import { Namesakes } from './namesakes.ts'
-import { Operator, upkeepLimits } from './operator.ts'
+import { maintenanceLimits, Operator } from './operator.ts'
 import { groupLimits, Readers } from './readers.ts'
 import { hasFailedDirectory, isTidy, isWhole, replicasOf } from './replicas.ts'
 import { Traffic, topics } from './traffic.ts'
@@ -61,7 +61,7 @@ export async function live(seed: number): Promise<Outcome> {
       ...(features.hasTiers && tieredSettings),
       ...(features.hasJobs && shareLimits),
       ...(features.hasReaders && groupLimits),
-      ...(features.hasOperator && upkeepLimits),
+      ...(features.hasOperator && maintenanceLimits),
     },
   })
   const failures = unprovokedFailures(cluster)

@@ -5,11 +5,11 @@ import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
 const onlySeed = process.env.SEED
-const leastSeeds = 12
+const minSeeds = 12
 /** Seeds that have failed once. */
 const failedBefore = [9_300_944, 9_301_726, 240_195_981]
-/** Enough for the rarest fault. Each change of the code gives the seeds other histories. */
-const mostSeeds = 60
+/** Enough for the rarest fault. Each change of the code gives the seeds other event histories. */
+const maxSeeds = 60
 
 test('clusters keep every acknowledged record, in order, through kills, network partitions and power losses', async () => {
   if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
@@ -25,7 +25,7 @@ test('clusters keep every acknowledged record, in order, through kills, network 
   ])
   let acknowledged = 0
   for (const seed of failedBefore) await live(seed)
-  for (let seed = 1; seed <= leastSeeds || (missing.size > 0 && seed <= mostSeeds); seed++) {
+  for (let seed = 1; seed <= minSeeds || (missing.size > 0 && seed <= maxSeeds); seed++) {
     const outcome = await live(seed)
     for (const event of outcome.events) missing.delete(event)
     acknowledged += outcome.acknowledged
@@ -38,6 +38,6 @@ test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
 })
 
-test('every planted bug still has its place in the code', () => {
+test('every planted bug still applies to the code', () => {
   assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
 })

@@ -1,5 +1,5 @@
-// `node --conditions=source stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share group is at work. Keep the file
-// in ../fixtures/share-groups/, and later releases are tested with it.
+// `node --conditions=source stored-share-groups.ts NAME.json.gz` stores the disks of a cluster whose share group is running. Keep
+// the file in ../fixtures/share-groups/, and later releases are tested with it.
 import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { gzipSync } from 'node:zlib'

@@ -21,7 +21,7 @@ for (const [name, value] of [
   ['log.local.retention.bytes', '1'],
   ['log.local.retention.ms', '1'],
 ] as const)
-  test(`${name} deletes nothing in a topic that copies no more`, async () => {
+  test(`${name} deletes nothing in a topic with remote copying disabled`, async () => {
     const site = await tieredTopic(1)
     const { world, client, run, write, log } = site
     const configs = [

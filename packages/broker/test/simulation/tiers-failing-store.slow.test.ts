@@ -71,7 +71,7 @@ test('a store that hangs is reported, and the report ends with the topic', async
   await world.until('the report has ended', 5_000, () => problems() === '')
 })
 
-test('copies go on while the store refuses to list and to delete', async () => {
+test('copies continue while the store refuses to list and to delete', async () => {
   const { world, cluster, run, store, write, log, configure } = await tieredTopic(1)
   store.faultOf = operation => (operation === 'list' || operation === 'remove' ? 'refused' : null)
   const broker = cluster.brokers[leaderIn(cluster)!.id - 1]!

@@ -5,7 +5,7 @@ import { committedOffsets, leaderIn, recordCount, tieredTopic } from './tiered-t
 
 const [earliest, latest, largestTimestamp, earliestLocal, latestTiered] = [-2, -1, -3, -4, -5]
 
-test('consumers find offsets on both sides of the seam', async () => {
+test('consumers find offsets on both sides of the boundary between remote and local segments', async () => {
   const { log, offsetAt } = await tieredTopic()
   const seam = log().localLogStartOffset
   assert.deepEqual(
@@ -22,7 +22,7 @@ test('consumers find offsets on both sides of the seam', async () => {
   assert.equal(await offsetAt(largestTimestamp), recordCount - 1)
 })
 
-test('consumers ask again for a time while remote storage cannot be searched', async () => {
+test('consumers retry a timestamp lookup while remote storage cannot be searched', async () => {
   const { store, offsetAt } = await tieredTopic()
   store.faults = { ...store.faults, isAway: true }
   assert.equal(await offsetAt(1_007), 'OFFSET_NOT_AVAILABLE')
@@ -30,7 +30,7 @@ test('consumers ask again for a time while remote storage cannot be searched', a
   assert.equal(await offsetAt(1_007), 7)
 })
 
-test('consumers of committed records learn which transactions were aborted, wherever the marker is', async () => {
+test('read_committed consumers learn which transactions were aborted, wherever the marker is', async () => {
   const { cluster, client, run, write, log, world } = await tieredTopic()
   const producer = { producerId: 9, producerEpoch: 0, isTransactional: true }
   const { id, partition } = leaderIn(cluster)!
@@ -57,7 +57,7 @@ test('consumers of committed records learn which transactions were aborted, wher
   assert.deepEqual(offsets, expected)
 })
 
-test('a new replica copies only what its leader has on the disk, and can lead at once', async () => {
+test('a new replica copies only what its leader has on the disk, and can lead immediately', async () => {
   const { world, cluster, client, run, log, offsetAt } = await tieredTopic(1)
   const seam = log().localLogStartOffset
   const { id } = leaderIn(cluster)!
@@ -98,7 +98,7 @@ test('an object that reaches remote storage after the deletion of its topic is r
   await world.until('it is removed', 30_000, () => store.objects.size === 0)
 })
 
-test('a topic gives remote storage up only when somebody confirms the loss', async () => {
+test('a topic disables remote storage only when somebody confirms the loss', async () => {
   const { world, store, log, configure } = await tieredTopic(1)
   const refused = await configure({ 'remote.storage.enable': 'false' })
   assert.equal(refused.errorCode, errorCode.INVALID_CONFIG)
@@ -111,7 +111,7 @@ test('a topic gives remote storage up only when somebody confirms the loss', asy
   assert.deepEqual([log().logStartOffset, log().localLogStartOffset], [seam, seam])
 })
 
-test('a topic can keep what is in remote storage, and copy no more', async () => {
+test('a topic can keep what is in remote storage, and stop copying', async () => {
   const { world, cluster, client, run, store, log, write, configure } = await tieredTopic()
   await world.pass(2_000)
   const copied = log().remoteEndOffset
@@ -131,7 +131,7 @@ test('a topic can keep what is in remote storage, and copy no more', async () =>
   assert.equal(log().logStartOffset, log().localLogStartOffset)
 })
 
-test('while remote storage is away, segments stay on the disk, and the broker reports it', async () => {
+test('while remote storage is down, segments stay on the disk, and the broker reports it', async () => {
   const { world, cluster, store, log, write } = await tieredTopic()
   store.faults = { ...store.faults, isAway: true }
   const { copied } = { copied: log().remoteEndOffset }

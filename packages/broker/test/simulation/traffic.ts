@@ -7,7 +7,7 @@ import { recordsOf } from './replicas.ts'
 
 export const topics = ['orders', 'events']
 
-/** A producer and a consumer for each partition of `topics`, at work from the start. */
+/** A producer and a consumer for each partition of `topics`, running from the start. */
 export class Traffic {
   readonly history = new History()
   readonly partitions: (readonly [topic: string, index: number])[] = []

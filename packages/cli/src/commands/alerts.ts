@@ -13,7 +13,7 @@ const spec = {
   options: {
     ...dataOption,
     monitor: { argument: '<file>', about: 'The monitor.json of a monitor that you started yourself.' },
-    alerts: { argument: '<file>', about: 'An alerts.json to try instead of the one in force.' },
+    alerts: { argument: '<file>', about: 'An alerts.json to test instead of the active one.' },
   },
   examples: [
     'vivarium alerts test',
@@ -24,13 +24,13 @@ const spec = {
     'Secrets and proxies come from the environment of this command. Exits with 1 if a receiver fails, or if there is none.',
 } as const
 
-/** Tests the receivers of alerts. The cluster need not run. */
+/** Tests the alert receivers. The cluster need not be running. */
 export const run = tool(spec, async (options, io, out) => {
   if (options.words.join() !== 'test') throw new UsageError('The only action is test')
   const config = options.value('monitor') ?? join(dataDirectoryOf(options), 'config', 'monitor.json')
   if (!existsSync(config))
     throw new ToolError(
-      `There is no ${config}. Fix: start the cluster once, or name a monitor.json with --monitor`,
+      `There is no ${config}. Fix: start the cluster once, or pass a monitor.json with --monitor`,
     )
   const alerts = options.value('alerts')
   return runMonitor([config, '--test-alerts', ...(alerts === null ? [] : [alerts])], io, out)

@@ -21,7 +21,7 @@ const spec = {
     'replication-factor': {
       argument: '<count>',
       about: 'Replication factor of the topic.',
-      default: 'as the brokers have it',
+      default: 'the brokers’ default',
     },
   },
   examples: [
@@ -30,7 +30,7 @@ const spec = {
     'vivarium bench --json | jq ".[] | {name, value, unit}"',
   ],
   notes:
-    'It writes to a topic of its own, which it deletes at the end, from one client on this machine with acks=all. The figures are what such a client gets now, beside all other load: the cluster as a whole can do more.',
+    'It writes to a temporary topic, from one client on this machine with acks=all. The figures are what such a client gets now, alongside all other load: the cluster as a whole can do more.',
 } as const
 
 /** Writes at a low rate for latency, then at full speed, and reads everything back. */
@@ -60,7 +60,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   try {
     const replicas = (await cluster.topic(topic)).partitions[0]!.replicas.length
     out.text(
-      `${size} bytes a record, ${partitions} partitions, ${replicas} replicas, acks=all, one client\n\n`,
+      `${size} bytes per record, ${partitions} partitions, ${replicas} replicas, acks=all, one client\n\n`,
     )
     await forUser(measure(cluster, { topic, size, seconds }, out))
   } finally {

@@ -7,14 +7,14 @@ import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium clusters',
-  about: 'Give names to clusters, so that --cluster <name> replaces their addresses.',
+  about: 'Save named clusters, so that --cluster <name> replaces their addresses.',
   words: '[add|remove <name>]',
   runsBare: true,
   defaultCluster: 'own choice',
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    zookeeper: { argument: '<host:port,…>', about: 'Servers of its ensemble.' },
+    zookeeper: { argument: '<host:port,…>', about: 'The cluster’s ZooKeeper servers.' },
     ...zooKeeperOptions,
   },
   examples: [
@@ -22,14 +22,14 @@ const spec = {
     'vivarium topics --cluster production --list',
     'export VIVARIUM_CLUSTER=production',
   ],
-  notes: `The name ${localCluster} stands for the cluster that runs on this machine. The list is a JSON file; VIVARIUM_CLUSTERS names another one.`,
+  notes: `The name ${localCluster} stands for the cluster that runs on this machine. The list is a JSON file; VIVARIUM_CLUSTERS sets another path.`,
 } as const
 
 /** Lists, adds and removes named clusters. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [action, name, ...more] = options.words
   const profiles = readProfiles()
-  // The path must be valid in any folder.
+  // The path must be valid from any working directory.
   const file = (option: 'command-config' | 'zk-tls-config-file') => {
     const path = options.value(option)
     return path === null ? null : resolve(path)
@@ -43,7 +43,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       zookeeper ?? '–',
       commandConfig ?? '–',
     ])
-    const hint = `No cluster has a name yet. Example:\n  ${spec.examples[0]}\n`
+    const hint = `No clusters are saved yet. Example:\n  ${spec.examples[0]}\n`
     out.text(
       rows.length === 0 ? hint : peopleTable(['name', 'brokers', 'zookeeper', 'properties'], cells, io),
     )

@@ -32,28 +32,28 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     restart: entry('Restart one process gracefully, without the others.', () => import('./up/restart.ts')),
     down: entry('Stop all processes gracefully.', () => import('./up/down.ts'), ['stop']),
     maintenance: entry(
-      'Silence the alerts that follow from work on a server or broker.',
+      'Silence alerts during maintenance of a server or broker.',
       () => import('./maintenance.ts'),
     ),
     alerts: entry('Send a test alert to each receiver.', () => import('./alerts.ts')),
-    rules: entry('Try alert rules on what was recorded.', () => import('./rules.ts')),
+    rules: entry('Test alert rules against recorded history.', () => import('./rules.ts')),
     people: entry('Manage the users of the dashboard.', () => import('./people.ts')),
   },
   'Any cluster': {
     top: entry('Watch a cluster live: brokers, topics by rate, groups by lag.', () => import('./top/top.ts')),
     doctor: entry(
-      'Say what is wrong with a cluster, a configuration or a directory.',
+      'Diagnose a cluster, a configuration or a data directory.',
       () => import('./doctor/doctor.ts'),
     ),
     restore: entry('Restore a topic from remote storage.', () => import('./restore/restore.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
-      'Show stream applications: instances, tasks, lag, restoring.',
+      'Show stream applications: instances, tasks, lag, restore progress.',
       () => import('./streams.ts'),
     ),
     registry: entry('Start a schema registry for any cluster.', () => import('./registry.ts')),
-    clusters: entry('Give names to clusters, for --cluster.', () => import('./clusters.ts')),
-    completion: entry('Let the Tab key complete commands, topics, groups, znodes …', async () => ({
+    clusters: entry('Save named clusters, for --cluster.', () => import('./clusters.ts')),
+    completion: entry('Shell completion for commands, topics, groups, znodes …', async () => ({
       run: (await import('./completion/completion.ts')).completion([...commands.keys()]),
     })),
   },
@@ -83,7 +83,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       ['consume'],
     ),
     'kafka-console-share-consumer': entry(
-      'Print jobs of a queue, which other consumers of it then do not get.',
+      'Consume a topic as a member of a share group.',
       () => import('./kafka-console-share-consumer/kafka-console-share-consumer.ts'),
       ['take'],
     ),
@@ -93,17 +93,17 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       ['groups'],
     ),
     'kafka-share-groups': entry(
-      'List, describe, delete and reset the groups that share queues.',
+      'List, describe, delete and reset share groups.',
       () => import('./kafka-share-groups/kafka-share-groups.ts'),
       ['queues'],
     ),
     'kafka-configs': entry(
-      'Describe and alter the configuration of topics and brokers.',
+      'Describe and alter topic and broker configuration.',
       () => import('./kafka-configs/kafka-configs.ts'),
       ['configs'],
     ),
     'kafka-get-offsets': entry(
-      'Print offsets of partitions: first, last, or at a time.',
+      'Print partition offsets: earliest, latest, or by timestamp.',
       () => import('./kafka-get-offsets.ts'),
       ['offsets'],
     ),
@@ -115,27 +115,24 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Reassign partitions to other brokers or log directories.',
       () => import('./kafka-reassign-partitions/kafka-reassign-partitions.ts'),
     ),
-    'kafka-leader-election': entry(
-      'Elect leaders of partitions.',
-      () => import('./kafka-leader-election.ts'),
-    ),
+    'kafka-leader-election': entry('Elect partition leaders.', () => import('./kafka-leader-election.ts')),
     'kafka-log-dirs': entry(
       'Print log directories and the sizes of partitions.',
       () => import('./kafka-log-dirs.ts'),
     ),
     'kafka-acls': entry('List, add and remove ACLs.', () => import('./kafka-acls/kafka-acls.ts'), ['acls']),
     'kafka-delegation-tokens': entry(
-      'Manage delegation tokens, with which jobs authenticate as their users.',
+      'Manage delegation tokens.',
       () => import('./kafka-delegation-tokens.ts'),
     ),
     'kafka-transactions': entry(
-      'List and describe transactions, and end those that hang.',
+      'List and describe transactions, and abort hanging ones.',
       () => import('./kafka-transactions/kafka-transactions.ts'),
       ['transactions'],
     ),
     'kafka-cluster': entry('Print the id of the cluster.', () => import('./kafka-cluster.ts')),
     'kafka-broker-api-versions': entry(
-      'Print which requests each broker supports.',
+      'Print the API versions that each broker supports.',
       () => import('./kafka-broker-api-versions.ts'),
       ['api-versions'],
     ),
@@ -149,15 +146,15 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       () => import('./kafka-replica-verification/kafka-replica-verification.ts'),
     ),
     'kafka-verifiable-producer': entry(
-      'Write numbers, and report each acknowledgement. For tests.',
+      'Produce numbers, and report each acknowledgement. For tests.',
       () => import('./kafka-verifiable-producer.ts'),
     ),
     'kafka-verifiable-consumer': entry(
-      'Read in a group, and report each event. For tests.',
+      'Consume in a group, and report each event. For tests.',
       () => import('./kafka-verifiable-consumer.ts'),
     ),
     'kafka-e2e-latency': entry(
-      'Measure the time from writing a record to reading it.',
+      'Measure end-to-end latency, from producer to consumer.',
       () => import('./kafka-e2e-latency.ts'),
     ),
     'kafka-storage': entry(
@@ -165,15 +162,15 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       () => import('./kafka-storage.ts'),
     ),
     'kafka-dump-log': entry(
-      'Print the files of a partition, and check them.',
+      'Dump and verify the log files of a partition.',
       () => import('./kafka-dump-log/kafka-dump-log.ts'),
     ),
     'kafka-producer-perf-test': entry(
-      'Write records, and measure throughput and latency.',
+      'Measure producer throughput and latency.',
       () => import('./kafka-producer-perf-test.ts'),
     ),
     'kafka-consumer-perf-test': entry(
-      'Read records, and measure the throughput.',
+      'Measure consumer throughput.',
       () => import('./kafka-consumer-perf-test.ts'),
     ),
   },
@@ -184,11 +181,11 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       ['zkCli', 'zk'],
     ),
     'zookeeper-shell': entry(
-      "The same, with the servers' addresses first.",
+      "Like zkCli.sh, with the servers' addresses first.",
       () => import('./zookeeper-shell.ts'),
     ),
     zkTxnLogToolkit: entry(
-      'Print, repair or cut off a transaction log.',
+      'Print, repair or truncate a transaction log.',
       () => import('./zk-txn-log-toolkit/zk-txn-log-toolkit.ts'),
     ),
     zkSnapShotToolkit: entry(

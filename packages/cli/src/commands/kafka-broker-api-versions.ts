@@ -4,7 +4,7 @@ import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-broker-api-versions',
-  about: 'Print which requests each broker supports, and in which versions.',
+  about: 'Print the APIs that each broker supports, and their versions.',
   options: {
     ...clusterOptions,
   },

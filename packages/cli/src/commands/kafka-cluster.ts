@@ -17,7 +17,7 @@ const spec = {
     'kafka-cluster.sh cluster-id --bootstrap-server 127.0.0.1:9092 --config client.properties',
   ],
   notes:
-    'unregister is for clusters without ZooKeeper. With ZooKeeper, a broker is forgotten as soon as its session ends.',
+    'unregister is for clusters without ZooKeeper. With ZooKeeper, a broker is unregistered as soon as its session ends.',
 } as const
 
 /** Apache's kafka-cluster. */

@@ -7,12 +7,12 @@ import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-delegation-tokens',
-  about: 'Create, renew, expire and list delegation tokens.',
+  about: 'Create, renew, expire and describe delegation tokens.',
   options: {
     ...clusterOptions,
     create: { about: 'Create a token.' },
-    renew: { about: 'Let a token live longer.' },
-    expire: { about: 'End a token.' },
+    renew: { about: 'Renew a token.' },
+    expire: { about: 'Expire a token.' },
     describe: { about: 'List tokens.' },
     'owner-principal': {
       argument: '<User:name>',
@@ -21,23 +21,26 @@ const spec = {
     },
     'renewer-principal': {
       argument: '<User:name>',
-      about: 'Another principal that may renew it.',
+      about: 'A principal who may renew the token.',
       isRepeatable: true,
     },
     'max-life-time-period': {
       argument: '<ms>',
-      about: 'Longest life of the new token; -1: as the brokers say.',
+      about: 'Maximum lifetime of the new token; -1: the brokers’ default.',
     },
-    'renew-time-period': { argument: '<ms>', about: 'New life of the token; -1: as the brokers say.' },
+    'renew-time-period': {
+      argument: '<ms>',
+      about: 'New lifetime of the token, from now; -1: the brokers’ default.',
+    },
     'expiry-time-period': { argument: '<ms>', about: 'Time until the token expires; -1: now.' },
-    hmac: { argument: '<text>', about: 'The secret of the token to renew or end.' },
+    hmac: { argument: '<text>', about: 'The HMAC of the token to renew or expire.' },
   },
   examples: [
     'kafka-delegation-tokens.sh --bootstrap-server 127.0.0.1:9092 --command-config anna.properties --create --max-life-time-period -1',
     'kafka-delegation-tokens.sh --bootstrap-server 127.0.0.1:9092 --command-config anna.properties --describe',
     'kafka-delegation-tokens.sh --bootstrap-server 127.0.0.1:9092 --command-config anna.properties --expire --expiry-time-period -1 --hmac …',
   ],
-  notes: 'Only authenticated clients can manage tokens, so --command-config is needed.',
+  notes: 'Only authenticated clients can use delegation tokens, so --command-config is required.',
 } as const
 
 type Given = Options<keyof typeof spec.options>

@@ -8,7 +8,7 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-e2e-latency',
-  about: 'Measure the time from writing a record to reading it, one record after the other.',
+  about: 'Measure end-to-end latency, from producer to consumer, one record at a time.',
   words: '<host:port,…> <topic> <count> <acks> <bytes> [properties file]',
   options: {},
   examples: [
@@ -27,7 +27,7 @@ export const run = tool(spec, async (options, io, out) => {
   const [bootstrapServers, topic, countText, acks, sizeText, file = null, ...more] = options.words
   const [count, size] = [Number(countText), Number(sizeText)]
   if (more.length > 0 || !(count >= 1) || !(size >= 1 && size <= 500_000))
-    throw new UsageError(`It takes: ${spec.words}`)
+    throw new UsageError(`Expected arguments: ${spec.words}`)
   if (acks !== 'all' && acks !== '1')
     throw new UsageError('Latency testing requires synchronous acknowledgement. Please use only 1 or all')
   const security = await securityIn(file, io)

@@ -19,7 +19,7 @@ const spec = {
     'kafka-broker-api-versions.sh --bootstrap-server 127.0.0.1:9092',
   ],
   notes:
-    'With ZooKeeper, the levels follow from the brokers that are there, and cannot be set. Apache’s brokers have no features then: `describe` prints nothing.',
+    'With ZooKeeper, the levels are derived from the live brokers and cannot be set. Apache Kafka brokers have no features in that mode, so `describe` prints nothing.',
 } as const
 
 /** Apache's kafka-features. */

@@ -18,7 +18,7 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-get-offsets',
-  about: 'Print the offsets of partitions: first, last, or at a given time.',
+  about: 'Print partition offsets: earliest, latest, or by timestamp.',
   plainWords: { subject: 'topic' },
   options: {
     ...clusterOptions,
@@ -31,10 +31,10 @@ const spec = {
     time: {
       argument: '<ms|latest|earliest|max-timestamp>',
       about:
-        'The time. Also -1 (latest), -2 (earliest), -3 (max-timestamp) and, for remote storage, -4 (earliest-local: the first on the disk) and -5 (latest-tiered: the last in remote storage).',
+        'The time. Also -1 (latest), -2 (earliest), -3 (max-timestamp) and, for remote storage, -4 (earliest-local: the first on local disk) and -5 (latest-tiered: the last in remote storage).',
       default: 'latest',
     },
-    'exclude-internal-topics': { about: 'Leave out the cluster’s internal topics.' },
+    'exclude-internal-topics': { about: 'Exclude internal topics.' },
   },
   examples: [
     'kafka-get-offsets.sh --bootstrap-server 127.0.0.1:9092 --topic orders',

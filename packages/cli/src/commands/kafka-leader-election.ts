@@ -10,13 +10,13 @@ const example = '{"partitions":[{"topic":"orders","partition":0}]}'
 
 const spec = {
   name: 'kafka-leader-election',
-  about: 'Elect leaders of partitions: the preferred ones, or any replica that is left.',
+  about: 'Elect partition leaders: preferred or unclean.',
   options: {
     'bootstrap-server': clusterOptions['bootstrap-server'],
     'admin.config': clusterOptions['command-config'],
     'election-type': {
       argument: '<preferred|unclean>',
-      about: 'Unclean: let a replica lead that is not in sync. Records that it lacks are lost.',
+      about: 'Unclean: an out-of-sync replica may become leader. Records that it lacks are lost.',
     },
     topic: { argument: '<name>', about: 'The topic, together with --partition.' },
     partition: { argument: '<number>', about: 'The partition of --topic.' },

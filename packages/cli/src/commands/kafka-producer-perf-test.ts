@@ -14,7 +14,7 @@ import { type Given, ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'kafka-producer-perf-test',
-  about: 'Write records to a topic, and measure throughput and latency.',
+  about: 'Produce records to a topic, and measure throughput and latency.',
   options: {
     topic: { argument: '<name>', about: 'The topic to write to.' },
     'num-records': { argument: '<count>', about: 'Number of records.' },
@@ -29,17 +29,17 @@ const spec = {
       default: '\\n',
     },
     'payload-monotonic': { about: 'Write increasing numbers, instead of --record-size.' },
-    throughput: { argument: '<records/s>', about: 'Most records per second; -1 for no limit.' },
+    throughput: { argument: '<records/s>', about: 'Maximum records per second; -1 for no limit.' },
     'producer-props': {
       argument: '<key=value …>',
       isList: true,
-      about: 'Properties of the producer, such as bootstrap.servers=127.0.0.1:9092 acks=all.',
+      about: 'Producer properties, such as bootstrap.servers=127.0.0.1:9092 acks=all.',
     },
-    'producer.config': { argument: '<file>', about: 'The same properties in a file.' },
-    'transactional-id': { argument: '<id>', about: 'Write in transactions of this id.' },
+    'producer.config': { argument: '<file>', about: 'Producer properties file.' },
+    'transactional-id': { argument: '<id>', about: 'Produce in transactions with this transactional id.' },
     'transaction-duration-ms': {
       argument: '<ms>',
-      about: 'Length of each transaction.',
+      about: 'Duration of each transaction.',
       default: '3000',
     },
     'print-metrics': { about: 'Accepted for compatibility.' },
@@ -79,7 +79,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   warnOfUnused(properties, producerKeys, io)
   const bootstrapServers = properties.get('bootstrap.servers')
   if (bootstrapServers === undefined)
-    throw new UsageError('No broker is named: add bootstrap.servers=host:port to --producer-props')
+    throw new UsageError('No broker is specified: add bootstrap.servers=host:port to --producer-props')
   const security = await clientSecurity(properties)
   await checkReachable(bootstrapServers, security)
   await using cluster = new Cluster({

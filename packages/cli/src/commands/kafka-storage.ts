@@ -15,7 +15,10 @@ const spec = {
     config: { short: 'c', argument: '<file>', about: 'The server.properties of the node.' },
     'cluster-id': { short: 't', argument: '<id>', about: 'The id of the cluster, from random-uuid.' },
     'ignore-formatted': { short: 'g', about: 'Succeed if a directory is formatted already.' },
-    standalone: { short: 's', about: 'Make a single node, also of the broker in config/server.properties.' },
+    standalone: {
+      short: 's',
+      about: 'Format a single node. Also works for the broker in config/server.properties.',
+    },
     'release-version': {
       short: 'r',
       argument: '<version>',

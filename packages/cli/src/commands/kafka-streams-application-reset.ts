@@ -13,15 +13,15 @@ const { 'to-current': _, ...targets } = resetOptions
 
 const spec = {
   name: 'kafka-streams-application-reset',
-  about: 'Reset a stopped stream application: rewind its input offsets, and delete its internal topics.',
+  about: 'Reset a stopped stream application: reset its input offsets, and delete its internal topics.',
   options: {
     'application-id': { argument: '<id>', about: 'The application.' },
     'bootstrap-server': clusterOptions['bootstrap-server'],
     'config-file': clusterOptions['command-config'],
-    'input-topics': { argument: '<topic,topic>', about: 'Topics to read again.' },
+    'input-topics': { argument: '<topic,topic>', about: 'Input topics to reprocess.' },
     'internal-topics': {
       argument: '<topic,topic>',
-      about: 'Internal topics to delete. Default: all of the application.',
+      about: 'Internal topics to delete. Default: all of the application’s.',
     },
     ...targets,
     force: { about: 'Remove members that are still active, for example after a crash.' },
@@ -44,7 +44,7 @@ export const run = tool<keyof typeof spec.options>(
   async (options, io, out) => {
     const application = options.required('application-id')
     if (options.among(resetScenarios.filter(name => name !== 'to-current')).length > 1)
-      throw new UsageError('Only one offset to reset to can be given')
+      throw new UsageError('Only one reset target can be given')
     const cluster = await connect(options.required('bootstrap-server'), options.value('config-file'), io)
     try {
       await checkInactive(cluster, application, options.has('force'))

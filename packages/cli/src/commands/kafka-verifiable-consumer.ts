@@ -12,11 +12,11 @@ const spec = {
     'bootstrap-server': clusterOptions['bootstrap-server'],
     topic: { argument: '<name>', about: 'The topic to read.' },
     'group-id': { argument: '<id>', about: 'The consumer group.' },
-    'group-instance-id': { argument: '<id>', about: 'A fixed name for this member (KIP-345).' },
+    'group-instance-id': { argument: '<id>', about: 'Group instance id, for static membership (KIP-345).' },
     'max-messages': { argument: '<count>', about: 'Stop after this many; -1 for no limit.', default: '-1' },
     'session-timeout': {
       argument: '<ms>',
-      about: 'After this time without a heartbeat, others take over.',
+      about: 'Session timeout: after this long without a heartbeat, other members take over.',
       default: '30000',
     },
     'reset-policy': {
@@ -25,7 +25,7 @@ const spec = {
       default: 'earliest',
     },
     verbose: { about: 'Also print each record.' },
-    'consumer.config': { argument: '<file>', about: 'Properties of the consumer.' },
+    'consumer.config': { argument: '<file>', about: 'Consumer properties file.' },
   },
   examples: [
     'kafka-verifiable-consumer.sh --bootstrap-server 127.0.0.1:9092 --topic orders --group-id test --max-messages 1000',

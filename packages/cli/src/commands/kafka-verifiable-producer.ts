@@ -15,24 +15,24 @@ const spec = {
     'max-messages': { argument: '<count>', about: 'Stop after this many; -1 for no limit.', default: '-1' },
     throughput: {
       argument: '<records/s>',
-      about: 'Most records per second; -1 for no limit.',
+      about: 'Maximum records per second; -1 for no limit.',
       default: '-1',
     },
     acks: {
       argument: '<-1|0|1>',
-      about: 'Replicas that must have a record; -1 for all in-sync ones.',
+      about: 'Required acks; -1 for all in-sync replicas.',
       default: '-1',
     },
     'value-prefix': { argument: '<number>', about: 'Write values such as 5.17 instead of 17.' },
     'message-create-time': {
       argument: '<ms>',
-      about: 'Time of the first record. Later ones get the time that has passed.',
+      about: 'Timestamp of the first record. Later ones add the elapsed time.',
     },
     'repeating-keys': {
       argument: '<count>',
-      about: 'Give the records keys from 0 up to this, again and again.',
+      about: 'Cycle through keys from 0 up to this.',
     },
-    'producer.config': { argument: '<file>', about: 'Properties of the producer.' },
+    'producer.config': { argument: '<file>', about: 'Producer properties file.' },
   },
   examples: [
     'kafka-verifiable-producer.sh --bootstrap-server 127.0.0.1:9092 --topic orders --max-messages 1000',

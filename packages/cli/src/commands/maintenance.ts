@@ -8,13 +8,13 @@ import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium maintenance',
-  about: 'Start a maintenance window for a server or broker, which silences the alerts that the work causes.',
+  about: 'Start a maintenance window for a server or broker, which silences the alerts that follow from it.',
   words: '<process>',
   defaultCluster: 'local',
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    minutes: { argument: '<count>', about: 'How long the work takes.', default: '30' },
+    minutes: { argument: '<count>', about: 'Length of the maintenance window.', default: '30' },
     note: { argument: '<text>', about: 'Shown on the Alerts page.' },
     done: { about: 'End the maintenance window early.' },
   },
@@ -23,7 +23,7 @@ const spec = {
     'vivarium maintenance server-2 --cluster production',
     'vivarium maintenance broker-1 --done',
   ],
-  notes: 'Alerts about data that cannot be read or written are sent all the same.',
+  notes: 'Alerts about data that cannot be read or written are still sent.',
 } as const
 
 /** Writes a silence, which the monitor reads. */
@@ -46,8 +46,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   await forUser(producer.send([{ topic: topics.silences, key: maintenanceKey(name), value }]))
   const end = new Date(until).toTimeString().slice(0, 5)
   const text = isDone
-    ? `Alerts about ${name} are sent again.`
-    : `Until ${end}, nobody is told that ${name} is down.`
+    ? `Alerts about ${name} are no longer silenced.`
+    : `Alerts that ${name} is down are silenced until ${end}.`
   out.result({ name, until: isDone ? null : until }, `${text}\n`)
   return 0
 })

@@ -19,11 +19,11 @@ const spec = {
   misuseExitCode: 2,
   options: {
     ...dataOption,
-    file: { argument: '<file>', about: 'File of a dashboard that you started yourself.' },
+    file: { argument: '<file>', about: 'Users file of a dashboard that you started yourself.' },
     role: { argument: '<role>', about: 'read, write or administer.', default: 'read' },
     topics: { argument: '<pattern,…>', about: 'Only these topics, for example shop-*.' },
     groups: { argument: '<pattern,…>', about: 'Only these consumer groups.' },
-    'sees-masked': { about: 'Shows masked fields, too.' },
+    'sees-masked': { about: 'Allow the user to see masked fields.' },
     'no-password': { about: 'For a user whom a proxy authenticates.' },
   },
   examples: [
@@ -32,7 +32,7 @@ const spec = {
     'vivarium people remove ben',
   ],
   notes:
-    'Asks for the password, or reads it from standard input. The dashboard asks for names from the next start of the cluster on; later changes count at once.',
+    'Prompts for the password, or reads it from standard input. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
 } as const
 
 /** The part of the file that this command changes. docs/dashboard-logins.md describes the rest. */
@@ -56,14 +56,14 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       topics?.join(', ') ?? 'all',
       groups?.join(', ') ?? 'all',
     ])
-    const hint = `The dashboard asks for no names yet. Example:\n  ${spec.examples[0]}\n`
+    const hint = `The dashboard has no users yet. Example:\n  ${spec.examples[0]}\n`
     out.text(rows.length === 0 ? hint : peopleTable(['name', 'role', 'topics', 'groups'], cells, io))
     return 0
   }
   if ((action !== 'add' && action !== 'remove') || name === undefined || more.length > 0)
     throw new UsageError('Use: vivarium people, or add <name>, or remove <name>')
   if (action === 'remove') {
-    if (!Object.hasOwn(people, name)) throw new UsageError(`There is no ${name} in ${path}`)
+    if (!Object.hasOwn(people, name)) throw new UsageError(`There is no user ${name} in ${path}`)
     delete people[name]
   } else {
     const role = options.filled('role') ?? spec.options.role.default
@@ -95,12 +95,12 @@ async function read(path: string): Promise<People> {
   } catch (error) {
     throw new ToolError(`${path} cannot be read: ${(error as Error).message}`)
   }
-  throw new ToolError(`${path} has no people; docs/dashboard-logins.md shows what the file looks like`)
+  throw new ToolError(`${path} has no users; docs/dashboard-logins.md shows what the file looks like`)
 }
 
 const leastLetters = 8
 
-/** Reads a line, which a terminal does not show. */
+/** Reads a line without echoing it in a terminal. */
 async function askPassword(name: string, { stdin, stderr }: CommandIo): Promise<string> {
   const isTerminal = (stdin as Partial<NodeJS.ReadStream>).isTTY === true
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
@@ -108,7 +108,8 @@ async function askPassword(name: string, { stdin, stderr }: CommandIo): Promise<
   if (isTerminal) stderr.write(`Password of ${name}: `)
   try {
     for await (const password of lines) {
-      if (password.length < leastLetters) throw new UsageError(`A password needs ${leastLetters} letters`)
+      if (password.length < leastLetters)
+        throw new UsageError(`A password needs at least ${leastLetters} characters`)
       return password
     }
     throw new UsageError('The password is missing')

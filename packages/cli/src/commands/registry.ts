@@ -22,8 +22,8 @@ const spec = {
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    host: { argument: '<address>', about: 'Address on which it listens.', default: '127.0.0.1' },
-    port: { argument: '<port>', about: 'Port on which it listens.', default: '8081' },
+    host: { argument: '<address>', about: 'Address to listen on.', default: '127.0.0.1' },
+    port: { argument: '<port>', about: 'Port to listen on.', default: '8081' },
   },
   examples: [
     'vivarium registry --bootstrap-server k1:9092,k2:9092',
@@ -46,7 +46,10 @@ export const run = tool(spec, async (options, io, out) => {
   try {
     const registry = new SchemaRegistryServer(await settingsOf(options, io), world)
     const urls = await registry.start()
-    out.event({ urls }, `The schema registry answers at ${urls.join(' and ')}. Ctrl-C stops it.\n`)
+    out.event(
+      { urls },
+      `The schema registry is listening at ${urls.join(' and ')}. Press Ctrl-C to stop it.\n`,
+    )
     await stopped
     await registry.stop()
     return 0

@@ -7,14 +7,14 @@ import { dataOption, runningCluster } from './up/running-cluster.ts'
 
 const spec = {
   name: 'vivarium rules',
-  about: 'Try alert rules: print the alerts that they would have raised over what is recorded.',
+  about: 'Test alert rules: print the alerts that they would have raised over the recorded history.',
   words: 'test',
   misuseExitCode: 2,
   options: {
     ...dataOption,
     hours: { argument: '<count>', about: 'How far back to look.', default: '24' },
     monitor: { argument: '<file>', about: 'The monitor.json of a monitor that you started yourself.' },
-    rules: { argument: '<file>', about: 'An alerts.json to try instead of the one in force.' },
+    rules: { argument: '<file>', about: 'An alerts.json to test instead of the active one.' },
   },
   examples: [
     'vivarium rules test',

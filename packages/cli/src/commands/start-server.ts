@@ -25,7 +25,7 @@ export function startServer(name: string, server: string, usage: string): Comman
       return 0
     }
     if (isWindows) return runAsChild([...serverArguments(server), ...argv])
-    // The server takes the place of this process, so signals and the exit code are its own.
+    // The server replaces this process (exec), so signals and the exit code are its own.
     return process.execve!(
       process.execPath,
       [process.execPath, ...serverArguments(server), ...argv],

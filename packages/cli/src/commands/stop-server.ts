@@ -45,7 +45,7 @@ function running(): { pid: number; line: string }[] {
           .trim()
         return [{ pid: Number(name), line }]
       } catch {
-        // It has exited meanwhile.
+        // It has exited in the meantime.
         return []
       }
     })

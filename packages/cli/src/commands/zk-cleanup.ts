@@ -20,7 +20,7 @@ const spec = {
     'zkCleanup.sh /logs/zookeeper /data/zookeeper -n 5',
   ],
   notes:
-    'Keeps the newest whole snapshots, and all logs that are needed to start from them. Servers do the same by themselves with autopurge.purgeInterval.',
+    'Keeps the newest complete snapshots, and all logs that are needed to start from them. Servers do the same automatically with autopurge.purgeInterval.',
 } as const
 
 const leastKept = 3
@@ -41,7 +41,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
 
 async function directoriesOf(words: readonly string[], config: string | null): Promise<readonly string[]> {
   if ((config === null) === (words.length === 0) || words.length > 2)
-    throw new UsageError('Name the directory of the logs and that of the snapshots, or a --config')
+    throw new UsageError('Pass the log directory and the snapshot directory, or --config')
   if (config === null) return words
   const properties = parseProperties(await readFile(config), config)
   const data = properties.get('dataDir')?.value
@@ -52,6 +52,6 @@ async function directoriesOf(words: readonly string[], config: string | null): P
 function existing(directory: string): string {
   const folder = versionFolder(directory)
   if (!existsSync(folder))
-    throw new ToolError(`${directory} is not a ZooKeeper data directory: it has no folder version-2`)
+    throw new ToolError(`${directory} is not a ZooKeeper data directory: it has no version-2 subdirectory`)
   return folder
 }

@@ -33,7 +33,7 @@ Examples:
   echo 'get -s /controller' | zkCli.sh
 `
 
-/** Scripts get an error if no server answers within this time. */
+/** Scripts get an error if no server responds within this time. */
 const firstAnswerMs = 10_000
 
 interface Given extends ShellOptions {
@@ -71,7 +71,7 @@ async function runOne(shell: Shell, given: Given, io: CommandIo): Promise<number
   if (shell.isOwn(name!) || !shell.commands.has(name!)) return await shell.runWords(given.words)
   shell.connect()
   let exitCode = (await isConnected(shell, given, io)) ? await shell.runWords(given.words) : 1
-  // Apache's zkCli.sh exits at once, and so does ours under that name.
+  // Apache's zkCli.sh exits immediately, and so does ours under that name.
   if (exitCode === 0 && io.isShortName && !(await shell.awaitWatch(given.words))) {
     io.stderr.write('The session has ended, and its watch with it.\n')
     exitCode = 1

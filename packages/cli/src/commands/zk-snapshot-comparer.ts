@@ -8,7 +8,7 @@ import { type Subtree, subtreeOf } from '../zookeeper-files/znode-tree.ts'
 
 const spec = {
   name: 'zkSnapshotComparer',
-  about: 'Compare two snapshots of ZooKeeper, level by level, and print where they differ in size.',
+  about: 'Compare two ZooKeeper snapshots, level by level, and print where they differ in size.',
   misuseExitCode: 2,
   options: {
     left: { short: 'l', argument: '<file>', about: 'The older snapshot.' },

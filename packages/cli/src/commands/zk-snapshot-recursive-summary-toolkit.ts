@@ -6,7 +6,7 @@ import { type Subtree, subtreeOf } from '../zookeeper-files/znode-tree.ts'
 
 const spec = {
   name: 'zkSnapshotRecursiveSummaryToolkit',
-  about: 'Print how many znodes and bytes there are below each znode in a snapshot of ZooKeeper.',
+  about: 'Print how many znodes and bytes there are below each znode in a ZooKeeper snapshot.',
   words: '<snapshot file> <znode> <depth>',
   misuseExitCode: 2,
   options: {},

@@ -6,7 +6,7 @@ import { byPath, childrenOf } from '../zookeeper-files/znode-tree.ts'
 
 const spec = {
   name: 'zkSnapShotToolkit',
-  about: 'Print the znodes and sessions in a snapshot of ZooKeeper.',
+  about: 'Print the znodes and sessions in a ZooKeeper snapshot.',
   words: '<snapshot file>',
   misuseExitCode: 2,
   options: {
@@ -28,7 +28,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const [file, ...more] = options.words
   if (file === undefined || more.length > 0) throw new UsageError('Name one snapshot file')
   const snapshot = await readSnapshot(file)
-  // With --json, Apache's tool writes the format of a well-known viewer, unlike our other commands.
+  // With --json, Apache's tool writes the format of ncdu, unlike our other commands.
   if (options.has('json')) io.stdout.write(asDiskUsage(snapshot))
   else printDetails(snapshot, file, options.has('data'), out)
   return 0
@@ -73,7 +73,7 @@ function javaDate(ms: bigint): string {
   return `${weekday} ${month} ${day} ${time} ${zone} ${year}`
 }
 
-/** Sizes as nested arrays: a folder is `[itself, ...children]`. */
+/** Sizes as nested arrays: a directory is `[itself, ...children]`. */
 function asDiskUsage({ nodes }: Snapshot): string {
   const children = childrenOf(nodes)
   let inode = 1000

@@ -113,5 +113,5 @@ async function countBrokers(bootstrapServers: string, config: string | null): Pr
 async function askRegistry(address: string): Promise<void> {
   const response = await fetch(`http://${address}/config`, { signal: AbortSignal.timeout(attemptMs) })
   if (!(await response.text()).includes('compatibilityLevel'))
-    throw new Error(`${address} answers with status ${response.status}, and not as a schema registry`)
+    throw new Error(`${address} responds with status ${response.status}, and not as a schema registry`)
 }

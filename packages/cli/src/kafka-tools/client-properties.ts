@@ -35,7 +35,7 @@ export function keyValues(word: string): [string, string][] {
   return [[word.slice(0, at).trim(), word.slice(at + 1)]]
 }
 
-/** Warns of given keys that the tool does not use. All tools use those for TLS and logins. */
+/** Warns of given keys that the tool does not use. All tools use those for TLS and SASL. */
 export function warnOfUnused(
   properties: ReadonlyMap<string, string>,
   used: readonly string[],
@@ -58,7 +58,7 @@ const adminKeys = ['bootstrap.servers', 'client.id', 'default.api.timeout.ms', '
 /** Options of every tool that administers a cluster. */
 export const clusterOptions = {
   'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-  'command-config': { argument: '<file>', about: 'Properties of the client.' },
+  'command-config': { argument: '<file>', about: 'Client properties file.' },
 } as const
 
 /** Options of every tool that connects to ZooKeeper. */

@@ -19,7 +19,7 @@ import { ToolError } from '../tool/tool.ts'
 
 export type ClientSecurity = Pick<ClusterOptions, 'tls' | 'sasl'>
 
-/** Properties that define TLS and the login. */
+/** Properties that configure TLS and SASL. */
 export const securityKeys: readonly string[] = [
   'security.protocol',
   'sasl.mechanism',
@@ -42,7 +42,7 @@ export const securityKeys: readonly string[] = [
 
 const mechanisms = ['GSSAPI', 'PLAIN', 'SCRAM-SHA-256', 'SCRAM-SHA-512']
 
-/** Reads the security settings for connections to brokers: TLS and the login. */
+/** Reads the security settings for connections to brokers: TLS and SASL. */
 export async function clientSecurity(properties: ReadonlyMap<string, string>): Promise<ClientSecurity> {
   const protocol = (properties.get('security.protocol') ?? 'PLAINTEXT').toUpperCase()
   if (!['PLAINTEXT', 'SSL', 'SASL_PLAINTEXT', 'SASL_SSL'].includes(protocol))
@@ -78,7 +78,7 @@ async function login(properties: ReadonlyMap<string, string>): Promise<ClientSec
   const { options } = entry
   const [username, password] = [options.get('username'), options.get('password')]
   if (username === undefined || password === undefined)
-    throw new ToolError('the login lacks username="…" and password="…"')
+    throw new ToolError('the JAAS configuration lacks username="…" and password="…"')
   const isToken = options.get('tokenauth') === 'true'
   return { mechanism: mechanism as 'PLAIN', username, password, ...(isToken && { isToken }) }
 }
@@ -110,7 +110,7 @@ function loginOf(properties: ReadonlyMap<string, string>): JaasEntry | null {
   }
 }
 
-/** Finds the login in the JAAS file that KAFKA_OPTS names, as Apache's tools do. */
+/** Finds the credentials in the JAAS file that KAFKA_OPTS names, as Apache's tools do. */
 async function loginInEnvironment(mechanism: string): Promise<JaasEntry> {
   try {
     const entries = (await readLoginFile(jvmFlags(), path => readFile(path))).get('KafkaClient') ?? []
@@ -121,6 +121,6 @@ async function loginInEnvironment(mechanism: string): Promise<JaasEntry> {
     throw error instanceof ConfigError ? new ToolError(error.message) : error
   }
   throw new ToolError(
-    'there is no login: set sasl.jaas.config, or name a JAAS file with a section KafkaClient in KAFKA_OPTS=-Djava.security.auth.login.config=…',
+    'no credentials: set sasl.jaas.config, or pass a JAAS file with a KafkaClient section in KAFKA_OPTS=-Djava.security.auth.login.config=…',
   )
 }

@@ -25,7 +25,7 @@ import { ServerError } from './server-error.ts'
 export interface ClusterOptions extends ClientSecurity {
   clientId: string
   requestTimeoutMs: number
-  /** Longest time for retries of a request that fails with a temporary error. */
+  /** Total timeout for retries of a request that fails with a retriable error. */
   totalTimeoutMs: number
   /** Whether the caller only checks if brokers respond, and needs no reason for a failure. */
   isProbe?: boolean
@@ -44,7 +44,7 @@ export class TlsNeededError extends ConnectionError {
   override name = 'TlsNeededError'
 }
 
-/** Throws an error that says how to reach the brokers, if the server at this address is not one without TLS. */
+/** Throws an error that says how to reach the brokers, if the server at this address is not a plaintext broker. */
 async function explain(address: Address): Promise<void> {
   const name = formatAddress(address)
   if (await speaksTls(address))
@@ -52,9 +52,7 @@ async function explain(address: Address): Promise<void> {
       `${name} expects TLS. Fix: give the tool a file with security.protocol=SSL or SASL_SSL, such as --command-config client.properties`,
     )
   if (await isZooKeeper(address))
-    throw new ConnectionError(
-      `${name} is a ZooKeeper server. Fix: name a broker, which usually has port 9092`,
-    )
+    throw new ConnectionError(`${name} is a ZooKeeper server. Fix: use a broker, which usually has port 9092`)
 }
 
 async function isZooKeeper(address: Address): Promise<boolean> {
@@ -78,7 +76,7 @@ export class Cluster {
     this.options = options
   }
 
-  /** Connects to the first broker of `host:port,…` that responds. Fails at once if there is none. */
+  /** Connects to the first broker of `host:port,…` that responds. Fails immediately if there is none. */
   static async connect(bootstrapServers: string, options: ClusterOptions): Promise<Cluster> {
     const { clientId, requestTimeoutMs, tls, sasl } = options
     const addresses = parseAddresses(bootstrapServers).map(formatAddress)
@@ -131,7 +129,7 @@ export class Cluster {
     return forUser(this.#client.broker(id, api, body, { lane }))
   }
 
-  /** Calls a function of the client library. Refusals of brokers get the texts of Apache's tools. */
+  /** Calls a function of the client library. Broker errors get the messages of Apache's tools. */
   use<T>(ask: (client: Client) => Promise<T>): Promise<T> {
     return this.retry(() => this.once(ask))
   }
@@ -160,7 +158,7 @@ export class Cluster {
     return { id, host, port }
   }
 
-  /** Retries `attempt` while it fails with a retriable error and time is left. */
+  /** Retries `attempt` while it fails with a retriable error, until the timeout. */
   async retry<T>(attempt: () => Promise<T>): Promise<T> {
     const deadlineMs = performance.now() + this.options.totalTimeoutMs
     for (;;) {
@@ -188,7 +186,7 @@ function metadataRequest(topics: readonly string[] | null) {
   }
 }
 
-/** Throws a ToolError at once if no broker responds. Producers and consumers would wait for one. */
+/** Throws a ToolError immediately if no broker responds. Producers and consumers would wait for one. */
 export async function checkReachable(bootstrapServers: string, security: ClientSecurity = {}): Promise<void> {
   const options = { clientId: 'vivarium', requestTimeoutMs: 10_000, totalTimeoutMs: 0, ...security }
   await (await Cluster.connect(bootstrapServers, options)).close()
@@ -203,7 +201,7 @@ export async function forUser<T>(request: Promise<T>): Promise<T> {
     throw error.isRetriable ? new ConnectionError(error.message) : new ToolError(error.message)
   }
 }
-/** Parses `host:port,…`, with IPv6 addresses in brackets. Users also write semicolons. Throws a ToolError. */
+/** Parses `host:port,…`, with IPv6 addresses in brackets. Semicolons are accepted, too. Throws a ToolError. */
 export function parseAddresses(text: string): Address[] {
   const entries = text
     .split(/[,;]/)

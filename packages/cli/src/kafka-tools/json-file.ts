@@ -30,7 +30,7 @@ export type PartitionEntry = TopicPartition & Readonly<Record<string, unknown>>
  */
 export async function partitionsIn(file: string, example: string): Promise<PartitionEntry[]> {
   const content = await readJsonFile(file)
-  const wrong = (problem: string) => new ToolError(`${file}: ${problem}. It takes, for example: ${example}`)
+  const wrong = (problem: string) => new ToolError(`${file}: ${problem}. Expected, for example: ${example}`)
   const { partitions, version = 1 } = (content ?? {}) as { partitions?: unknown; version?: unknown }
   if (version !== 1) throw wrong(`version ${JSON.stringify(version)} is not supported`)
   if (!Array.isArray(partitions)) throw wrong('there is no list "partitions"')

@@ -13,8 +13,8 @@ export type ResetTarget =
   | { to: 'given'; offsets: readonly CommittedOffset[] }
 
 /**
- * Computes the new offset of each partition. An offset outside the log is replaced by the nearest end, with a warning. For
- * partitions without a committed offset, `current` means the end, and `shift` is an error.
+ * Computes the new offset of each partition. An offset outside the log is replaced by the log's start or end offset, with a
+ * warning. For partitions without a committed offset, `current` means the log end offset, and `shift` is an error.
  */
 export async function resetOffsets(
   cluster: Cluster,

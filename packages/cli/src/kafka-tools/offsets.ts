@@ -2,7 +2,7 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from './cluster.ts'
 import { ServerError } from './server-error.ts'
 
-// Kafka's special timestamps for positions in a log. Options take these, too.
+// Kafka's special timestamps for ListOffsets. Options accept these numbers, too.
 export const latest = -1
 export const earliest = -2
 export const maxTimestamp = -3

@@ -3,11 +3,14 @@ import { parseDateTime, parseDuration, type ResetTarget } from './offset-reset.t
 
 /** Options that select the new offsets of a group. */
 export const resetOptions = {
-  'to-earliest': { about: 'Reset to the oldest record.' },
-  'to-latest': { about: 'Reset to the end of each partition.' },
+  'to-earliest': { about: 'Reset to the earliest offset.' },
+  'to-latest': { about: 'Reset to the latest offset.' },
   'to-current': { about: 'Reset to the current offsets.' },
   'to-offset': { argument: '<offset>', about: 'Reset to an offset.' },
-  'shift-by': { argument: '<count>', about: 'Move forward by this many records, or back if negative.' },
+  'shift-by': {
+    argument: '<count>',
+    about: 'Shift offsets forward by this many records, or back if negative.',
+  },
   'to-datetime': {
     argument: '<YYYY-MM-DDTHH:mm:SS.sss>',
     about: 'Reset to the first record at or after this time.',

@@ -30,11 +30,11 @@ const texts: Partial<Record<ErrorName, string>> = {
     'Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.',
 }
 
-/** A broker refused a request. */
+/** A broker rejected a request. */
 export class ServerError extends ToolError {
   override name = 'ServerError'
   readonly code: number
-  /** The partitions concerned; empty if the whole request was refused. */
+  /** The partitions concerned; empty if the whole request was rejected. */
   readonly refusals: readonly Refusal[]
 
   constructor(code: number, message: string | null = null, refusals: readonly Refusal[] = []) {

@@ -16,7 +16,7 @@ export interface TopicDescription {
   /** Null if the topic has no id. */
   topicId: string | null
   partitions: readonly PartitionDescription[]
-  /** Settings that differ from the default, in the order of printing. */
+  /** Config overrides, in the order of printing. */
   configs: ReadonlyMap<string, string>
   isMarkedForDeletion?: boolean
 }

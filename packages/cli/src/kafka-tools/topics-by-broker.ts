@@ -95,7 +95,7 @@ async function reassignments(cluster: Cluster, names: readonly string[]): Promis
   }
 }
 
-/** Raises the number of partitions to `count`. `assignment` has the replicas of all partitions, or is null. */
+/** Increases the number of partitions to `count`. `assignment` has the replicas of all partitions, or is null. */
 export async function addPartitions(
   cluster: Cluster,
   topics: MetadataResponse['topics'],

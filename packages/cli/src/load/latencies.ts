@@ -17,7 +17,7 @@ export class Latencies {
     return this.count === 0 ? 0 : this.#sumMs / this.count
   }
 
-  /** Returns the latency that this share of all counted ones, such as 0.99, does not exceed. */
+  /** Returns a latency percentile, given as a fraction such as 0.99. */
   percentile(share: number): number {
     let left = this.count * share
     for (const [ms, times] of [...this.#counts].sort(([a], [b]) => a - b)) {

@@ -9,9 +9,9 @@ export interface ProducerLoad {
   endMs?: number
   /** Returns the value of the next record. */
   value: (index: number) => Uint8Array
-  /** Most records per second; Infinity for no limit. */
+  /** Maximum records per second; Infinity for no limit. */
   recordsPerSecond: number
-  /** Most bytes that may wait for their acknowledgement. A higher limit raises both throughput and latency. */
+  /** Maximum bytes in flight. A higher limit raises both throughput and latency. */
   maxPendingBytes: number
   /** Called before records are added. The load waits until it resolves. */
   beforeAdding?: () => Promise<void>

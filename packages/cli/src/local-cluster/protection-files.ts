@@ -15,7 +15,7 @@ export function clientFilesIn(dataDirectory: string): ClientFiles {
   return { client: join(folder, 'client.properties'), zookeeper: join(folder, 'zookeeper.properties') }
 }
 
-/** Folder with the keys, certificates and passwords of a cluster. */
+/** Directory with the keys, certificates and passwords of a cluster. */
 export function protectionFolder(dataDirectory: string): string {
   return join(dataDirectory, 'config', 'protection')
 }

@@ -17,7 +17,7 @@ export interface OptionSpec {
   default?: string
 }
 
-/** Words that stand for options. Without them, and without `words`, a word is an error. */
+/** Bare words that stand for options. Without them, and without `words`, a positional argument is an error. */
 export interface PlainWords<Name extends string = string> {
   /** Switches that may be given as a word. The first such word counts. */
   actions?: readonly Name[]
@@ -41,7 +41,7 @@ export interface ToolSpec<Name extends string = string> {
    * itself. Without it, as for Apache's tools, a missing address is an error.
    */
   defaultCluster?: 'local' | 'own choice'
-  /** Whether a repeated option replaces the earlier one, as scripts with defaults need it. Apache's tools refuse it. */
+  /** Whether a repeated option replaces the earlier one, as scripts with defaults need it. Apache's tools reject it. */
   lastOptionWins?: boolean
   /** Exit code after invalid options. Default: 1, as for Apache's tools. */
   misuseExitCode?: number
@@ -62,7 +62,7 @@ export class UsageError extends Error {
 /** The options of a command line. */
 export class Options<Name extends string = string> {
   readonly #values: ReadonlyMap<string, readonly string[]>
-  /** The words that do not belong to an option. */
+  /** The positional arguments. */
   readonly words: readonly string[]
 
   constructor(values: ReadonlyMap<string, readonly string[]>, words: readonly string[] = []) {
@@ -83,7 +83,7 @@ export class Options<Name extends string = string> {
     return values[0]!
   }
 
-  /** Like `value`, but refuses an empty text, which is often a variable that a script has not set. */
+  /** Like `value`, but rejects an empty string, which is often a variable that a script has not set. */
   filled(name: Name): string | null {
     const value = this.value(name)
     if (value === '') throw new UsageError(`Option ${name} is empty`)
@@ -194,7 +194,7 @@ function meaningOf(
 export type CommonOption = 'cluster' | 'json' | 'help' | 'version'
 
 const commonOptions: Record<CommonOption, OptionSpec> = {
-  cluster: { argument: '<name>', about: 'Use this cluster of your list (vivarium clusters).' },
+  cluster: { argument: '<name>', about: 'Use this saved cluster (vivarium clusters).' },
   json: { about: 'Print the results as JSON.' },
   help: { about: 'Print usage information.' },
   version: { about: 'Display the version.' },

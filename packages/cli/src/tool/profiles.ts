@@ -7,7 +7,7 @@ import { writeWhole } from '../write-whole.ts'
 import { type CommonOption, configOptions, type Options, type ToolSpec, UsageError } from './options.ts'
 import { ToolError } from './tool-error.ts'
 
-/** A cluster to which the user has given a name. */
+/** A saved cluster. */
 export interface Profile {
   /** Brokers as `host:port,…`. */
   bootstrapServers?: string
@@ -22,7 +22,7 @@ export interface Profile {
 /** Name of the cluster that `vivarium up` runs on this machine. It needs no entry in the file. */
 export const localCluster = 'local'
 
-/** The file with the named clusters. The environment variable VIVARIUM_CLUSTERS moves it. */
+/** The file with the named clusters. The environment variable VIVARIUM_CLUSTERS overrides its path. */
 export function profilesFile(): string {
   const { VIVARIUM_CLUSTERS, XDG_CONFIG_HOME } = process.env
   return VIVARIUM_CLUSTERS ?? join(XDG_CONFIG_HOME ?? join(homedir(), '.config'), 'vivarium', 'clusters.json')
@@ -99,7 +99,7 @@ export const optionsOf = {
   commandConfig: [...configOptions, 'consumer.config', 'producer.config'],
 } as const
 
-/** With one of these, a command line says itself where the cluster is. */
+/** With one of these, the command line itself specifies the cluster. */
 const addressOptions = [...optionsOf.bootstrapServers, 'zookeeper']
 
 /**

@@ -7,7 +7,7 @@ import { aclOf, subtree } from './znodes.ts'
 const getAcl: ShellCommand = {
   name: 'getAcl',
   usage: '[-s] path',
-  about: 'print the permissions (-s with stat)',
+  about: 'print the ACL (-s with stat)',
   switches: ['s'],
   minWords: 1,
   takesPath: true,
@@ -22,8 +22,7 @@ const getAcl: ShellCommand = {
 const setAcl: ShellCommand = {
   name: 'setAcl',
   usage: '[-s] [-v version] [-R] path acl',
-  about:
-    'set the permissions: scheme:id:cdrwa,… (-R also of all znodes below, -v only if the ACL has this version)',
+  about: 'set the ACL: scheme:id:cdrwa,… (-R also of all znodes below, -v only if the ACL has this version)',
   switches: ['s', 'R'],
   values: ['v'],
   minWords: 2,

@@ -127,8 +127,8 @@ export class Shell {
   }
 
   /**
-   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, for ever. Resolves to false if the
-   * session ends before.
+   * Waits for the watch that these words have set, if any: until it fires or, if it is persistent, forever. Resolves to false if
+   * the session ends first.
    */
   async awaitWatch([name, ...rest]: readonly string[]): Promise<boolean> {
     const isPersistent = name === 'addWatch'

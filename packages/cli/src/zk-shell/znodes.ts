@@ -4,7 +4,7 @@ import { ShellError, UsageError } from './errors.ts'
 import { hexDump, listText, parseAcl, statLines } from './format.ts'
 import { numberOf, versionOf } from './options.ts'
 
-/** Most parallel requests when reading or changing a subtree. */
+/** Maximum number of concurrent requests when reading or changing a subtree. */
 const batchSize = 1000
 
 const create: ShellCommand = {
@@ -139,7 +139,7 @@ const removeAll: ShellCommand = {
   takesPath: true,
   async run({ values, words }, { zk }) {
     const concurrency = numberOf(values.get('b') ?? String(batchSize), '-b')
-    if (concurrency < 1) throw new UsageError('-b takes a number from 1')
+    if (concurrency < 1) throw new UsageError('-b takes a positive number')
     // The list has parents before their children, but children must be deleted first.
     const paths = (await subtree(zk, words[0]!)).reverse()
     let failedCount = 0

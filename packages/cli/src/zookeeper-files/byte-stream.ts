@@ -26,7 +26,7 @@ export class ByteStream implements AsyncDisposable {
     this.#source = source
   }
 
-  /** Opens a file. One with the ending `.gz` is unpacked. */
+  /** Opens a file. A `.gz` file is decompressed. */
   static open(path: string): ByteStream {
     if (path.endsWith('.snappy'))
       throw new ToolError(

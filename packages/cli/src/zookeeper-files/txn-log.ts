@@ -56,7 +56,7 @@ async function* transactionsIn(stream: ByteStream): AsyncGenerator<LoggedTransac
         if (error instanceof EndOfFile) return
         throw error
       }
-      // Servers fill the file with zeros in advance.
+      // Servers preallocate the file with zeros.
       if (entry.length === 0) return
       const headerBytes = 32
       yield {

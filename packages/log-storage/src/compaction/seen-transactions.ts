@@ -3,7 +3,7 @@ import { Fifo } from '@vivarium/platform'
 import type { AbortedTransaction } from '../aborted-transactions.ts'
 
 /**
- * Tracks transactions during one pass over a log. Data of aborted transactions can be removed at once. Readers of a transaction's
+ * Tracks transactions during one pass over a log. Data of aborted transactions can be removed immediately. Readers of a transaction's
  * data need its marker, so the marker stays until a pass finds no such data.
  */
 export class SeenTransactions {

@@ -7,7 +7,7 @@ export class InspectionQueue {
   #waiting = 0
 
   /**
-   * Calls `append` when all earlier batches are done: at once if there is nothing to wait for. Without findings, `append` must
+   * Calls `append` when all earlier batches are done: immediately if there is nothing to wait for. Without findings, `append` must
    * inspect the records itself.
    */
   enter(found: Promise<Findings> | null, append: (findings: Findings | null) => void): void {

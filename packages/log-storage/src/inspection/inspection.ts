@@ -59,8 +59,8 @@ export function isWorthAThread(bytes: Buffer): boolean {
 }
 
 /**
- * Checks that consumers can read the records of a batch, and that they follow the rules of the topic. Costs about half a second of
- * CPU per GB, plus the time to decompress them. Does not check the header of the batch.
+ * Validates that consumers can read the records of a batch, and that they follow the rules of the topic. Costs about half a second
+ * of CPU per GB, plus the time to decompress them. Does not check the header of the batch.
  */
 export function inspectRecords(bytes: Buffer, rules: RecordRules): Findings {
   try {
@@ -74,7 +74,7 @@ export function inspectRecords(bytes: Buffer, rules: RecordRules): Findings {
 
 function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings {
   const batch = new BatchCursor(bytes)
-  if (!batch.next()) throw new CorruptBatchError('it is not whole')
+  if (!batch.next()) throw new CorruptBatchError('it is incomplete')
   const { baseTimestampMs, compression, recordCount } = batch
   const stored = bytes.subarray(batch.start + batchHeaderBytes, batch.position)
   const wrongTimes: RecordError[] = []
@@ -84,7 +84,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
     const timestampMs = baseTimestampMs + timestampDelta
     if (times !== null && timestampMs !== -1)
       if (timestampMs < times.earliestMs || timestampMs > times.latestMs) {
-        const batchIndexErrorMessage = `timestamp ${timestampMs} is too far from the broker's, ${times.nowMs}`
+        const batchIndexErrorMessage = `timestamp ${timestampMs} is too far from the broker's clock, ${times.nowMs}`
         wrongTimes.push({ batchIndex, batchIndexErrorMessage })
       }
     if (needsKeys && !hasKey) withoutKey.push({ batchIndex, batchIndexErrorMessage: keyIsMissing })
@@ -100,13 +100,13 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
   }
 }
 
-/** Gives the memory of a large array back at once. The garbage collector would let hundreds of MB pile up first. */
+/** Frees the memory of a large array immediately. The garbage collector would let hundreds of MB pile up first. */
 export function free({ buffer, length }: Uint8Array): void {
   // An array that is only a part of its memory may share it with others.
   if (length >= minFreedBytes && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
 }
 
-const keyIsMissing = 'the topic is compacted and takes no record without key'
+const keyIsMissing = 'a compacted topic does not accept records without a key'
 
 function refusalFor(code: number, recordErrors: readonly RecordError[]): Refusal | null {
   if (recordErrors.length === 0) return null

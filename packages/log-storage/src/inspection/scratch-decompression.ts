@@ -2,15 +2,16 @@
 import * as zlib from 'node:zlib'
 import { decodeLz4Frame } from './lz4-frame.ts'
 
-/** Larger batches take the general way. Pages that are never written cost no memory. */
+/** Larger batches take the general path. Pages that are never written cost no memory. */
 const scratchBytes = 4 * 1024 * 1024
 const [gzip, lz4, zstd] = [1, 3, 4]
 
 let scratch: Buffer | null = null
 
 /**
- * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new context and new memory would
- * cost ten times as much as the work itself. Returns null for anything but a flawless, ordinary input: `decompress` must judge that.
+ * Decompresses the records of a batch into memory that the next call overwrites. For a small batch, a new context and new memory
+ * would cost ten times as much as the work itself. Returns null for anything but a flawless, ordinary input: `decompress` must
+ * handle that.
  */
 export function decompressToScratch(type: number, stored: Buffer): Buffer | null {
   if (type !== gzip && type !== lz4 && type !== zstd) return null

@@ -114,7 +114,7 @@ export class DirectoryStore implements ObjectStore {
       for (const entry of (await this.#disk.list(this.#pathOf(folder))) ?? []) {
         const name = `${folder}${entry}`
         if (!name.startsWith(prefix)) continue
-        // Another broker may remove the file meanwhile.
+        // Another broker may remove the file in the meantime.
         if ((await this.#disk.stat(this.#pathOf(name)))?.isDirectory === true) await visit(`${name}/`)
         else found.push(name)
       }

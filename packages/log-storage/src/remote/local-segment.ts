@@ -22,7 +22,7 @@ export interface LocalSegment extends SegmentContent {
   release(): void
 }
 
-/** Opens a closed segment for a copy, which reaches up to the next segment even if its last records were compacted away. Returns null if it has been removed meanwhile. */
+/** Opens a closed segment for a copy, which reaches up to the next segment even if its last records were compacted away. Returns null if it has been removed in the meantime. */
 export async function openSegment(
   disk: Disk,
   log: PartitionLog,

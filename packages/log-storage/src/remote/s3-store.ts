@@ -171,7 +171,7 @@ async function loadSdk(): Promise<Sdk> {
   try {
     return await import(sdkName)
   } catch (error) {
-    // The single executable can import only what it contains, but it can load packages from its folder.
+    // The single executable can import only what it contains, but it can load packages from its directory.
     if ((error as NodeJS.ErrnoException).code !== 'ERR_UNKNOWN_BUILTIN_MODULE') throw error
     return createRequire(process.execPath)(sdkName)
   }

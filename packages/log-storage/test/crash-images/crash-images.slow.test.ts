@@ -6,7 +6,7 @@ import { live, liveOnFullDisks } from './workload.ts'
 // SEEDS=1000 SEED=5000 tries 1000 seeds, beginning with 5000. Each seed crashes five times.
 const seeds = Number(process.env.SEEDS ?? 60)
 const first = Number(process.env.SEED ?? 0)
-const mostSeedsForAMistake = 60
+const maxSeedsPerBug = 60
 
 test('after a crash at any moment, a log has all promised records, and none that were never written', async () => {
   for (let seed = first; seed < first + seeds; seed++) await live(seed)
@@ -21,7 +21,7 @@ for (const [mistake, plant] of Object.entries(plantedMistakes)) {
     const takeBack = plant()
     try {
       await assert.rejects(async () => {
-        for (let seed = 0; seed < mostSeedsForAMistake; seed++) await live(seed)
+        for (let seed = 0; seed < maxSeedsPerBug; seed++) await live(seed)
       })
     } finally {
       takeBack()

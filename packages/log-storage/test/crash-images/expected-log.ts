@@ -72,7 +72,7 @@ export class ExpectedLog {
       crash === 'power loss' ? this.durableOffset : crash === 'kill' ? this.writtenOffset : this.endOffset
     assert.ok(end >= least, `everything before ${least} was safe, and the log ends at ${end}`)
     const versions = [this.batches, ...(this.cut === null ? [] : [this.cut.before])]
-    // If a log has lost all records up to its stored start offset, it begins anew there, without old producers and epochs.
+    // If a log has lost all records up to its stored start offset, it restarts there, without old producers and epochs.
     const isNew = found.length === 0 && log.producers.size === 0
     const lineage = versions
       .map(version => (isNew ? [] : version.filter(({ nextOffset }) => nextOffset <= end)))

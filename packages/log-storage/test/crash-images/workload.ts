@@ -17,7 +17,7 @@ export function live(seed: number, crashes = 5): Promise<void> {
   return livesOf(seed, crashes, life => life.untilCrash())
 }
 
-/** Does the same on a disk that becomes full each time. The process ends, some starts also fail, and then there is room again. */
+/** Like `live`, on a disk that becomes full each time. The process exits, some startups also fail, and then there is room again. */
 export function liveOnFullDisks(seed: number, times = 3): Promise<void> {
   return livesOf(seed, times, life => life.untilFull())
 }
@@ -56,7 +56,7 @@ class Workload {
     this.#machine = new SimulatedDirectory(seed)
     if (seed % 4 === 3) this.#machine.machine.disk.followWindows()
     this.#isCompacted = this.#chance.happens(0.4)
-    this.#machine.mostOpenFiles = this.#chance.pick([1, 3, Number.POSITIVE_INFINITY])
+    this.#machine.maxOpenFiles = this.#chance.pick([1, 3, Number.POSITIVE_INFINITY])
     this.#expected = new ExpectedLog(this.#isCompacted)
     this.#config = {
       segmentBytes: this.#chance.between(300, 2500),

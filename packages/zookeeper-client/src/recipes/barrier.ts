@@ -2,22 +2,22 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { abortable } from '../abortable.ts'
 import { persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { createBelowContainers, ensure, ignore, remove } from './places.ts'
+import { createBelowContainers, ensure, ignore, remove } from './queue-nodes.ts'
 
 /**
- * Makes clients wait at `awaitBarrier` until `lowerBarrier` is called.
+ * Makes clients wait at `awaitBarrier` until `removeBarrier` is called.
  *
- *     await raiseBarrier(zk, '/barriers/migration')
+ *     await setBarrier(zk, '/barriers/migration')
  *     await migrate()
- *     await lowerBarrier(zk, '/barriers/migration')
+ *     await removeBarrier(zk, '/barriers/migration')
  *
  * Compatible with Curator's `DistributedBarrier`.
  */
-export function raiseBarrier(zk: ZooKeeper, path: string): Promise<void> {
+export function setBarrier(zk: ZooKeeper, path: string): Promise<void> {
   return ensure(zk, path, null)
 }
 
-export function lowerBarrier(zk: ZooKeeper, path: string): Promise<void> {
+export function removeBarrier(zk: ZooKeeper, path: string): Promise<void> {
   return remove(zk, path)
 }
 

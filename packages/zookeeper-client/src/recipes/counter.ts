@@ -1,7 +1,7 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
 import { isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { createBelowContainers } from './places.ts'
+import { createBelowContainers } from './queue-nodes.ts'
 
 /**
  * Adds to a counter and returns the new value. The counter starts at 0. Rejects with CONNECTIONLOSS if the connection broke and it

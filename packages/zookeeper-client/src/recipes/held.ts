@@ -3,7 +3,7 @@ import { abortable, whileConnected } from '../abortable.ts'
 import type { State } from '../lifecycle.ts'
 import { isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { awaitTurn, type Place, remove, takePlace } from './places.ts'
+import { awaitTurn, createQueueNode, type QueueNode, remove } from './queue-nodes.ts'
 
 /** Something that a client holds until it releases it or its session ends: a lock, a lease, the leadership. */
 export class Held implements AsyncDisposable {
@@ -15,16 +15,16 @@ export class Held implements AsyncDisposable {
   /** Aborts when this is lost: its znode was deleted, the session has ended, or no server has been reached for too long. */
   readonly signal: AbortSignal
   readonly #zk: ZooKeeper
-  readonly #place: Place
+  readonly #node: QueueNode
   readonly #lost = new AbortController()
   readonly #stopListening: () => void
-  #alarm: NodeJS.Timeout | undefined
+  #lossTimer: NodeJS.Timeout | undefined
   #isReleased = false
 
-  constructor(zk: ZooKeeper, place: Place) {
+  constructor(zk: ZooKeeper, node: QueueNode) {
     this.#zk = zk
-    this.#place = place
-    this.token = place.czxid
+    this.#node = node
+    this.token = node.czxid
     this.signal = this.#lost.signal
     this.#stopListening = zk.onState(state => this.#judge(state))
     this.#judge(zk.state)
@@ -35,7 +35,7 @@ export class Held implements AsyncDisposable {
   readonly #watch = async (): Promise<void> => {
     if (this.#isReleased || this.signal.aborted) return
     try {
-      await persist(this.#zk, () => this.#zk.getData(this.#place.path, { watch: () => void this.#watch() }))
+      await persist(this.#zk, () => this.#zk.getData(this.#node.path, { watch: () => void this.#watch() }))
     } catch (error) {
       const cause = isCode(error, errorCode.NONODE) ? 'its znode was deleted' : (error as Error).message
       if (!this.#isReleased) this.#lose(cause)
@@ -43,28 +43,28 @@ export class Held implements AsyncDisposable {
   }
 
   #judge(state: State): void {
-    clearTimeout(this.#alarm)
+    clearTimeout(this.#lossTimer)
     if (state === 'connected') return
     if (state !== 'connecting') return this.#lose('the ZooKeeper session has ended')
     // The client notices a silent server after two thirds of the timeout.
-    this.#alarm = setTimeout(
+    this.#lossTimer = setTimeout(
       () => this.#lose('no ZooKeeper server is reachable, so the session may have ended'),
       this.#zk.sessionTimeoutMs / 3,
     )
   }
 
   #lose(cause: string): void {
-    clearTimeout(this.#alarm)
+    clearTimeout(this.#lossTimer)
     this.#stopListening()
-    this.#lost.abort(new Error(`${this.#place.parent} is no longer held: ${cause}`))
+    this.#lost.abort(new Error(`${this.#node.parent} is no longer held: ${cause}`))
   }
 
   /** Releases it for the next client. Does not wait for a server: the znode is then deleted after reconnecting, or with the session. */
   async release(): Promise<void> {
     this.#isReleased = true
-    clearTimeout(this.#alarm)
+    clearTimeout(this.#lossTimer)
     this.#stopListening()
-    await whileConnected(this.#zk, remove(this.#zk, this.#place.path))
+    await whileConnected(this.#zk, remove(this.#zk, this.#node.path))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -97,20 +97,19 @@ export function deadlineOf({ withinMs, timeoutMs = withinMs, signal }: WaitOptio
 export async function acquire(
   zk: ZooKeeper,
   path: string,
-  placeKind: string,
+  nodePrefix: string,
   options: WaitOptions,
   blocker: (names: readonly string[], own: string) => string | null,
 ): Promise<Held> {
   const signal = deadlineOf(options)
   const queueUp = async () => {
     for (;;) {
-      const place = await takePlace(zk, path, placeKind, options.owner ?? '')
+      const node = await createQueueNode(zk, path, nodePrefix, options.owner ?? '')
       try {
         // If the session has expired during the wait, the queue node is gone.
-        if (await awaitTurn(zk, place, names => blocker(names, place.name), signal))
-          return new Held(zk, place)
+        if (await awaitTurn(zk, node, names => blocker(names, node.name), signal)) return new Held(zk, node)
       } catch (error) {
-        await remove(zk, place.path)
+        await remove(zk, node.path)
         throw error
       }
     }

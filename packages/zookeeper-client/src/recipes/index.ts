@@ -3,8 +3,12 @@ export {
   enterDoubleBarrier,
   /** @deprecated Use `enterDoubleBarrier`. */
   enterDoubleBarrier as meetOthers,
-  lowerBarrier,
-  raiseBarrier,
+  removeBarrier,
+  /** @deprecated Use `removeBarrier`. */
+  removeBarrier as lowerBarrier,
+  setBarrier,
+  /** @deprecated Use `setBarrier`. */
+  setBarrier as raiseBarrier,
 } from './barrier.ts'
 export { addToCounter, readCounter } from './counter.ts'
 export { joinGroup, membersOf } from './group-membership.ts'

@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 import { acquire, type Held } from './held.ts'
-import { inOrder, namesBelow } from './places.ts'
+import { inOrder, namesBelow } from './queue-nodes.ts'
 
 const kind = 'latch-'
 

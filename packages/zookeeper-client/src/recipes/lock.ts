@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 import { acquire, type Held, type WaitOptions } from './held.ts'
-import { inOrder } from './places.ts'
+import { inOrder } from './queue-nodes.ts'
 
 const kind = 'lock-'
 

@@ -2,7 +2,7 @@ import { errorCode } from '@vivarium/zookeeper-protocol'
 import { whileConnected } from '../abortable.ts'
 import { isCode, isOver } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { createBelowContainers, remove } from './places.ts'
+import { createBelowContainers, remove } from './queue-nodes.ts'
 
 /** An ephemeral znode that the client re-creates in a new session when the old one has expired. */
 export class Presence implements AsyncDisposable {
@@ -60,7 +60,7 @@ export class Presence implements AsyncDisposable {
         }
         return
       } catch (error) {
-        const isRetriable = passing.some(code => isCode(error, code))
+        const isRetriable = retriable.some(code => isCode(error, code))
         if (!isRetriable || isOver(this.#zk)) throw error
         await this.#zk.connected()
       }
@@ -83,7 +83,7 @@ export class Presence implements AsyncDisposable {
 }
 
 /** After these errors the znode is read again: the connection broke, or another client has changed it. */
-const passing = [
+const retriable = [
   errorCode.CONNECTIONLOSS,
   errorCode.SESSIONEXPIRED,
   errorCode.NONODE,

@@ -1,7 +1,7 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
 import { isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { createBelowContainers, inOrder } from './places.ts'
+import { createBelowContainers, inOrder } from './queue-nodes.ts'
 
 const kind = 'qn-'
 

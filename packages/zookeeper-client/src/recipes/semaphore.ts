@@ -2,7 +2,7 @@ import { abortable } from '../abortable.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { deadlineOf, Held, type WaitOptions } from './held.ts'
 import { acquireLock } from './lock.ts'
-import { remove, takePlace } from './places.ts'
+import { createQueueNode, remove } from './queue-nodes.ts'
 
 /**
  * A distributed semaphore: waits for one of `count` leases. All clients must pass the same count.
@@ -26,12 +26,12 @@ async function takeLease(zk: ZooKeeper, path: string, count: number, waiting: Wa
   // Only one client at a time waits for a lease, so clients get leases in the order of their requests.
   await using _ = await acquireLock(zk, `${path}/locks`, waiting)
   for (;;) {
-    const place = await takePlace(zk, `${path}/leases`, 'lease-', waiting.owner ?? '')
-    for await (const names of zk.followChildren(place.parent, waiting)) {
-      if (!names?.includes(place.name)) break
-      if (names.length <= count) return new Held(zk, place)
+    const node = await createQueueNode(zk, `${path}/leases`, 'lease-', waiting.owner ?? '')
+    for await (const names of zk.followChildren(node.parent, waiting)) {
+      if (!names?.includes(node.name)) break
+      if (names.length <= count) return new Held(zk, node)
     }
-    await remove(zk, place.path)
+    await remove(zk, node.path)
     waiting.signal?.throwIfAborted()
   }
 }

@@ -2,8 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { follow } from '../follow.ts'
 import { persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { namesBelow } from './places.ts'
 import { Presence } from './presence.ts'
+import { namesBelow } from './queue-nodes.ts'
 import { watchedChildren } from './watched-children.ts'
 
 /** A running instance of a service. */

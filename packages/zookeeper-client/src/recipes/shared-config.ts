@@ -2,7 +2,7 @@ import { follow } from '../follow.ts'
 import { persist } from '../persist.ts'
 import { guarded } from '../session-client.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { ensure } from './places.ts'
+import { ensure } from './queue-nodes.ts'
 import { watchedChildren } from './watched-children.ts'
 
 /** A setting: a string, a number or a boolean. */

@@ -5,8 +5,8 @@ import { type Acl, type Id, openAcl, permission } from '@vivarium/zookeeper-prot
 export const superScheme = 'super'
 
 /**
- * Whether one of the identities may do one of the things in `permissions`. An empty ACL grants everything. An entry
- * `sasl:<anySaslUser>` applies to every SASL user.
+ * Whether one of the identities has one of the `permissions`. An empty ACL grants everything. An entry `sasl:<anySaslUser>` applies
+ * to every SASL user.
  */
 export function isAllowed(
   acl: readonly Acl[],
@@ -51,18 +51,18 @@ function parseRange(range: string): { network: string; bits: number; family: 4 |
   const [network = '', bitsText, ...rest] = range.split('/')
   const family = isIP(network)
   if (family === 0 || rest.length > 0) return null
-  const most = family === 4 ? 32 : 128
-  const bits = bitsText === undefined ? most : Number(bitsText)
-  if (!/^\d+$/.test(bitsText ?? '0') || bits > most) return null
+  const max = family === 4 ? 32 : 128
+  const bits = bitsText === undefined ? max : Number(bitsText)
+  if (!/^\d+$/.test(bitsText ?? '0') || bits > max) return null
   return { network, bits, family: family as 4 | 6 }
 }
 
-/** Schemes whose identities a client has proved. In an ACL, `auth` means these. */
+/** Schemes whose identities are authenticated. In an ACL, `auth` stands for these. */
 const authenticating = new Set(['digest', 'sasl', 'x509'])
 
 /**
  * Returns the ACL to store for the one that a client gave: without duplicates, and with the client's own identities in place of
- * `auth`. Returns null if it is not valid (INVALIDACL). `hasSasl`: clients can log in with SASL.
+ * `auth`. Returns null if it is not valid (INVALIDACL). `hasSasl`: clients can authenticate with SASL.
  */
 export function storableAcl(
   given: readonly Acl[] | null,
@@ -111,7 +111,7 @@ function isValid(scheme: string, id: string, identities: readonly Id[], hasSasl:
   }
 }
 
-/** Returns an ACL as a reader without ADMIN sees it: without the hashes of digests. */
+/** Returns an ACL as a reader without ADMIN sees it: without the password hashes of digest entries. */
 export function maskedAcl(acl: readonly Acl[], identities: readonly Id[], anySaslUser: string | null): Acl[] {
   if (isAllowed(acl, permission.ADMIN, identities, anySaslUser)) return acl as Acl[]
   return acl.map(entry =>

@@ -10,8 +10,7 @@ export interface DigestSettings {
 }
 
 /**
- * Returns the identities that a client proves with an auth packet; null if it proves none. The client already has its `ip`
- * identity.
+ * Returns the identities that an auth packet authenticates; null if authentication fails. The client already has its `ip` identity.
  */
 export function identitiesIn(
   { scheme, auth }: { scheme: string | null; auth: Buffer | null },

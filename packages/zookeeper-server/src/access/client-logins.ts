@@ -3,7 +3,7 @@ import { isKerberosFlag } from '@vivarium/platform/internal'
 import type { AccessValues } from './keys.ts'
 import type { LoginFile } from './login-file.ts'
 
-/** The users who may log in with SASL, and whether a client must prove who it is. */
+/** The users who may authenticate with SASL, and whether authentication is required. */
 export interface ClientLogins {
   /** Passwords by user name; null without DIGEST-MD5. */
   readonly users: ReadonlyMap<string, string> | null
@@ -11,13 +11,13 @@ export interface ClientLogins {
   readonly kerberos?: KerberosOptions | undefined
   /** The names of this ensemble, if clients may use the scheme `ensemble`. Without names, they may send any. */
   readonly ensembleNames?: ReadonlySet<string> | undefined
-  /** Whether ACLs may name users who log in with SASL, here or at another member. */
+  /** Whether ACLs may name SASL users, who authenticate here or at another server. */
   readonly mayBeInAcls: boolean
-  /** Users who may do everything. */
+  /** Users who bypass all ACLs. */
   readonly superUsers: ReadonlySet<string>
   /** Before its first request, a client must have an identity of one of these schemes; null: it needs none. */
   readonly requiredSchemes: ReadonlySet<string> | null
-  /** Whether a client may continue without an identity after its login has failed. */
+  /** Whether a client may continue unauthenticated after its authentication has failed. */
   readonly mayFail: boolean
 }
 
@@ -33,7 +33,7 @@ const providerOf = (name: string) => `org.apache.zookeeper.server.auth.${name}Au
 /** Apache's classes for the schemes that this server also has. */
 const providers: ReadonlySet<string> = new Set(['SASL', 'X509', 'Digest', 'IP', 'Ensemble'].map(providerOf))
 
-/** Throws a ConfigError if the settings ask for protection that this server cannot give. */
+/** Throws a ConfigError if the settings require security that this server cannot provide. */
 export function readClientLogins(
   values: AccessValues,
   properties: ReadonlyMap<string, Property>,
@@ -49,7 +49,7 @@ export function readClientLogins(
     throw new ConfigError({
       key: 'fips-mode',
       value: true,
-      problem: 'forbids MD5, with which clients log in by SASL',
+      problem: 'forbids MD5, which SASL DIGEST-MD5 authentication needs',
       fix: 'set fips-mode=false, or use Kerberos or certificates instead of passwords',
     })
   const hasSasl = users !== null || kerberos !== undefined
@@ -81,7 +81,7 @@ function refuseOtherProviders(properties: ReadonlyMap<string, Property>): void {
       key,
       value,
       where,
-      problem: 'is a Java class that decides who a client is, and this server cannot run it',
+      problem: 'is a Java authentication provider, which this server cannot run',
       fix: 'remove the line, and use digest, x509 or sasl',
     })
   }
@@ -102,10 +102,10 @@ function requiredSchemes(
   if (schemes.length === 0) fail('needs enforce.auth.schemes', 'add enforce.auth.schemes=sasl')
   for (const scheme of schemes) {
     if (scheme === 'sasl' && !available.has(scheme))
-      fail('needs users who can log in', `name a JAAS file with a section Server in ${loginFileKey}`)
+      fail('needs users who can authenticate', `set a JAAS file with a Server section in ${loginFileKey}`)
     if (!available.has(scheme))
       fail(
-        `asks for the scheme ${scheme}, which is not available`,
+        `requires the scheme ${scheme}, which is not available`,
         `use some of ${[...available].join(', ')}`,
       )
   }

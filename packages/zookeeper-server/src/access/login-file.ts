@@ -11,7 +11,7 @@ import {
 import { kerberosModule, readKerberosOptions } from '@vivarium/platform/internal'
 import type { Credentials } from '@vivarium/zookeeper-protocol'
 
-/** The JAAS file with the users and keytabs of a ZooKeeper server, in the format of Apache's. */
+/** The JAAS file with the users and keytabs of a ZooKeeper server, in Apache ZooKeeper's format. */
 export class LoginFile {
   readonly #path: string
   readonly #where: string
@@ -57,7 +57,7 @@ export class LoginFile {
     return this.#fail(section, 'names no user', 'add user_anna="a password"')
   }
 
-  /** The credentials of this server for others: `username` and `password`. */
+  /** This server's own credentials for other servers: `username` and `password`. */
   credentials(section: string): Credentials {
     const options = this.#optionsOf(section)
     const [username, password] = [options.get('username'), options.get('password')]

@@ -3,13 +3,13 @@ import type { Credentials } from '@vivarium/zookeeper-protocol'
 import type { AccessValues } from './keys.ts'
 import type { LoginFile } from './login-file.ts'
 
-/** How the members of an ensemble log in to each other. */
+/** How quorum peers authenticate to each other. */
 export interface MemberLoginSettings {
-  /** Passwords of the members that may log in here, by user name. */
+  /** Passwords of the peers that may authenticate to this server, by user name. */
   readonly users: ReadonlyMap<string, string>
-  /** The login of this server at others; null: it connects without a login. */
+  /** This server's credentials for other peers; null: it connects unauthenticated. */
   readonly own: Credentials | null
-  /** Whether a server without login is refused. */
+  /** Whether an unauthenticated peer is rejected. */
   readonly isRequired: boolean
   /** The keytab that verifies the tickets of other members. It replaces `users`. */
   readonly acceptor?: KerberosOptions | undefined
@@ -18,8 +18,8 @@ export interface MemberLoginSettings {
 }
 
 /**
- * An operator turns on the three settings one after another, each on all servers, so that the ensemble keeps working:
- * `enableSasl`, `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for another order.
+ * For a rolling upgrade, an operator enables the three settings one at a time, each on all servers: `enableSasl`,
+ * `learnerRequireSasl`, `serverRequireSasl`. Throws a ConfigError for any other order.
  */
 export function readMemberLogins(
   values: AccessValues,
@@ -45,7 +45,7 @@ export function readMemberLogins(
     throw new ConfigError({
       key: 'quorum.auth.enableSasl',
       value: true,
-      problem: 'needs the passwords or keytabs of the members',
+      problem: 'needs the passwords or keytabs of the quorum peers',
       fix: `name a JAAS file with the sections QuorumServer and QuorumLearner in ${loginFileKey}`,
     })
   const server = values['quorum.auth.server.saslLoginContext']

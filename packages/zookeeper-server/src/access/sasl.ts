@@ -7,12 +7,12 @@ import {
 } from '@vivarium/platform/internal'
 import type { AccessValues } from './keys.ts'
 
-/** The server's next move: its reply, with the user once that is certain; or why it refuses. */
+/** The server's next step: its reply, with the user once that is certain; or why it rejects the client. */
 export type SaslStep =
   | { readonly reply: Buffer | null; readonly user: string | null }
   | { readonly refused: string }
 
-/** The server's side of one exchange. DIGEST-MD5 answers at once, and GSSAPI later. */
+/** The server's side of one exchange. DIGEST-MD5 responds synchronously, GSSAPI asynchronously. */
 export interface SaslServer {
   take(token: Buffer): SaslStep | Promise<SaslStep>
 }

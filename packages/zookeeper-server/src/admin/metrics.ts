@@ -89,7 +89,7 @@ const summaries: Read<Sampled> = {
     const { quantiles, ...rest } = withQuantiles(syncTimes, nowMs)
     return { ...rest, median: quantiles![0]! }
   },
-  // Without the sum, nobody could compute how long the requests of the last minute took.
+  // Without the sum, nobody could compute how long recent requests took on average.
   request_latency: ({ stats }) => stats.latencyMs,
   snapshottime: ({ stats }) => stats.snapshotMs,
   restore_time: ({ stats }) => stats.restoreMs,
@@ -104,10 +104,10 @@ const summaries: Read<Sampled> = {
   inflight_diff_count: ({ stats }) => stats.inflightDiffs,
   inflight_snap_count: ({ stats }) => stats.inflightSnaps,
   observer_sync_time: ({ stats }) => stats.observerSyncMs,
-  node_created_watch_count: ({ database }) => database.watches.told.created,
-  node_deleted_watch_count: ({ database }) => database.watches.told.deleted,
-  node_changed_watch_count: ({ database }) => database.watches.told.changed,
-  node_children_watch_count: ({ database }) => database.watches.told.children,
+  node_created_watch_count: ({ database }) => database.watches.notified.created,
+  node_deleted_watch_count: ({ database }) => database.watches.notified.deleted,
+  node_changed_watch_count: ({ database }) => database.watches.notified.changed,
+  node_children_watch_count: ({ database }) => database.watches.notified.children,
   readlatency: ({ stats, nowMs }) => withQuantiles(stats.readLatency, nowMs),
   updatelatency: ({ stats, nowMs }) => withQuantiles(stats.updateLatency, nowMs),
   proposal_latency: ({ stats, nowMs }) => withQuantiles(stats.proposalLatency, nowMs),
@@ -259,7 +259,7 @@ export function decimal(value: number): string {
   return text.includes('.') ? text : `${text}.0`
 }
 
-/** −1 if the system does not tell. */
+/** −1 if the operating system does not report it. */
 function openDescriptors(): number {
   try {
     return process.getBuiltinModule('node:fs').readdirSync('/proc/self/fd').length

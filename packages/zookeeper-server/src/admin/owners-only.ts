@@ -6,7 +6,10 @@ import type { ZooKeeperServer } from '../server.ts'
 import type { ServerSettings } from '../settings.ts'
 import { type Json, jsonText } from './json.ts'
 
-/** A request over HTTP. Proxies can write any address into headers, so only that of the connection counts (CVE-2024-51504). */
+/**
+ * An HTTP request. Clients and proxies can put any address into headers, so only the connection's address is trusted
+ * (CVE-2024-51504).
+ */
 export interface CommandRequest {
   readonly query: URLSearchParams
   readonly authorization: string | null
@@ -26,8 +29,8 @@ type OwnedServer = Pick<ZooKeeperServer, 'database' | 'role' | 'stats'>
 
 const allPermissions = Object.values(permission).filter(bit => bit !== permission.ALL)
 
-/** Guards a command that returns or replaces all data. Only clients with all permissions may use it, and only at intervals. */
-export class OwnersOnly {
+/** Guards a command that returns or replaces all data. It requires all permissions on `/`, and is rate-limited. */
+export class CommandGuard {
   readonly #command: 'snapshot' | 'restore'
   readonly #server: OwnedServer
   readonly #settings: ServerSettings
@@ -47,7 +50,7 @@ export class OwnersOnly {
     return path === `${url}/${this.#command}` || path === `${url}/${this.#command.slice(0, 4)}`
   }
 
-  /** Returns the answer that refuses the request; null if it may be served. */
+  /** Returns the error response for the request; null if it may be served. */
   refusalOf({ authorization, remoteHost }: CommandRequest): CommandAnswer | null {
     if (this.#server.role === null)
       return this.refuse(503, 'This ZooKeeper instance is not currently serving requests')
@@ -59,7 +62,7 @@ export class OwnersOnly {
         'Authorization is missing or wrong: send the header Authorization: digest user:password',
       )
     if (!this.#ownsEverything(identities))
-      return this.refuse(403, 'All permissions on the znode / are needed')
+      return this.refuse(403, 'All permissions on the znode / are required')
     const enabled = `admin.${this.#command}.enabled` as const
     if (!values[enabled]) return this.refuse(503, `${enabled} is false`)
     const waitMs = this.#usedMs + values['admin.rateLimiterIntervalInMS'] - this.#clock.monotonicMs()
@@ -68,7 +71,7 @@ export class OwnersOnly {
     return this.refuse(429, `The next ${this.#command} is possible in ${Math.ceil(waitMs / 1000)} s`)
   }
 
-  /** Starts the interval before the next request. */
+  /** Starts the rate-limit interval. */
   used(): void {
     this.#usedMs = this.#clock.monotonicMs()
   }

@@ -2,19 +2,19 @@ import type { Clock } from '@vivarium/platform'
 import type { ZooKeeperServer } from '../server.ts'
 import type { ServerSettings } from '../settings.ts'
 import { UnusableSnapshot } from '../storage/replacement.ts'
-import { type CommandAnswer, type CommandRequest, OwnersOnly } from './owners-only.ts'
+import { type CommandAnswer, CommandGuard, type CommandRequest } from './owners-only.ts'
 
 /** The command `restore` of the AdminServer: receives a snapshot and replaces the server's data with it. Source: RestoreCommand. */
 export class RestoreCommand {
   readonly #server: ZooKeeperServer
   readonly #isMember: boolean
-  readonly #door: OwnersOnly
+  readonly #guard: CommandGuard
   #isBusy = false
 
   constructor(server: ZooKeeperServer, settings: ServerSettings, clock: Clock) {
     this.#server = server
     this.#isMember = settings.quorum !== null
-    this.#door = new OwnersOnly('restore', server, settings, clock)
+    this.#guard = new CommandGuard('restore', server, settings, clock)
   }
 
   /** Returns null if the path is that of another page. */
@@ -23,30 +23,30 @@ export class RestoreCommand {
     request: CommandRequest,
     snapshot: AsyncIterable<Buffer>,
   ): Promise<CommandAnswer> | null {
-    return this.#door.isAt(path) ? this.#answer(request, snapshot) : null
+    return this.#guard.isAt(path) ? this.#answer(request, snapshot) : null
   }
 
   async #answer(request: CommandRequest, snapshot: AsyncIterable<Buffer>): Promise<CommandAnswer> {
-    const refusal = this.#door.refusalOf(request)
+    const refusal = this.#guard.refusalOf(request)
     if (refusal !== null) return refusal
     // In Apache ZooKeeper, a restored ensemble member diverges from the others, and loses the restored znodes at its next restart.
     if (this.#isMember)
-      return this.#door.refuse(
+      return this.#guard.refuse(
         409,
         'This server is a member of an ensemble, whose members would diverge. Nothing has changed. ' +
           'Stop all members, leave nothing but the snapshot in version-2 of each dataDir, under the name snapshot.<last_zxid>, and start them',
       )
-    if (this.#isBusy) return this.#door.refuse(429, 'Another snapshot is being restored')
+    if (this.#isBusy) return this.#guard.refuse(429, 'Another snapshot is being restored')
     this.#isBusy = true
     try {
       const zxid = await this.#server.restore(snapshot)
       // A rejected snapshot does not start the rate-limit interval, so that the right one can follow immediately.
-      this.#door.used()
-      return this.#door.done({ last_zxid: zxid })
+      this.#guard.used()
+      return this.#guard.done({ last_zxid: zxid })
     } catch (error) {
       this.#server.stats.restoreErrors++
       const { message } = error as Error
-      return this.#door.refuse(error instanceof UnusableSnapshot ? 400 : 500, `Not restored: ${message}`)
+      return this.#guard.refuse(error instanceof UnusableSnapshot ? 400 : 500, `Not restored: ${message}`)
     } finally {
       this.#isBusy = false
     }

@@ -4,7 +4,7 @@ import type { ZooKeeperServer } from '../server.ts'
 import type { ServerSettings } from '../settings.ts'
 import type { Database } from '../storage/database.ts'
 import { listFiles } from '../storage/file-names.ts'
-import { type CommandAnswer, type CommandRequest, OwnersOnly } from './owners-only.ts'
+import { type CommandAnswer, CommandGuard, type CommandRequest } from './owners-only.ts'
 
 const chunkBytes = 256 * 1024
 
@@ -12,34 +12,34 @@ const chunkBytes = 256 * 1024
 export class SnapshotCommand {
   readonly #database: Database
   readonly #disk: Disk
-  readonly #door: OwnersOnly
+  readonly #guard: CommandGuard
 
   constructor(server: ZooKeeperServer, settings: ServerSettings, world: { clock: Clock; disk: Disk }) {
     this.#database = server.database
     this.#disk = world.disk
-    this.#door = new OwnersOnly('snapshot', server, settings, world.clock)
+    this.#guard = new CommandGuard('snapshot', server, settings, world.clock)
   }
 
   /** Returns null if the path is that of another page. */
   page(path: string, request: CommandRequest): Promise<CommandAnswer> | null {
-    return this.#door.isAt(path) ? this.#answer(request) : null
+    return this.#guard.isAt(path) ? this.#answer(request) : null
   }
 
   async #answer(request: CommandRequest): Promise<CommandAnswer> {
-    const refusal = this.#door.refusalOf(request)
+    const refusal = this.#guard.refusalOf(request)
     if (refusal !== null) return refusal
-    this.#door.used()
+    this.#guard.used()
     return this.#take(request.query.get('streaming') !== 'false')
   }
 
   async #take(isStreaming: boolean): Promise<CommandAnswer> {
     await this.#database.saveSnapshot()
     const newest = (await listFiles(this.#disk, this.#database.folders.snapshots, 'snapshot')).at(-1)!
-    // An open file can be read to its end, even if it is purged meanwhile.
+    // An open file can be read to its end, even if it is purged in the meantime.
     const file = await this.#disk.open(newest.path, 'read')
     const sizeBytes = await file.size()
     const headers = { last_zxid: `0x${formatZxid(newest.zxid)}`, snapshot_size: String(sizeBytes) }
-    const answer = { ...this.#door.done(), headers }
+    const answer = { ...this.#guard.done(), headers }
     if (isStreaming) return { ...answer, type: 'application/octet-stream', bytes: contentOf(file, sizeBytes) }
     await file.close()
     return answer

@@ -19,7 +19,7 @@ export class AuditedWrites {
     this.#log = log
   }
 
-  /** Call it before a write is ordered. */
+  /** Call before a write is ordered. */
   submitted(request: WriteRequest): void {
     if (!isAudited(request.opCode)) return
     const pending = this.#pending.get(request.sessionId) ?? new Fifo()
@@ -45,14 +45,14 @@ export class AuditedWrites {
       this.#log.write({ ...sender, ...operation, result: 'success' })
   }
 
-  /** Call it before the end of a session is applied. Every server records its ephemeral znodes. */
+  /** Call before the end of a session is applied. Every server records its ephemeral znodes. */
   sessionClosing(id: bigint, ephemerals: Iterable<string>): void {
     const common = { session: `0x${formatZxid(id)}`, user: this.#log.serverUser, result: 'success' } as const
     for (const znode of ephemerals)
       this.#log.write({ ...common, operation: 'ephemeralZNodeDeletionOnSessionCloseOrExpire', znode })
   }
 
-  /** Call it when the role ends. The next leader may still commit the pending writes. */
+  /** Call when the role ends. The next leader may still commit the pending writes. */
   stop(): void {
     for (const pending of this.#pending.values())
       for (const request of pending) this.#write(request, 'invoked')

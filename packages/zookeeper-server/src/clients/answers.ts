@@ -36,7 +36,7 @@ export class Answers {
   }
 
   /**
-   * Call it when all written replies are sent. `lastZxid` is the newest transaction in the tree. They share one timestamp, because
+   * Call when all written replies are sent. `lastZxid` is the newest transaction in the tree. They share one timestamp, because
    * reading the clock costs more than counting them.
    */
   leave(clock: Clock, lastZxid: bigint, stats: ServerStats): void {

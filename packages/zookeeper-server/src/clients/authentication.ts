@@ -23,7 +23,7 @@ export interface AuthenticationHost {
   readonly log: Log
   readonly logins: ClientLogins
   readonly access: AccessValues
-  /** Begins a SASL exchange; null if SASL is not set up. */
+  /** Starts a SASL exchange; null if SASL is not configured. */
   readonly newSaslServer: (() => SaslServer) | null
 }
 
@@ -36,7 +36,7 @@ interface AuthenticatingClient {
   closeAfterFlush(): void
 }
 
-/** Answers the requests with which one client authenticates. */
+/** Handles one client's authentication requests. */
 export class Authentication {
   readonly #client: AuthenticatingClient
   readonly #host: AuthenticationHost
@@ -93,7 +93,7 @@ export class Authentication {
 
   #takeToken(xid: number, token: Buffer | null): void {
     const { newSaslServer } = this.#host
-    // A reply without a token tells the client that SASL is not set up here.
+    // A reply without a token tells the client that SASL is not configured here.
     if (newSaslServer === null) return this.#answerToken(xid, errorCode.OK, null)
     this.#sasl ??= newSaslServer()
     const step = this.#sasl.take(token ?? Buffer.alloc(0))
@@ -136,12 +136,12 @@ export class Authentication {
     this.isMissing = this.#isMissing()
   }
 
-  // ---- refusals -----------------------------------------------------------------------------------------------------
+  // ---- rejections -----------------------------------------------------------------------------------------------------
 
-  /** Refuses any other request of a client that must authenticate first. */
+  /** Rejects any other request from a client that must authenticate first. */
   demand(xid: number): void {
     const schemes = [...this.#host.logins.requiredSchemes!].join(', ')
-    this.#refuse(xid, errorCode.SESSIONCLOSEDREQUIRESASLAUTH, `it has to log in first (${schemes})`)
+    this.#refuse(xid, errorCode.SESSIONCLOSEDREQUIRESASLAUTH, `it must authenticate first (${schemes})`)
   }
 
   #refuse(xid: number, code: number, reason: string): void {

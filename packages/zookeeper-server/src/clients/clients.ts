@@ -10,7 +10,7 @@ import {
 } from '@vivarium/platform'
 import type { ConnectRequest } from '@vivarium/zookeeper-protocol'
 import type { ClientLogins } from '../access/client-logins.ts'
-import { listenPatiently } from '../patient-listening.ts'
+import { listenWithRetries } from '../listen-with-retries.ts'
 import { cannotBind } from '../port-error.ts'
 import type { ServerSettings } from '../settings.ts'
 import type { ServerStats } from '../stats.ts'
@@ -102,7 +102,7 @@ export class Clients implements ConnectionHost {
     return this.#role
   }
 
-  /** Starts to serve clients in this role. */
+  /** Starts serving clients in this role. */
   begin(role: Role): void {
     this.#role = role
   }
@@ -143,7 +143,7 @@ export class Clients implements ConnectionHost {
     try {
       const tls = values['client.portUnification'] ? { ...this.#tls(), admitsPlain: true } : undefined
       const accept = (connection: Connection) => this.#accept(connection)
-      this.#listener = await this.#patiently(client, () =>
+      this.#listener = await this.#listenWithRetry(client, () =>
         this.#world.network.listen(client, accept, { tls }),
       )
     } catch (error) {
@@ -156,7 +156,7 @@ export class Clients implements ConnectionHost {
     log.named('NettyServerCnxnFactory').info(`binding to port ${client.host}:${client.port} for TLS`)
     try {
       const tls = this.#tls()
-      this.#secureListener = await this.#patiently(client, () =>
+      this.#secureListener = await this.#listenWithRetry(client, () =>
         network.listen(client, connection => this.#accept(connection), { tls }),
       )
     } catch (error) {
@@ -164,11 +164,11 @@ export class Clients implements ConnectionHost {
     }
   }
 
-  #patiently(
+  #listenWithRetry(
     { host, key }: { host: string; key: string },
     listen: () => Promise<Listener>,
   ): Promise<Listener> {
-    return listenPatiently(listen, this.#world, { host, key, tries: 1, isOver: () => this.#isClosed })
+    return listenWithRetries(listen, this.#world, { host, key, maxAttempts: 1, isOver: () => this.#isClosed })
   }
 
   #tls(): TlsServer {
@@ -243,7 +243,7 @@ export class Clients implements ConnectionHost {
       this.stats.connectionsRejected++
       this.#world.log
         .named('ZooKeeperServer')
-        .warn(`Connection throttled: ${connection.remoteText} is turned away`)
+        .warn(`Connection throttled: ${connection.remoteText} is rejected`)
       return connection.close()
     }
     role.connect(connection, request)
@@ -275,7 +275,7 @@ export class Clients implements ConnectionHost {
     }
   }
 
-  // ---- requests that wait -------------------------------------------------------------------------------------------
+  // ---- throttling -------- -------------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
     if (this.#requestThrottle.admits(connection, operation)) this.#process(connection, operation)
@@ -292,7 +292,7 @@ export class Clients implements ConnectionHost {
     this.#requestThrottle.finished(operation)
   }
 
-  /** Divides the limit on unanswered requests between the voters. Like Apache, it does not count the leader. */
+  /** Divides the limit on outstanding requests between the voters. Like Apache, it does not count the leader. */
   shareLimit(voters: number): void {
     const { globalOutstandingLimit } = this.#settings.values
     this.limits.outstanding = Math.max(1, Math.floor(globalOutstandingLimit / Math.max(1, voters - 1)))

@@ -27,10 +27,10 @@ export class ConnectionThrottle {
   }
 
   admits(what: Admission, nowMs: number): boolean {
-    const most = this.#values.connection_throttle_tokens
-    if (most === 0) return true
+    const max = this.#values.connection_throttle_tokens
+    if (max === 0) return true
     this.#fill(nowMs)
-    if (this.#values.connection_throttle_freeze_time !== -1 && this.#isUnlucky(nowMs)) return false
+    if (this.#values.connection_throttle_freeze_time !== -1 && this.#shouldDrop(nowMs)) return false
     const cost = this.#costOf(what)
     if (this.#tokens < cost) return false
     this.#tokens -= cost
@@ -48,10 +48,10 @@ export class ConnectionThrottle {
   }
 
   #fill(nowMs: number): void {
-    const { connection_throttle_tokens: most, connection_throttle_fill_time: timeMs } = this.#values
+    const { connection_throttle_tokens: max, connection_throttle_fill_time: timeMs } = this.#values
     const times = Math.floor((nowMs - this.#filledMs) / timeMs)
     if (times === 0) return
-    this.#tokens = Math.min(most, this.#tokens + times * this.#values.connection_throttle_fill_count)
+    this.#tokens = Math.min(max, this.#tokens + times * this.#values.connection_throttle_fill_count)
     this.#filledMs += times * timeMs
   }
 
@@ -59,15 +59,15 @@ export class ConnectionThrottle {
    * Decides at random whether to drop a client. At intervals, raises the probability if the bucket is empty, and lowers it if the
    * bucket is nearly full.
    */
-  #isUnlucky(nowMs: number): boolean {
+  #shouldDrop(nowMs: number): boolean {
     const values = this.#values
     if (nowMs - this.#adjustedMs > values.connection_throttle_freeze_time) {
       this.#adjustedMs = nowMs
-      const most = values.connection_throttle_tokens
-      const used = most - this.#tokens
-      if (used === most)
+      const max = values.connection_throttle_tokens
+      const used = max - this.#tokens
+      if (used === max)
         this.#dropChance = Math.min(1, this.#dropChance + values.connection_throttle_drop_increase)
-      else if (used <= Math.round(most * values.connection_throttle_decrease_ratio))
+      else if (used <= Math.round(max * values.connection_throttle_decrease_ratio))
         this.#dropChance = Math.max(0, this.#dropChance - values.connection_throttle_drop_decrease)
     }
     return this.#random.below(resolution) < this.#dropChance * resolution

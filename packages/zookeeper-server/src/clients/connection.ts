@@ -27,11 +27,11 @@ export interface Role {
   readonly tracker: SessionTracker | null
   /** Calls `sessionGranted` or `sessionRefused`, now or later, or closes the connection. */
   connect(connection: ClientConnection, request: ConnectRequest): void
-  /** Has a write ordered. The role later calls `requests.committed` or `settled`. */
+  /** Submits a write for ordering. The role later calls `requests.committed` or `settled`. */
   submit(connection: ClientConnection, operation: PendingOperation): void
   /** Calls `requests.synced` once this server has everything that was committed so far. */
   sync(connection: ClientConnection, operation: PendingOperation): void
-  /** Call it when the client has sent something. */
+  /** Call when the client has sent something. */
   touch(connection: ClientConnection): void
   closed(connection: ClientConnection): void
   stop(): void
@@ -45,15 +45,13 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
   readonly writers: ReplyWriters
   readonly limits: RequestHost['limits'] & {
     readonly maxBuffer: number
-    /**
-     * Number of requests, of all connections, that may wait for their transaction before the server stops reading from clients.
-     */
+    /** Maximum number of outstanding requests, over all connections, before the server stops reading from clients. */
     readonly outstanding: number
   }
   /** Passes the connect request to the role, if the throttle admits another session now. */
   connect(connection: ClientConnection, request: ConnectRequest): void
   submit(connection: ClientConnection, operation: PendingOperation): void
-  /** Answers an operator's four-letter word; null if it is unknown. */
+  /** Runs a four-letter word; null if it is unknown. */
   answerWord(word: string): string | Promise<string> | null
   closed(connection: ClientConnection): void
 }
@@ -61,9 +59,7 @@ export interface ConnectionHost extends RequestHost, AuthenticationHost {
 /** The server stops reading from a client that has this many bytes of unread replies. */
 const maxUnsentBytes = 4 * 1024 * 1024
 const maxEarlyFrames = 10_000
-/**
- * Requests above the limit are answered with an error. A larger length than this cannot be a request, so the connection is closed.
- */
+/** Oversized requests get an error reply. A length above this cannot be a request at all, so the connection is closed. */
 const maxRefusedBytes = 64 * 1024 * 1024
 const noPassword = Buffer.alloc(16)
 
@@ -196,7 +192,7 @@ export class ClientConnection implements Requester {
   }
 
   #answerWord(word: string, answer: string | Promise<string>): void {
-    // Apache logs this at info. With a monitor that asks every second, that would hide more important lines.
+    // Apache logs this at info. With a monitor that polls every second, that would hide more important lines.
     this.#host.log.debug(`Processing ${word} command from ${this.remoteText}`)
     this.#state = 'closed'
     if (typeof answer === 'string') return this.#endWith(answer)
@@ -331,30 +327,31 @@ export class ClientConnection implements Requester {
     this.answers.latencyMs.reset()
   }
 
-  // ---- holding back -------------------------------------------------------------------------------------------------
+  // ---- backpressure -------------------------------------------------------------------------------------------------
 
-  /** Whether too many requests wait in the whole server, and some of them are from this client. */
-  get #isCrowded(): boolean {
+  /** Whether the server has too many outstanding requests, and some of them are from this client. */
+  get #isThrottled(): boolean {
     return this.#host.outstanding > this.#host.limits.outstanding && this.requests.waitingCount > 0
   }
 
   #pauseIfNeeded(): void {
     if (this.#isPaused || this.#state === 'closed') return
     const isHeld = (this.#state === 'connecting' && this.#knowsConnect) || this.#authentication.isBusy
-    if (!this.#isCrowded && !isHeld && this.socket.pendingBytes < maxUnsentBytes) return
+    if (!this.#isThrottled && !isHeld && this.socket.pendingBytes < maxUnsentBytes) return
     this.#isPaused = true
     this.socket.pause()
   }
 
   resumeIfPossible(): void {
     if (!this.#isPaused || this.#state === 'closed') return
-    if (this.#isCrowded || this.socket.pendingBytes >= maxUnsentBytes || this.#state === 'connecting') return
+    if (this.#isThrottled || this.socket.pendingBytes >= maxUnsentBytes || this.#state === 'connecting')
+      return
     if (this.#authentication.isBusy) return
     this.#isPaused = false
     this.socket.resume()
   }
 
-  // ---- the end --------------------------------------------------------------------------------------------------------
+  // ---- closing --------------------------------------------------------------------------------------------------------
 
   /** Sends the pending replies, then closes the connection. */
   closeAfterFlush(): void {

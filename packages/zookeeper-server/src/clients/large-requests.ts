@@ -40,7 +40,7 @@ export class LargeFrame {
     this.#all = all
   }
 
-  /** Call it when a frame of this length has begun to arrive. Returns false if there is no memory for it. */
+  /** Call when a frame of this length has begun to arrive. Returns false if there is no memory for it. */
   expect(length: number): boolean {
     if (this.#bytes !== 0 || !this.#all.isLarge(length)) return true
     if (!this.#all.take(length)) return false
@@ -49,7 +49,7 @@ export class LargeFrame {
   }
 
   /**
-   * Call it when the frame is complete. Returns the bytes that are reserved for its request, or 0 if it is not large; null if there
+   * Call when the frame is complete. Returns the bytes that are reserved for its request, or 0 if it is not large; null if there
    * is no memory for it.
    */
   arrived(length: number): number | null {

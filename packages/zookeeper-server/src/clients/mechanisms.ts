@@ -4,7 +4,7 @@ import { DigestServer, digestServices } from '@vivarium/zookeeper-protocol'
 import { aclName, gssapiServer, type SaslServer } from '../access/sasl.ts'
 import type { ServerSettings } from '../settings.ts'
 
-/** Returns a function that begins the SASL exchange with a client; null if SASL is not set up. */
+/** Returns a function that starts the SASL exchange with a client; null if SASL is not configured. */
 export function clientMechanism(
   { logins, values }: ServerSettings,
   random: Random,

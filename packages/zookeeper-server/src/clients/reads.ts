@@ -39,8 +39,8 @@ export interface ReadContext extends WatchContext {
 }
 
 /**
- * The error for a reply that is too long for clients. They report the same one when they close the connection because of such a
- * reply.
+ * The error for a reply that exceeds the clients' size limit. They report the same one when such a reply makes them close the
+ * connection.
  */
 export const tooLong: number = errorCode.CONNECTIONLOSS
 

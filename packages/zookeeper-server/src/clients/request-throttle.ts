@@ -18,7 +18,7 @@ interface Waiting {
 export class RequestThrottle {
   readonly #values: ServerSettings['values']
   /** Maximum number of requests in flight; 0: no limit. */
-  readonly #most: number
+  readonly #max: number
   readonly #stats: ServerStats
   readonly #nowMs: () => number
   readonly #process: (connection: ClientConnection, operation: PendingOperation) => void
@@ -34,18 +34,18 @@ export class RequestThrottle {
   ) {
     this.#process = process
     this.#values = settings.values
-    this.#most = settings.values.request_throttle_max_requests
+    this.#max = settings.values.request_throttle_max_requests
     this.#stats = stats
     this.#nowMs = nowMs
   }
 
   #hasRoom(): boolean {
-    return this.#inProcess.size < this.#most
+    return this.#inProcess.size < this.#max
   }
 
   /** Whether the request may be processed now. Otherwise it waits, and is passed to `process` later. */
   admits(connection: ClientConnection, operation: PendingOperation): boolean {
-    if (this.#most <= 0) return true
+    if (this.#max <= 0) return true
     if (this.#waiting.length > 0 || !this.#hasRoom()) {
       this.#stats.requestsThrottled++
       this.#waiting.push({ connection, operation, sinceMs: this.#nowMs() })
@@ -55,9 +55,9 @@ export class RequestThrottle {
     return true
   }
 
-  /** Call it when the request was answered, or its client has disconnected. */
+  /** Call when the request was answered, or its client has disconnected. */
   finished(operation: PendingOperation): void {
-    if (this.#most <= 0 || !this.#inProcess.delete(operation)) return
+    if (this.#max <= 0 || !this.#inProcess.delete(operation)) return
     while (this.#waiting.length > 0 && this.#hasRoom()) this.#next(this.#waiting.shift()!)
   }
 

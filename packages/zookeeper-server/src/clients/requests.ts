@@ -8,10 +8,10 @@ import type { Answers } from './answers.ts'
 import type { LargeRequests } from './large-requests.ts'
 import { answerRead, type ReadContext, readOpCodes, tooLong } from './reads.ts'
 import type { ReplyStream } from './reply-stream.ts'
-import { isSync, readBehindSync, writeSyncReply } from './sync.ts'
+import { isSync, readAfterSync, writeSyncReply } from './sync.ts'
 import { writeResult } from './write-result.ts'
 
-/** A request that waits for its turn. The requests of a session are answered in order. */
+/** A queued request. The requests of a session are answered in order. */
 export interface PendingOperation extends WriteRequest {
   readonly receivedMs: number
   /** Whether the request is a pending write or sync, or a read that must wait for one. */
@@ -27,13 +27,13 @@ export interface Requester extends Watcher {
   readonly sessionId: bigint
   readonly identities: readonly Id[]
   readonly remoteText: string
-  /** Call it after requests were answered, because there may be room for more. */
+  /** Call after requests were answered, because there may be room for more. */
   resumeIfPossible(): void
   close(): void
   closeAfterFlush(): void
 }
 
-/** The server as the class `Requests` needs it. */
+/** The parts of the server that `Requests` uses. */
 export interface RequestHost {
   readonly tree: DataTree
   readonly watches: Watches
@@ -47,16 +47,16 @@ export interface RequestHost {
   }
   /** Requests of all connections that wait for their transaction. */
   outstanding: number
-  /** Passes a write or sync to the role, now or when fewer are in process. Then `committed`, `settled` or `synced` is called. */
+  /** Passes a write or sync to the role, now or when the throttle admits it. Then `committed`, `settled` or `synced` is called. */
   submit(client: Requester, operation: PendingOperation): void
-  /** Call it when a write or sync was answered, or its client has left. */
+  /** Call when a write or sync was answered, or its client has disconnected. */
   finished(operation: PendingOperation): void
 }
 
 export const requestHeaderBytes = 8
 const noBody = new Span(Buffer.alloc(0))
 
-/** The requests of one connection, answered in order. A read is answered at once, unless it follows a pending write or sync. */
+/** The requests of one connection, answered in order. A read is answered immediately, unless it follows a pending write or sync. */
 export class Requests {
   readonly #client: Requester
   readonly #host: RequestHost
@@ -146,7 +146,7 @@ export class Requests {
     if (this.#queue.length === 1) this.#answerInTurn()
   }
 
-  /** Drops all requests, because the client has left. */
+  /** Drops all requests, because the client has disconnected. */
   drop(): void {
     for (const operation of this.#queue.takeAll()) {
       this.#host.largeRequests.release(operation.largeBytes)
@@ -231,12 +231,12 @@ export class Requests {
     out.int32(xid)
     out.int64(zxid)
     out.int32(applied.err)
-    // A recursive delete is logged as a multi, but its reply has no results of one.
+    // A recursive delete is logged as a multi, but its reply has no per-operation results.
     if (applied.err === errorCode.OK && operation.opCode !== extensionOpCode.deleteRecursive)
       writeResult(out, code === opCode.error ? operation.opCode : code, applied)
     this.#replies.end(start)
     this.#answers.updated(operation.xid, operation.opCode, operation.receivedMs)
-    // Call this after the reply is written: the next request may be answered at once, and its reply must come later.
+    // Call this after the reply is written: the next request may be answered immediately, and its reply must come later.
     this.#host.finished(operation)
     if (operation.opCode === opCode.closeSession) this.#client.closeAfterFlush()
     else this.#answerInTurn()
@@ -249,7 +249,7 @@ export class Requests {
     this.synced(operation)
   }
 
-  /** Call it when this server has everything that was committed when the sync was requested. */
+  /** Call when this server has everything that was committed when the sync was requested. */
   synced(operation: PendingOperation): void {
     if (!operation.isWaiting) return
     operation.isWaiting = false
@@ -274,7 +274,7 @@ export class Requests {
     const { bytes, start, end } = body
     if (code !== extensionOpCode.linearizableRead)
       return this.#answerRead(xid, code, bytes, start, end, receivedMs)
-    const read = readBehindSync(body)
+    const read = readAfterSync(body)
     this.#answerRead(xid, read.code, bytes, read.at, end, receivedMs)
   }
 

@@ -22,6 +22,6 @@ export function writeSyncReply(out: ByteWriter, xid: number, zxid: bigint, body:
 }
 
 /** Returns the opcode of the read in a linearizable read, and the position of its request. */
-export function readBehindSync({ bytes, start, length }: Span): { code: number; at: number } {
+export function readAfterSync({ bytes, start, length }: Span): { code: number; at: number } {
   return length < 4 ? { code: 0, at: start + length } : { code: bytes.readInt32BE(start), at: start + 4 }
 }

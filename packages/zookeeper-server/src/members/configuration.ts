@@ -164,12 +164,12 @@ export function readConfiguration(
     }
   }
   const grouped = [...groups.values()].flat()
-  const stranger = peers.find(
+  const ungroupedPeer = peers.find(
     peer => !peer.isObserver && grouped.filter(member => member === peer.sid).length !== 1,
   )
-  if (groups.size > 0 && stranger !== undefined) {
+  if (groups.size > 0 && ungroupedPeer !== undefined) {
     throw new ConfigError({
-      key: `server.${stranger.sid}`,
+      key: `server.${ungroupedPeer.sid}`,
       where: file,
       problem: 'is not in exactly one group',
       fix: 'list every participant in exactly one group.N line',

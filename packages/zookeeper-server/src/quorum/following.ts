@@ -21,7 +21,7 @@ import { PeerStream } from './peer-stream.ts'
  * interval.
  */
 const firstRetryMs = 5
-const connectTries = 5
+const maxConnectAttempts = 5
 const endOfSnapshot = 'BenWasHere'
 
 /** Executes the effects of zab's Learner while this server follows or observes a leader. */
@@ -233,8 +233,8 @@ export class Following implements Upstream, LogListener {
         const text = `Unexpected exception, tries=${attempt}, connecting to ${masters.map(formatAddress).join('|')} (${(error as Error).message})`
         if (pauseMs < connectRetryMs) log.named('Learner').debug(text)
         else log.named('Learner').warn(text)
-        const hasHadItsTries = nowMs - startedMs >= connectTries * connectRetryMs
-        if (hasHadItsTries || nowMs >= deadlineMs || this.#isStopped) throw error
+        const areRetriesExhausted = nowMs - startedMs >= maxConnectAttempts * connectRetryMs
+        if (areRetriesExhausted || nowMs >= deadlineMs || this.#isStopped) throw error
         await new Promise<void>(resolve => {
           this.#timer = clock.after(pauseMs, resolve)
         })

@@ -99,7 +99,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
         sendUpToDate: to => this.#learners.get(to)?.sendUpToDate(),
         propose: (zxid, entry) => this.#propose(zxid, entry as Buffer),
         commit: (zxid, entry, nextLeader) => this.#commit(zxid, entry as Buffer, nextLeader),
-        confirm: () => this.#pingThisTurn(),
+        confirm: () => this.#pingThisTick(),
         refuse: (sid, reason) => this.#learners.get(sid)?.stream.close(new Error(reason)),
         giveUp: reason => this.#end(reason),
       },
@@ -123,7 +123,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   }
 
   /**
-   * Call it when a better candidate has appeared. If no quorum follows this server yet, one will probably follow that candidate.
+   * Call when a better candidate has appeared. If no quorum follows this server yet, one will probably follow that candidate.
    */
   betterCandidateAppeared(): void {
     if (this.#leader.phase === 'discovery') this.#end('another server has a newer history and should lead')
@@ -322,7 +322,7 @@ export class Leading implements Quorum, LearnerMaster, LogListener {
   }
 
   /** Sends one ping for all syncs of an event-loop tick. */
-  #pingThisTurn(): void {
+  #pingThisTick(): void {
     if (this.#isPingQueued) return
     this.#isPingQueued = true
     queueMicrotask(() => {

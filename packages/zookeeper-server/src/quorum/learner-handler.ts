@@ -21,7 +21,7 @@ const maxPings = 10_000
 
 /** The server to which learners are connected: the leader or, for observers, perhaps a follower. */
 export interface LearnerMaster {
-  /** A learner that lags behind by more bytes is disconnected. It will reconnect and be synchronised again. */
+  /** A learner that lags behind by more bytes is disconnected. It will reconnect and resync. */
   readonly maxQueuedBytes: number
   /** Called when a learner has sent its id. */
   introduced(learner: LearnerHandler, acceptedEpoch: bigint): void
@@ -55,7 +55,7 @@ export class LearnerHandler {
   sid: Sid = -1n
   isObserver = false
   isUpToDate = false
-  /** Proposals and commits that must wait until the learner is synchronised; null if nothing is forwarded to it yet. */
+  /** Proposals and commits that are queued until the learner is synchronised; null if nothing is forwarded to it yet. */
   #kept: Kept[] | null = null
   #keptBytes = 0
   #isForwarding = false
@@ -74,7 +74,7 @@ export class LearnerHandler {
     let acked: bigint | null = null
     for (;;) {
       const packet = this.stream.next()
-      // An acknowledgement also covers all earlier transactions, so only the last of several consecutive ones is reported.
+      // Acknowledgements are cumulative, so only the last of several consecutive ones is reported.
       if (packet?.type === packetType.ACK && counterOf(packet.zxid) !== 0n) {
         acked = packet.zxid
         continue
@@ -177,7 +177,7 @@ export class LearnerHandler {
 
   /**
    * Sends the transactions or the database that a learner lacks after `peerLastZxid`, NEWLEADER, the pending proposals, and
-   * everything that was proposed or committed meanwhile.
+   * everything that was proposed or committed in the meantime.
    */
   synchronize(peerLastZxid: bigint, epoch: bigint): void {
     this.#syncSinceMs = this.#context.clock.monotonicMs()
@@ -273,7 +273,7 @@ export class LearnerHandler {
 
   async #sendSnapshot(): Promise<void> {
     const { database } = this.#context
-    // The snapshot is only certain to hold the transactions up to its first chunk. Later ones are sent after it, too.
+    // The snapshot is only guaranteed to hold the transactions up to its first chunk. Later ones are sent after it, too.
     this.stream.send(packetType.SNAP, database.tree.lastProcessedZxid)
     for await (const chunk of database.serialize()) await this.stream.sendRaw(chunk)
     await this.stream.sendRaw(endOfSnapshot)
@@ -313,7 +313,7 @@ export class LearnerHandler {
     if (this.stream.queuedBytes + this.#keptBytes > this.#master.maxQueuedBytes)
       this.stream.close(
         new Error(
-          `server ${this.sid} is too slow: more than ${this.#master.maxQueuedBytes} bytes wait to be sent to it`,
+          `server ${this.sid} is too slow: more than ${this.#master.maxQueuedBytes} bytes are queued for it`,
         ),
       )
   }

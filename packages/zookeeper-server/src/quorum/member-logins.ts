@@ -8,9 +8,9 @@ const magic = 0x5f2435013501edccn
 const status = { inProgress: 0, success: 1, error: -1 }
 const headerBytes = 16
 const loginMs = 5_000
-/** Time for the other side to read why its login was refused. */
-const partingMs = 1_000
-/** More logins than any ensemble needs at the same time. */
+/** Time for the peer to read why its authentication was rejected. */
+const lingerMs = 1_000
+/** More concurrent authentications than any ensemble needs. */
 const maxLogins = 1_000
 
 interface LoginMessage {
@@ -18,17 +18,19 @@ interface LoginMessage {
   readonly token: Buffer | null
 }
 
-/** Called in the same turn in which a login ends, so that no byte after it is lost. */
+/** Called in the same tick in which authentication ends, so that no byte after it is lost. */
 export interface LoginOutcome {
-  /** `rest`: the bytes after the login; null if the other side closed the connection without a login, which was allowed. */
+  /**
+   * `rest`: the bytes after the SASL exchange; null if the peer closed the connection without authenticating, which was allowed.
+   */
   done(rest: Buffer | null): void
   /** The connection is already closed. */
   failed(error: Error): void
 }
 
 /**
- * Lets the members of an ensemble log in to each other, on both ports, before any other message. Only the initial message on the
- * election port comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
+ * Authenticates quorum peers to each other, on both ports, before any other message. Only the initial message on the election port
+ * comes earlier. Source: SaslQuorumAuthLearner, SaslQuorumAuthServer.
  */
 export class MemberLogins {
   readonly #mechanisms: MemberMechanisms | null
@@ -37,7 +39,7 @@ export class MemberLogins {
   readonly #counts: { success: number; fail: number; skip: number }
   #admittedNow = 0
 
-  /** `mechanisms`: null if members need no login. `counts` counts the results of logins to this server. */
+  /** `mechanisms`: null if peers need not authenticate. `counts` counts the results of inbound authentications. */
   constructor(
     mechanisms: MemberMechanisms | null,
     world: { clock: Clock; log: Log },
@@ -57,7 +59,7 @@ export class MemberLogins {
     return this.#mechanisms?.isRequired ?? false
   }
 
-  /** Logs in to the member at the other end of `connection`. `host` is its name in the server line. */
+  /** Authenticates to the peer at the other end of `connection`. `host` is its name in the server line. */
   logIn(connection: Connection, host: string, outcome: LoginOutcome): void {
     const client = this.#mechanisms?.newClient(host) ?? null
     if (client === null) return outcome.done(Buffer.alloc(0))
@@ -70,10 +72,10 @@ export class MemberLogins {
       const answer = client.take(message.token)
       return answer === null || whenReady(answer, send)
     }
-    this.#converse(connection, Buffer.alloc(0), outcome, take, () => whenReady(client.start(), send))
+    this.#exchange(connection, Buffer.alloc(0), outcome, take, () => whenReady(client.start(), send))
   }
 
-  /** Waits for the login of a member that has connected and already sent `received`. */
+  /** Authenticates a peer that has connected and already sent `received`. */
   admit(connection: Connection, received: Buffer, outcome: LoginOutcome): void {
     if (this.#mechanisms === null) {
       this.#counts.skip++
@@ -81,7 +83,7 @@ export class MemberLogins {
     }
     if (this.#admittedNow >= maxLogins) {
       connection.destroy()
-      return outcome.failed(new Error('too many servers log in at the same time'))
+      return outcome.failed(new Error('too many servers are authenticating at the same time'))
     }
     this.#admittedNow++
     const { isRequired } = this.#mechanisms
@@ -100,9 +102,9 @@ export class MemberLogins {
       )
       outcome.failed(error)
     }
-    this.#converse(connection, received, { done, failed }, message => {
+    this.#exchange(connection, received, { done, failed }, message => {
       if (message === null) {
-        if (isRequired) throw new Error('it does not log in, and quorum.auth.serverRequireSasl=true')
+        if (isRequired) throw new Error('it does not authenticate, and quorum.auth.serverRequireSasl=true')
         return true
       }
       return whenReady(server.take(message.token ?? Buffer.alloc(0)), step => {
@@ -118,10 +120,10 @@ export class MemberLogins {
   }
 
   /**
-   * `take` returns whether the login is complete, and throws if it has failed. It gets null if the other side sends something else.
-   * `start` runs before the first message.
+   * `take` returns whether authentication is complete, and throws if it has failed. It gets null if the other side sends something
+   * else. `start` runs before the first message.
    */
-  #converse(
+  #exchange(
     connection: Connection,
     received: Buffer,
     outcome: LoginOutcome,
@@ -142,10 +144,12 @@ export class MemberLogins {
     const fail = (error: Error) =>
       settle(() => {
         connection.end()
-        this.#clock.after(partingMs, () => connection.destroy())
+        this.#clock.after(lingerMs, () => connection.destroy())
         outcome.failed(error)
       })
-    const timer = this.#clock.after(loginMs, () => fail(new Error(`no login within ${loginMs} ms`)))
+    const timer = this.#clock.after(loginMs, () =>
+      fail(new Error(`authentication timed out after ${loginMs} ms`)),
+    )
     const run = (step: () => boolean | Promise<boolean>) => {
       const proceed = (isDone: boolean) => {
         isBusy = false
@@ -176,13 +180,13 @@ export class MemberLogins {
     connection.onData = chunk => {
       bytes = bytes.length === 0 ? chunk : Buffer.concat([bytes, chunk])
       if (isBusy && bytes.length > maxKerberosTokenBytes)
-        fail(new Error('it sends more before its token is answered'))
+        fail(new Error('it sent more data before its token was answered'))
       advance()
     }
     connection.onClose = () => {
       try {
         if (bytes.length === 0 && !isBusy && take(null)) settle(() => outcome.done(null))
-        else fail(new Error('it closed the connection during the login'))
+        else fail(new Error('it closed the connection during authentication'))
       } catch (error) {
         fail(error as Error)
       }
@@ -191,12 +195,12 @@ export class MemberLogins {
   }
 }
 
-/** Continues in the same turn if the value is no promise. */
+/** Continues synchronously if the value is not a promise. */
 function whenReady<T, R>(value: T | Promise<T>, next: (value: T) => R): R | Promise<R> {
   return value instanceof Promise ? value.then(next) : next(value)
 }
 
-/** `state`: 0 during the login, 1 after success, −1 after failure. */
+/** `state`: 0 in progress, 1 after success, −1 after failure. */
 export function loginMessage(state: number, token: Buffer | null): Buffer {
   return encode(quorumAuthPacket, { magic, status: state, token })
 }
@@ -206,14 +210,15 @@ function messageIn(bytes: Buffer): (LoginMessage & { end: number }) | 'incomplet
   if (bytes.readBigUInt64BE(0) !== magic) return null
   if (bytes.length < headerBytes) return 'incomplete'
   const length = bytes.readInt32BE(12)
-  if (length > maxKerberosTokenBytes) throw new MalformedBytesError(`a login message of ${length} bytes`)
+  if (length > maxKerberosTokenBytes)
+    throw new MalformedBytesError(`an authentication message of ${length} bytes`)
   const end = headerBytes + Math.max(0, length)
   if (bytes.length < end) return 'incomplete'
   const { status: state, token } = quorumAuthPacket.read(new ByteReader(bytes, 0, end))
   return { status: state, token, end }
 }
 
-/** The same network, but a connection opens only after the member that opened it has logged in. */
+/** Wraps a network so that a connection opens only after the connecting peer has authenticated. */
 export function withMemberLogins(network: Network, logins: MemberLogins): Network {
   if (!logins.areEnabled) return network
   return {
@@ -233,7 +238,7 @@ export function withMemberLogins(network: Network, logins: MemberLogins): Networ
       ),
     connect: async (address, options) => {
       const connection = await network.connect(address, options)
-      // The connecting member must send first, so no bytes can follow the login.
+      // The connecting member must send first, so no bytes can follow the SASL exchange.
       await new Promise<void>((resolve, reject) =>
         logins.logIn(connection, address.host, { done: () => resolve(), failed: reject }),
       )

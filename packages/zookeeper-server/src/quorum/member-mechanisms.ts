@@ -11,7 +11,7 @@ import type { AccessValues } from '../access/keys.ts'
 import type { MemberLoginSettings } from '../access/member-login-settings.ts'
 import { gssapiServer, type SaslServer, type SaslStep } from '../access/sasl.ts'
 
-/** The side of an exchange that has connected. Its methods throw or reject if the exchange fails. */
+/** The connecting side of an exchange. Its methods throw or reject if the exchange fails. */
 export interface SaslClient {
   start(): Buffer | Promise<Buffer>
   /** Returns the answer to a token; null if the exchange is complete. */
@@ -62,7 +62,7 @@ export class MemberMechanisms {
       take: token => client.take(token),
       refused: hasTakenPart =>
         new Error(
-          `cannot log in as ${own.username}: ${hasTakenPart ? 'unknown user or wrong password' : noSasl}`,
+          `cannot authenticate as ${own.username}: ${hasTakenPart ? 'unknown user or wrong password' : noSasl}`,
         ),
     }
   }
@@ -120,4 +120,4 @@ export class MemberMechanisms {
   }
 }
 
-const noSasl = 'the server does not take part in the login'
+const noSasl = 'the server does not take part in SASL authentication'

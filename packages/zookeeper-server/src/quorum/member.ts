@@ -17,9 +17,9 @@ export interface MemberContext extends RoleContext, MemberLimits {
   /** Whether this server needs a full snapshot, because it could not truncate its log for a leader. */
   readonly needsDatabase: boolean
   databaseNeeded(isNeeded: boolean): void
-  /** Call it when this server's epoch is established. Servers that join later must be told. */
+  /** Call when this server's epoch is established. Servers that join later must be told. */
   established(epoch: bigint): void
-  /** Call it when this server cannot continue. */
+  /** Call when this server cannot continue. */
   onFailure(error: Error): void
 }
 

@@ -41,14 +41,14 @@ import { MemberMechanisms } from './member-mechanisms.ts'
 import type { LogRequest } from './repair/log-transfer.ts'
 import { repairFromPeers } from './repair/repair-from-peers.ts'
 
-/** If a port is unavailable for such a reason, an operator must solve that. */
-const lastingProblems: ReadonlySet<string> = new Set(['EADDRINUSE', 'EACCES'])
+/** Bind errors that only an operator can fix. */
+const fatalBindErrors: ReadonlySet<string> = new Set(['EADDRINUSE', 'EACCES'])
 /** If there is no quorum for this long, the read-only server starts. Source: QuorumPeer. */
 const readOnlyAfterMs = 2_000
-/** Pause before a server with a damaged log asks the others for records again, while there is no leader. */
-const askAgainMs = 2_000
-/** Number of attempts to follow a leader that may come without a pause. Before each further one, the pause doubles. */
-const promptTries = 3
+/** Backoff before a server with a corrupt log asks its peers for records again, while there is no leader. */
+const repairBackoffMs = 2_000
+/** Number of attempts to follow a leader without backoff. After that, the backoff doubles with each attempt. */
+const attemptsWithoutBackoff = 3
 const firstRestMs = 20
 
 /** A member of an ensemble. It elects a leader, leads or follows, and starts a new election when that ends. */
@@ -71,12 +71,12 @@ export class QuorumPeer implements Voter {
   #readOnlyTimer: Timer | null = null
   #restTimer: Timer | null = null
   /** Number of consecutive attempts to follow a leader that ended before this server was synchronised. */
-  #fruitless = 0
+  #failedSyncs = 0
   #current: Leading | Following | null = null
   /** The next leader, if a reconfiguration named one. Then no election is needed. */
   #appointed: Sid | null = null
   #isStopped = false
-  /** Whether this server needs a whole database from a leader. */
+  /** Whether this server needs a full snapshot from a leader. */
   #needsDatabase: boolean
   /**
    * Whether data on disk is lost. A quorum may have relied on it, so this server does not vote before it has a leader's history.
@@ -103,7 +103,7 @@ export class QuorumPeer implements Voter {
     this.#onFailure = onFailure
     this.#clock = world.clock
     this.#log = world.log.named('QuorumPeer')
-    const hosts = () => [...this.#places().all.values()].flat().map(({ host }) => host)
+    const hosts = () => [...this.#electionAddresses().all.values()].flat().map(({ host }) => host)
     const mechanisms =
       settings.memberLogins && new MemberMechanisms(settings.memberLogins, settings.values, world, hosts)
     this.#logins = new MemberLogins(mechanisms, world, role.stats.ensembleAuth)
@@ -120,7 +120,7 @@ export class QuorumPeer implements Voter {
       { ...world, logins: this.#logins },
       sid,
       settings,
-      this.#places(),
+      this.#electionAddresses(),
       this.#electorate(),
       isDynamic,
       this,
@@ -177,7 +177,10 @@ export class QuorumPeer implements Voter {
     return state
   }
 
-  /** Returns null if a damaged server has waited long enough for a leader, and should ask the others for its lost records again. */
+  /**
+   * Returns null if a server with corrupt data has waited long enough for a leader, and should ask the others for its lost records
+   * again.
+   */
   async #elect(): Promise<PeerState | null> {
     const startedMs = this.#clock.monotonicMs()
     this.#stats.lookings++
@@ -203,7 +206,7 @@ export class QuorumPeer implements Voter {
       this.#readOnlyTimer = this.#clock.after(Math.max(readOnlyAfterMs, values.tickTime), () =>
         this.#clients.begin(new ReadOnly(this.#role)),
       )
-    const state = await this.#elections.look(this.#hasDamagedLog ? askAgainMs : Number.POSITIVE_INFINITY)
+    const state = await this.#elections.look(this.#hasDamagedLog ? repairBackoffMs : Number.POSITIVE_INFINITY)
     this.#readOnlyTimer?.cancel()
     this.#clients.end('an election has ended')
     return state
@@ -226,7 +229,7 @@ export class QuorumPeer implements Voter {
   }
 
   recordsFor({ before, maxBytes }: LogRequest): Promise<Buffer> {
-    return this.#database.recordsBehind(before, maxBytes)
+    return this.#database.recordsAfter(before, maxBytes)
   }
 
   betterCandidateAppeared(): void {
@@ -253,23 +256,23 @@ export class QuorumPeer implements Voter {
     return { current: currentRule, next: nextRule, isObserver: this.#own.isObserver || this.#isDamaged }
   }
 
-  // ---- repair of damaged data ---------------------------------------------------------------------------------------------------
+  // ---- repair of corrupt data ---------------------------------------------------------------------------------------------------
 
   get #hasDamagedLog(): boolean {
     return this.#isDamaged && this.#database.damage !== null
   }
 
-  /** Call it when a leader's history has replaced the damaged data. */
+  /** Call when a leader's history has replaced the corrupt data. */
   #replaced(): void {
     this.#isDamaged = false
-    this.#log.info('Damaged data has been replaced by the leader’s: this server votes again')
+    this.#log.info('Corrupt data has been replaced by the leader’s: this server votes again')
     this.#elections.changeElectorate(this.#electorate())
     this.#elections.appoint(this.#elections.leader)
   }
 
   #repairFromPeers(): Promise<boolean> {
     const { network } = this.#world
-    const others = this.#places().all
+    const others = this.#electionAddresses().all
     others.delete(this.#myId)
     return repairFromPeers(this.#database, others, {
       myId: this.#myId,
@@ -285,12 +288,12 @@ export class QuorumPeer implements Voter {
     this.#epochs = await this.#openEpochs()
     this.#isDamaged = false
     this.#needsDatabase = false
-    this.#log.info('The damaged log has been repaired: this server votes again')
+    this.#log.info('The corrupt log has been repaired: this server votes again')
     this.#reconfigureElection()
   }
 
   /** The addresses of the election ports. */
-  #places(): { own: Address[]; all: Map<Sid, Address[]> } {
+  #electionAddresses(): { own: Address[]; all: Map<Sid, Address[]> } {
     const { committed, lastSeen } = this.membership
     const peers = [...committed.peers, ...lastSeen.peers]
     return {
@@ -330,7 +333,7 @@ export class QuorumPeer implements Voter {
 
   /** Tells the election about new voters or addresses. */
   #reconfigureElection(): void {
-    const moved = this.#elections.reconfigure(this.#electorate(), this.#places())
+    const moved = this.#elections.reconfigure(this.#electorate(), this.#electionAddresses())
     background(moved, error => this.#onFailure(this.#cannotBind(error)))
   }
 
@@ -356,7 +359,7 @@ export class QuorumPeer implements Voter {
       },
       established: epoch => {
         if (this.#isDamaged) this.#replaced()
-        this.#fruitless = 0
+        this.#failedSyncs = 0
         this.#elections.epochEstablished(epoch)
         this.#showMembers()
         const unavailableMs = this.#clock.monotonicMs() - this.#lostQuorumAtMs
@@ -375,7 +378,7 @@ export class QuorumPeer implements Voter {
     try {
       reason = await leading.run()
     } catch (error) {
-      if (error instanceof CannotListen && lastingProblems.has(error.cause.code ?? ''))
+      if (error instanceof CannotListen && fatalBindErrors.has(error.cause.code ?? ''))
         throw this.#cannotBind(error)
       if (error instanceof AssertionError) throw error
       reason = (error as Error).message
@@ -404,17 +407,19 @@ export class QuorumPeer implements Voter {
         .named(this.#own.isObserver ? 'Observer' : 'Follower')
         .warn(`Exception when ${role} the leader: ${message}`)
       await following.stop(`Exception when ${role} the leader`)
-      await this.#rest()
+      await this.#backOff()
     }
   }
 
-  /** Pauses after several failed synchronisations, so that this server does not constantly request everything from its leader. */
-  async #rest(): Promise<void> {
-    const tries = this.#fruitless++
-    if (tries < promptTries) return
+  /**
+   * Backs off after several failed synchronisations, so that this server does not keep requesting full snapshots from its leader.
+   */
+  async #backOff(): Promise<void> {
+    const attempts = this.#failedSyncs++
+    if (attempts < attemptsWithoutBackoff) return
     const pauseMs = backoff(
       { initialMs: firstRestMs, maxMs: this.#settings.values.tickTime },
-      tries - promptTries,
+      attempts - attemptsWithoutBackoff,
     )
     await new Promise<void>(resolve => {
       this.#restTimer = this.#clock.after(pauseMs, resolve)
@@ -434,12 +439,12 @@ export class QuorumPeer implements Voter {
     return (this.#current instanceof Following ? this.#current.master : null) ?? -1n
   }
 
-  /** Tells an operator why there is no leader; null if enough servers are up to elect one. */
+  /** Explains why there is no leader; null if enough servers are up to elect one. */
   get missingQuorum(): string | null {
     return this.#elections.missing
   }
 
-  /** Whether some data on disk is damaged and has not been replaced yet. */
+  /** Whether some data on disk is corrupt and has not been replaced yet. */
   get isDamaged(): boolean {
     return this.#hasDamagedLog
   }

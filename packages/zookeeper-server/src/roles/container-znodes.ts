@@ -3,7 +3,7 @@ import type { DataTree } from '../tree/data-tree.ts'
 import { ttlOf } from '../tree/ephemeral-owner.ts'
 
 /** Returns the empty containers and the expired TTL znodes, at most as many as one check may delete. */
-export function outlivedZnodes(tree: DataTree, { values }: ServerSettings, nowMs: number): string[] {
+export function expiredZnodes(tree: DataTree, { values }: ServerSettings, nowMs: number): string[] {
   const isOld = (mtimeMs: number, ageMs: number) => nowMs - mtimeMs > ageMs
   const neverUsedMs = values['znode.container.maxNeverUsedIntervalMs']
   const paths: string[] = []

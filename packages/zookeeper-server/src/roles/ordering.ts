@@ -13,7 +13,7 @@ import { type Session, SessionTracker } from '../sessions/session-tracker.ts'
 import { extendedTypesOf } from '../tree/ephemeral-owner.ts'
 import { type Prepared, Preparer } from '../writes/preparer.ts'
 import type { WriteRequest } from '../writes/write-request.ts'
-import { outlivedZnodes } from './container-znodes.ts'
+import { expiredZnodes } from './container-znodes.ts'
 import type { ForwardedRequest } from './forwarding.ts'
 import { ownRequest, type RoleContext, Serving } from './serving.ts'
 import { expireSessions } from './session-expiry.ts'
@@ -38,8 +38,8 @@ export class Ordering extends Serving {
   readonly #preparer: Preparer
   /** Transactions that were proposed but not committed, in the order of their zxids. */
   readonly #inFlight = new Fifo<Prepared>()
-  /** The time of this turn of the event loop, after its first use. */
-  #turnWallMs: number | null = null
+  /** The wall-clock time, cached for this event-loop tick. */
+  #tickWallMs: number | null = null
   #quotaWarnedMs = Number.NEGATIVE_INFINITY
 
   constructor(name: 'leader' | 'standalone', context: RoleContext, quorum: Quorum, startZxid: bigint) {
@@ -65,7 +65,7 @@ export class Ordering extends Serving {
       onQuotaExceeded: values.enforceQuota ? message => this.#warnOfQuota(message) : null,
     })
     this.timers.push(
-      clock.every(values['znode.container.checkIntervalMs'], () => this.#deleteOutlived()),
+      clock.every(values['znode.container.checkIntervalMs'], () => this.#deleteExpired()),
       expireSessions(this.tracker, clock, values.tickTime, session => this.#expire(session)),
     )
   }
@@ -93,15 +93,15 @@ export class Ordering extends Serving {
     this.#quorum.propose(prepared.header.zxid, prepared.entry)
   }
 
-  /** Reads the time once for all requests of a turn of the event loop. */
+  /** Reads the time once for all requests of an event-loop tick. */
   #wallMs(): number {
-    if (this.#turnWallMs === null) {
-      this.#turnWallMs = this.context.clock.wallMs()
+    if (this.#tickWallMs === null) {
+      this.#tickWallMs = this.context.clock.wallMs()
       queueMicrotask(() => {
-        this.#turnWallMs = null
+        this.#tickWallMs = null
       })
     }
-    return this.#turnWallMs
+    return this.#tickWallMs
   }
 
   /** Applies the oldest pending transaction, which is now committed, and answers the client if it is connected here. */
@@ -119,7 +119,7 @@ export class Ordering extends Serving {
       const nowMs = this.context.clock.monotonicMs()
       return this.sessionSettled(id, true, this.tracker.get(id) ?? this.tracker.add(id, txn.timeOut, nowMs))
     }
-    // The client may have reconnected meanwhile. Only the connection that sent the request gets the answer.
+    // The client may have reconnected in the meantime. Only the connection that sent the request gets the answer.
     if (owner instanceof ClientConnection) owner.requests.committed(header.cxid, header.type, applied, zxid)
     if (header.type !== opCode.closeSession) return
     this.tracker.remove(header.clientId)
@@ -130,9 +130,9 @@ export class Ordering extends Serving {
     this.#quorum.afterOutstanding(() => connection.requests.synced(operation))
   }
 
-  #deleteOutlived(): void {
+  #deleteExpired(): void {
     const { database, settings, clock } = this.context
-    for (const path of outlivedZnodes(database.tree, settings, clock.wallMs())) {
+    for (const path of expiredZnodes(database.tree, settings, clock.wallMs())) {
       this.log.info(`Attempting to delete candidate container: ${path}`)
       const body = new Span(encode(deleteContainerRequest, { path }))
       this.order(ownRequest(0n, opCode.deleteContainer, body))
@@ -183,7 +183,7 @@ export class Ordering extends Serving {
     this.order({ sessionId, xid, opCode: code, body: new Span(body), identities: authInfo, owner })
   }
 
-  /** Call it when a learner reports that a client has sent something. */
+  /** Call when a learner reports that a client has sent something. */
   touchForLearner(id: bigint, timeoutMs: number): void {
     const session = this.tracker.get(id)
     if (session !== undefined) this.tracker.touch(session, timeoutMs, this.context.clock.monotonicMs())

@@ -38,8 +38,8 @@ export interface RoleContext {
 }
 
 /**
- * Common base of the roles: lets clients open sessions and return to them. Holds only state that ends with the role. Subclasses
- * decide how to handle writes and global sessions.
+ * Common base of the roles: lets clients open and resume sessions. Holds only state that ends with the role. Subclasses decide how
+ * to handle writes and global sessions.
  */
 export abstract class Serving implements Role {
   abstract readonly name: Role['name']
@@ -123,7 +123,7 @@ export abstract class Serving implements Role {
     this.#awaiting.set(id, { connection, timeoutMs })
   }
 
-  /** Call it when the session for which a client waits was created, or when it is known whether it is alive. */
+  /** Call when the session for which a client waits was created, or when it is known whether it is alive. */
   protected sessionSettled(id: bigint, isAlive: boolean, session: Session | null): void {
     const waiting = this.#awaiting.get(id)
     if (waiting === undefined) return
@@ -158,7 +158,7 @@ export abstract class Serving implements Role {
   }
 
   /**
-   * Call it when the end of a session is committed. Closes the connection of an expired session. If the client closed the session,
+   * Call when the end of a session is committed. Closes the connection of an expired session. If the client closed the session,
    * it already has its answer.
    */
   protected sessionClosed({ clientId }: TxnHeader): void {
@@ -203,14 +203,14 @@ export abstract class Serving implements Role {
   protected abstract order(request: WriteRequest): void
   /** Begins a global session. Returns it if this server expires it. */
   protected abstract track(connection: ClientConnection, id: bigint, timeoutMs: number): Session | null
-  /** Handles a client that has returned to a global session and proved that it owns it. */
+  /** Handles a client that has resumed a global session with the correct password. */
   protected abstract resume(connection: ClientConnection, id: bigint, timeoutMs: number): void
   protected abstract touchGlobal(connection: ClientConnection): void
 }
 
 const noBody = new Span(Buffer.alloc(0))
 
-/** Creates a request of the server itself. */
+/** Creates a request on behalf of the server itself. */
 export function ownRequest(sessionId: bigint, code: number, body: Span = noBody): WriteRequest {
   return { sessionId, xid: 0, opCode: code, body, identities: [], owner: null }
 }

@@ -5,7 +5,7 @@ import type { Session, SessionTracker } from '../sessions/session-tracker.ts'
  * Thousands of sessions may expire together, for example after a network failure. Expire them in batches, and serve other clients
  * in between.
  */
-const expiredAtOnce = 200
+const expiryBatchSize = 200
 
 /** Calls `onExpired` for expired sessions at each tick, until the timer is cancelled. */
 export function expireSessions(
@@ -17,9 +17,9 @@ export function expireSessions(
   let rest: Timer | null = null
   const expire = () => {
     rest?.cancel()
-    const expired = tracker.expire(clock.monotonicMs(), expiredAtOnce)
+    const expired = tracker.expire(clock.monotonicMs(), expiryBatchSize)
     for (const session of expired) onExpired(session)
-    rest = expired.length === expiredAtOnce ? clock.after(1, expire) : null
+    rest = expired.length === expiryBatchSize ? clock.after(1, expire) : null
   }
   const ticks = clock.every(tickMs, expire)
   return {

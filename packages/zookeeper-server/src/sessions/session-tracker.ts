@@ -53,7 +53,7 @@ export class SessionTracker {
     return session
   }
 
-  /** Call it when the client has sent something. Returns false if the session has expired or is closing. */
+  /** Call when the client has sent something. Returns false if the session has expired or is closing. */
   touch(session: Session, timeoutMs: number, nowMs: number): boolean {
     if (session.isClosing) return false
     session.timeoutMs = timeoutMs
@@ -76,13 +76,13 @@ export class SessionTracker {
     if (together?.size === 0) this.#expiring.delete(session.expiresAtMs)
   }
 
-  /** Returns up to `most` expired sessions, each only once. They are closing from then on. */
-  expire(nowMs: number, most: number = Number.POSITIVE_INFINITY): Session[] {
+  /** Returns up to `max` expired sessions, each only once. They are closing from then on. */
+  expire(nowMs: number, max: number = Number.POSITIVE_INFINITY): Session[] {
     const expired: Session[] = []
     while (this.#nextExpiryMs <= nowMs) {
       const together = this.#expiring.get(this.#nextExpiryMs) ?? new Set()
       for (const session of together) {
-        if (expired.length === most) return expired
+        if (expired.length === max) return expired
         assert(session.expiresAtMs === this.#nextExpiryMs, 'a session is in the bucket for its expiry time')
         session.isClosing = true
         expired.push(session)

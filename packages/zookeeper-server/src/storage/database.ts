@@ -15,7 +15,7 @@ import { DataError } from './data-error.ts'
 import { bytesIn, listFiles, versionFolder } from './file-names.ts'
 import { DamagedLog } from './log-file-reader.ts'
 import { recordOverheadBytes } from './log-format.ts'
-import { damageOf, type LogDamage, recordsBehind, repairLog } from './log-repair.ts'
+import { damageOf, type LogDamage, recordsAfter, repairLog } from './log-repair.ts'
 import { truncateLog } from './log-truncation.ts'
 import { purge } from './purge.ts'
 import { type Recovered, recover, rewriteLog } from './recovery.ts'
@@ -26,7 +26,7 @@ import { serializeDatabase, writeSnapshot } from './snapshot-writer.ts'
 import { type LogListener, TxnLog } from './txn-log.ts'
 import { type CommittedTxn, readCommitted } from './txn-log-reader.ts'
 
-/** The records do not fit; they fit, but there is more damage; or the whole log is loaded now. */
+/** The records do not fit; they fit, but there is more corruption; or the whole log is loaded now. */
 export type RepairOutcome = 'unfit' | 'fits' | 'whole'
 
 /** More transactions than can be committed while a leader sends its database. */
@@ -62,7 +62,7 @@ export class Database {
   /** Number of transactions after a fuzzy snapshot whose digest may still differ. */
   #fuzzyTxns = 0
 
-  /** `onFailure` is called if the disk fails. No more transactions are acknowledged then. */
+  /** `onFailure` is called if the disk fails. After that, no transactions are acknowledged. */
   constructor(
     world: ServerWorld,
     settings: ServerSettings,
@@ -153,12 +153,12 @@ export class Database {
     }
   }
 
-  /** The damaged part of the log that prevented loading it, if another server's log can repair it. */
+  /** The corrupt part of the log that prevented loading it, if another server's log can repair it. */
   get damage(): LogDamage | null {
     return this.#damage
   }
 
-  /** Replaces the damaged part of the log with another server's records if they fit, and then loads everything again. */
+  /** Replaces the corrupt part of the log with another server's records if they fit, and then loads everything again. */
   async repairLog(records: Buffer): Promise<RepairOutcome> {
     if (this.#damage === null || !(await repairLog(this.#world.disk, this.#damage, records))) return 'unfit'
     try {
@@ -173,9 +173,9 @@ export class Database {
   }
 
   /** Returns the records after transaction `before` in the format of the log, for a server that has lost its own. */
-  async recordsBehind(before: bigint, maxBytes: number): Promise<Buffer> {
+  async recordsAfter(before: bigint, maxBytes: number): Promise<Buffer> {
     await this.flush()
-    return recordsBehind(this.#world.disk, this.#folders.logs, before, maxBytes)
+    return recordsAfter(this.#world.disk, this.#folders.logs, before, maxBytes)
   }
 
   /**
@@ -267,7 +267,7 @@ export class Database {
     background(this.saveSnapshot(), error => {
       this.#stats.snapshotErrors++
       this.#log.error(
-        'Severe error: writing the snapshot failed. No data is lost, but the log keeps growing and the next start takes longer',
+        'Severe error: writing the snapshot failed. No data is lost, but the log keeps growing and the next startup takes longer',
         error,
       )
     })
@@ -318,7 +318,7 @@ export class Database {
     await this.#isSnapshotting?.catch(() => {})
   }
 
-  /** Bytes of all files in the two folders. */
+  /** Bytes of all files in the two directories. */
   async sizesBytes(): Promise<{ data: number; log: number }> {
     const { snapshots, logs } = this.#folders
     const { disk } = this.#world
@@ -338,7 +338,7 @@ export class Database {
   }
 
   /**
-   * Replaces the whole database with `tree`, as in a single transaction, and returns its zxid. There must be no writes meanwhile.
+   * Replaces the whole database with `tree`, as in a single transaction, and returns its zxid. There must be no writes in the meantime.
    * The old state stays on disk as a snapshot. If this rejects, the old state is still in use, unless `onFailure` was called.
    */
   async replaceBy(tree: DataTree): Promise<bigint> {
@@ -394,9 +394,9 @@ export class Database {
       return await readCommitted(this.#world.disk, this.#folders.logs, fromZxid, limits)
     } catch (error) {
       if (!(error instanceof DataError)) throw error
-      // The tree in memory is complete. At its next start, this server will find the damage and repair it.
+      // The tree in memory is complete. At its next start, this server will find the corruption and repair it.
       this.#log.error(
-        'Cannot read the log for followers that catch up: they are sent the whole database instead',
+        'Cannot read the log for followers that are catching up: sending them a full snapshot instead',
         error,
       )
       return null
@@ -415,11 +415,11 @@ export class Database {
     if (!snapshots.some(file => file.zxid <= zxid)) {
       throw new DataError(
         this.#folders.snapshots,
-        `cannot cut the log after transaction 0x${formatZxid(zxid)}, because every snapshot is newer`,
-        'no action needed: the leader sends its whole database instead',
+        `cannot truncate the log after transaction 0x${formatZxid(zxid)}, because every snapshot is newer`,
+        'no action needed: the leader sends a full snapshot instead',
       )
     }
-    // If `zxid` is only the start of an epoch, it is no transaction, and the log ends at the one before.
+    // If `zxid` is only the start of an epoch, it is not a transaction, and the log ends at the one before.
     const isEpochStart = counterOf(zxid) === 0n
     const mayLackIt = isEpochStart || snapshots.some(file => file.zxid === zxid)
     await truncateLog(disk, this.#folders.logs, zxid, mayLackIt)
@@ -428,7 +428,7 @@ export class Database {
     await this.reload()
     assert(
       this.lastLoggedZxid === zxid || (isEpochStart && this.lastLoggedZxid < zxid),
-      `the log ends at 0x${formatZxid(zxid)} after it was cut there`,
+      `the log ends at 0x${formatZxid(zxid)} after it was truncated there`,
     )
   }
 

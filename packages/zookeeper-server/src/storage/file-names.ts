@@ -22,7 +22,7 @@ export interface NamedFile {
   zxid: bigint
 }
 
-/** Returns the logs or snapshots of a folder, oldest first. Ignores files with other names. */
+/** Returns the logs or snapshots of a directory, oldest first. Ignores files with other names. */
 export async function listFiles(disk: Disk, folder: string, kind: 'log' | 'snapshot'): Promise<NamedFile[]> {
   const files: NamedFile[] = []
   for (const name of (await disk.list(folder)) ?? []) {
@@ -32,7 +32,7 @@ export async function listFiles(disk: Disk, folder: string, kind: 'log' | 'snaps
   return files.sort((a, b) => (a.zxid < b.zxid ? -1 : 1))
 }
 
-/** Bytes of all files in a folder. */
+/** Bytes of all files in a directory. */
 export async function bytesIn(disk: Disk, folder: string): Promise<number> {
   let bytes = 0
   for (const name of (await disk.list(folder)) ?? [])

@@ -1,9 +1,9 @@
 import type { DiskFile } from '@vivarium/platform'
 
 /** Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this size. */
-const mostBytesAhead = 1024 * 1024
+const maxBytesAhead = 1024 * 1024
 /** Apache's rule (FilePadding): the file is extended when less space than this is left. */
-const leastBytesLeft = 4096
+const minBytesLeft = 4096
 
 /**
  * Preallocates a log file ahead of its records. The file grows in large steps, as in Apache, so that a sync need not store a new
@@ -33,13 +33,13 @@ export class LogPadding {
     this.#zeros = zeros
     this.#stepBytes = stepBytes
     this.#length = length
-    this.#aheadBytes = Math.min(mostBytesAhead, Math.ceil(stepBytes / 2))
+    this.#aheadBytes = Math.min(maxBytesAhead, Math.ceil(stepBytes / 2))
     this.#piece = Buffer.alloc(zeros === null ? 0 : Math.ceil(this.#aheadBytes / 2))
   }
 
   /** Resolves when records may be written up to `end`. Rejects if an earlier write has failed. */
   async reserve(end: number): Promise<void> {
-    if (end + leastBytesLeft >= this.#length) await this.#lengthen(end)
+    if (end + minBytesLeft >= this.#length) await this.#lengthen(end)
     if (this.#filling !== null && end > this.#filledTo) await this.#filling
     if (this.#error !== null) throw this.#error
     this.#fillBehind(end)

@@ -89,7 +89,7 @@ async function endOfWritten(file: DiskFile, sizeBytes: number, start: number): P
 /**
  * Returns the records after transaction `before` in the format of the log, at most `maxBytes`, for a server that has lost its own.
  */
-export async function recordsBehind(
+export async function recordsAfter(
   disk: Disk,
   folder: string,
   before: bigint,
@@ -167,7 +167,7 @@ function recordAt(records: Buffer, at: number): Buffer | null {
 const checksum = [4, 8] as const
 const zxidOf = [recordHeadBytes + zxidAt, recordHeadBytes + zxidAt + 8] as const
 /** Maximum number of bytes that may differ in a record with some flipped bits. */
-const turnedBytes = 8
+const maxFlippedBytes = 8
 
 /**
  * Whether the remains of a corrupt record can only belong to this one. Records are often similar, so a small difference proves
@@ -179,6 +179,6 @@ function resembles(record: Buffer, left: Buffer): boolean {
   if (isSame(checksum) && isSame(zxidOf)) return true
   if (!isSame(checksum) && !isSame(zxidOf)) return false
   let different = record.length - left.length
-  for (let i = 0; i < left.length && different <= turnedBytes; i++) if (record[i] !== left[i]) different++
-  return different <= turnedBytes
+  for (let i = 0; i < left.length && different <= maxFlippedBytes; i++) if (record[i] !== left[i]) different++
+  return different <= maxFlippedBytes
 }

@@ -47,14 +47,14 @@ async function store(
   snapshot: AsyncIterable<Buffer>,
 ): Promise<Buffer> {
   // The new snapshot of the restored tree needs the same space again, and the log also needs some.
-  const mostBytes = Math.floor((await disk.space(folder)).usableBytes / 3)
+  const maxBytes = Math.floor((await disk.space(folder)).usableBytes / 3)
   const file = await disk.open(path, 'create')
   let sizeBytes = 0
   try {
     for await (const chunk of snapshot) {
-      if (sizeBytes + chunk.length > mostBytes)
+      if (sizeBytes + chunk.length > maxBytes)
         throw new UnusableSnapshot(
-          `The snapshot is larger than ${mostBytes} bytes, a third of the free space in ${folder}`,
+          `The snapshot is larger than ${maxBytes} bytes, a third of the free space in ${folder}`,
         )
       await file.write([chunk], sizeBytes)
       sizeBytes += chunk.length

@@ -115,8 +115,8 @@ class StreamReader {
   }
 }
 
-function checkedLength(length: number, least: number, most: number): number {
-  if (length < least || length > most) throw new Error(`a field of ${length} bytes`)
+function checkedLength(length: number, min: number, max: number): number {
+  if (length < min || length > max) throw new Error(`a field of ${length} bytes`)
   return length
 }
 

@@ -78,7 +78,7 @@ export class SnapshotSchedule {
     return this.#sinceSnapshot.txns === 0
   }
 
-  /** Call it when a snapshot begins, and the returned function when it is complete. */
+  /** Call when a snapshot begins, and the returned function when it is complete. */
   snapshotBegun(): () => void {
     const { txns, bytes } = this.#sinceSnapshot
     return () => {

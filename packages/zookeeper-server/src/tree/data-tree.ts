@@ -296,7 +296,7 @@ export class DataTree {
     const node = this.nodes.get(configPath)!
     this.#dataSizeBytes += Buffer.byteLength(text) - Math.max(0, node.dataLength)
     node.data = Buffer.from(text)
-    // No client can expect this version.
+    // No client's expected version can match this one.
     node.version = -1
     node.mzxid = zxid
     node.mtime = BigInt(timeMs)

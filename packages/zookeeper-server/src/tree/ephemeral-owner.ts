@@ -24,7 +24,7 @@ export function extendedTypesOf(values: {
   return values.extendedTypesEnabled && (values.emulate353TTLNodes === 'true' ? '3.5.3' : true)
 }
 
-/** Returns the kind of an owner. If extended types are off, everything but containers counts as a session, as in Apache. */
+/** Returns the kind of an owner. If extended types are disabled, everything but containers counts as a session, as in Apache. */
 export function ownerKind(owner: bigint, extendedTypes: ExtendedTypes): OwnerKind {
   if (owner === 0n) return 'none'
   if (owner === containerOwner) return 'container'

@@ -102,11 +102,11 @@ class WatchTable {
     acl: readonly Acl[],
     except: ReadonlySet<Watcher> | null,
   ): ReadonlySet<Watcher> | null {
-    let told: Set<Watcher> | null = null
+    let notified: Set<Watcher> | null = null
     const tell = (watcher: Watcher) => {
-      told ??= new Set()
-      if (told.has(watcher) || except?.has(watcher)) return
-      told.add(watcher)
+      notified ??= new Set()
+      if (notified.has(watcher) || except?.has(watcher)) return
+      notified.add(watcher)
       watcher.notify(type, path, zxid, acl)
     }
     const own = this.#byPath.get(path)
@@ -124,7 +124,7 @@ class WatchTable {
         for (const [watcher, modes] of above) if ((modes & bit.recursive) !== 0) tell(watcher)
       }
     }
-    return told
+    return notified
   }
 
   #set(path: string, watcher: Watcher, before: number, after: number): void {
@@ -146,7 +146,7 @@ class WatchTable {
 /** All watches of this server's connections. A watch ends with its connection. */
 export class Watches {
   /** Number of notified watchers for each event that had any. */
-  readonly told = {
+  readonly notified = {
     created: new Summary(),
     deleted: new Summary(),
     changed: new Summary(),
@@ -172,30 +172,37 @@ export class Watches {
   }
 
   created(path: string, zxid: bigint, node: Guarded, parent: Guarded): void {
-    count(this.told.created, this.data.fire(eventType.NodeCreated, path, zxid, node))
+    count(this.notified.created, this.data.fire(eventType.NodeCreated, path, zxid, node))
     this.#childrenChanged(path, zxid, parent)
   }
 
   /** Call it just before `node` is removed. */
   deleted(path: string, zxid: bigint, node: Guarded, parent: Guarded): void {
-    const told = this.data.fire(eventType.NodeDeleted, path, zxid, node)
-    count(this.told.deleted, told, this.children.fire(eventType.NodeDeleted, path, zxid, node, told))
+    const notified = this.data.fire(eventType.NodeDeleted, path, zxid, node)
+    count(
+      this.notified.deleted,
+      notified,
+      this.children.fire(eventType.NodeDeleted, path, zxid, node, notified),
+    )
     this.#childrenChanged(path, zxid, parent)
   }
 
   dataChanged(path: string, zxid: bigint, node: Guarded): void {
-    count(this.told.changed, this.data.fire(eventType.NodeDataChanged, path, zxid, node))
+    count(this.notified.changed, this.data.fire(eventType.NodeDataChanged, path, zxid, node))
   }
 
   #childrenChanged(path: string, zxid: bigint, parent: Guarded): void {
     const parentPath = parentOf(path)
     if (parentPath !== null)
-      count(this.told.children, this.children.fire(eventType.NodeChildrenChanged, parentPath, zxid, parent))
+      count(
+        this.notified.children,
+        this.children.fire(eventType.NodeChildrenChanged, parentPath, zxid, parent),
+      )
   }
 }
 
-function count(summary: Summary, ...told: (ReadonlySet<Watcher> | null)[]): void {
-  const number = told.reduce((sum, watchers) => sum + (watchers?.size ?? 0), 0)
+function count(summary: Summary, ...notified: (ReadonlySet<Watcher> | null)[]): void {
+  const number = notified.reduce((sum, watchers) => sum + (watchers?.size ?? 0), 0)
   if (number > 0) summary.add(number)
 }
 

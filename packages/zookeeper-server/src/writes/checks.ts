@@ -15,7 +15,7 @@ export interface WriteContext {
   readonly options: WriteOptions
 }
 
-/** The conditions for writes. Each method throws a Refusal if its condition is not met. */
+/** The preconditions of writes. Each method throws a Refusal if its condition is not met. */
 export class Checks {
   readonly #tree: DataTree
   readonly #sessions: SessionTracker
@@ -37,7 +37,7 @@ export class Checks {
     checkOwner(session, request.owner)
   }
 
-  /** The same, for requests that local sessions may not make. */
+  /** Like `session`, for requests that local sessions may not make. */
   globalSession(request: WriteRequest): void {
     if (request.owner !== null) checkOwner(this.#sessions.get(request.sessionId), request.owner)
   }
@@ -70,7 +70,7 @@ export class Checks {
     return acl
   }
 
-  /** Refuses a write that exceeds a hard limit, and reports one that exceeds a soft limit. Includes pending writes. */
+  /** Rejects a write that exceeds a hard limit, and reports one that exceeds a soft limit. Includes pending writes. */
   quota(path: string, count: number, bytes: number): void {
     const { onQuotaExceeded } = this.#options
     const limited = onQuotaExceeded === null ? null : this.#tree.quotas.covering(path)

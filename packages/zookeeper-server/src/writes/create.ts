@@ -10,11 +10,11 @@ import { containerOwner, type ExtendedTypes, maxTtlMs, ownerKind, ttlOwner } fro
 import type { Txn } from '../tree/txn.ts'
 import { checkPath, type WriteContext } from './checks.ts'
 import { Refusal } from './refusal.ts'
-import type { PlacedWrite } from './write-request.ts'
+import type { OrderedWrite } from './write-request.ts'
 
 /** Creates a znode of any kind. `ttlMs` is used only for createTTL. */
 export function create(
-  { request, zxid, wallMs }: PlacedWrite,
+  { request, zxid, wallMs }: OrderedWrite,
   code: number,
   { path: given, data, acl: givenAcl, flags }: CreateRequest,
   ttlMs: bigint,

@@ -6,14 +6,14 @@ import type { Txn } from '../tree/txn.ts'
 import { checkedVersion, type WriteContext } from './checks.ts'
 import type { PendingChanges } from './pending-changes.ts'
 import { Refusal } from './refusal.ts'
-import type { PlacedWrite } from './write-request.ts'
+import type { OrderedWrite } from './write-request.ts'
 
 /** Bytes of an operation in a multi, in addition to its path. */
 const partBytes = 12
 const systemPaths = new Set(['/', '/zookeeper', '/zookeeper/quota', configPath])
 
 export function deleteOne(
-  { request, zxid }: PlacedWrite,
+  { request, zxid }: OrderedWrite,
   path: string,
   version: number,
   { checks, pending }: WriteContext,
@@ -32,7 +32,7 @@ export function deleteOne(
 
 /** Deletes a znode and all its descendants, as a multi, which all servers can apply, including old ones and Apache's. */
 export function deleteRecursively(
-  { request, zxid }: PlacedWrite,
+  { request, zxid }: OrderedWrite,
   path: string,
   { checks, pending, options: { maxTxnBytes } }: WriteContext,
 ): Txn {
@@ -56,8 +56,8 @@ export function deleteRecursively(
 }
 
 /** Deletes an empty container or expired TTL znode, unless it is in use again. */
-export function deleteOutlived(
-  { zxid }: PlacedWrite,
+export function deleteExpired(
+  { zxid }: OrderedWrite,
   path: string,
   { checks, pending, options }: WriteContext,
 ): Txn {

@@ -38,8 +38,8 @@ export class PendingChanges {
   }
 
   get(path: string): NodeView | null {
-    const foreseen = this.#byPath.get(path)
-    if (foreseen !== undefined) return foreseen.isDeleted ? null : foreseen
+    const pending = this.#byPath.get(path)
+    if (pending !== undefined) return pending.isDeleted ? null : pending
     return this.#tree.nodes.get(path) ?? null
   }
 
@@ -109,12 +109,12 @@ export class PendingChanges {
     if (!node.isDeleted && node.hasOwner) this.#removeOwned(node.path, node.ephemeralOwner)
   }
 
-  /** The paths of a znode and all its descendants, pending ones included; null if there are more than about `most`. */
-  subtreeOf(path: string, most: number): Set<string> | null {
+  /** The paths of a znode and all its descendants, pending ones included; null if there are more than about `max`. */
+  subtreeOf(path: string, max: number): Set<string> | null {
     const paths = new Set<string>()
     const top = this.#tree.nodes.get(path)
     for (const node of top === undefined ? [] : this.#tree.nodes.subtreeOf(top)) {
-      if (paths.size === most) return null
+      if (paths.size === max) return null
       paths.add(node.path)
     }
     for (const [at, { isDeleted }] of this.#byPath) {
@@ -128,12 +128,12 @@ export class PendingChanges {
   /** How many znodes and bytes of data the pending changes add to `path` and its descendants. */
   growthBelow(path: string): { count: number; bytes: number } {
     const growth = { count: 0, bytes: 0 }
-    for (const [at, foreseen] of this.#byPath) {
+    for (const [at, pending] of this.#byPath) {
       if (!at.startsWith(path) || (at.length > path.length && at[path.length] !== '/')) continue
       const now = this.#tree.nodes.get(at)
-      growth.count += (foreseen.isDeleted ? 0 : 1) - (now === undefined ? 0 : 1)
+      growth.count += (pending.isDeleted ? 0 : 1) - (now === undefined ? 0 : 1)
       growth.bytes +=
-        (foreseen.isDeleted ? 0 : Math.max(0, foreseen.dataLength)) - Math.max(0, now?.dataLength ?? 0)
+        (pending.isDeleted ? 0 : Math.max(0, pending.dataLength)) - Math.max(0, now?.dataLength ?? 0)
     }
     return growth
   }

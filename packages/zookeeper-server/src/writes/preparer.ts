@@ -23,10 +23,10 @@ import { configPath, type DataTree } from '../tree/data-tree.ts'
 import { type Entry, encodeEntry, type MultiPart, type Txn } from '../tree/txn.ts'
 import { Checks, checkedVersion, checkPath, type WriteContext } from './checks.ts'
 import { codeInMulti, create } from './create.ts'
-import { deleteOne, deleteOutlived, deleteRecursively, recordDelete } from './delete.ts'
+import { deleteExpired, deleteOne, deleteRecursively, recordDelete } from './delete.ts'
 import { PendingChanges } from './pending-changes.ts'
 import { Refusal } from './refusal.ts'
-import type { PlacedWrite, WriteOptions, WriteRequest } from './write-request.ts'
+import type { OrderedWrite, WriteOptions, WriteRequest } from './write-request.ts'
 
 /** A transaction with its zxid, ready to be proposed. */
 export interface Prepared extends Entry {
@@ -68,7 +68,7 @@ export class Preparer {
     this.#lastZxid = lastZxid
   }
 
-  /** Call it when a transaction was applied to the tree. */
+  /** Call when a transaction was applied to the tree. */
   applied(zxid: bigint): void {
     this.#pending.applied(zxid)
   }
@@ -103,7 +103,7 @@ export class Preparer {
     return this.#lastTime
   }
 
-  #txnOf(write: PlacedWrite): Txn {
+  #txnOf(write: OrderedWrite): Txn {
     const { request } = write
     switch (request.opCode) {
       case opCode.createSession:
@@ -124,7 +124,7 @@ export class Preparer {
   }
 
   /** Checks an operation that may also be part of a multi. */
-  #single(write: PlacedWrite, code: number, reader: ByteReader): Txn {
+  #single(write: OrderedWrite, code: number, reader: ByteReader): Txn {
     switch (code) {
       case opCode.setData:
         return this.#setData(write, reader)
@@ -142,7 +142,7 @@ export class Preparer {
       }
       case opCode.deleteContainer: {
         const { path } = deleteContainerRequest.read(reader)
-        return deleteOutlived(write, path, this.#context)
+        return deleteExpired(write, path, this.#context)
       }
       case opCode.setACL:
         return this.#setAcl(write, reader)
@@ -158,7 +158,7 @@ export class Preparer {
     }
   }
 
-  #setData({ request, zxid, wallMs }: PlacedWrite, reader: ByteReader): Txn {
+  #setData({ request, zxid, wallMs }: OrderedWrite, reader: ByteReader): Txn {
     const { path, data, version } = setDataRequest.read(reader)
     this.#checks.session(request)
     const node = this.#checks.named(path)
@@ -173,7 +173,7 @@ export class Preparer {
     return { type: 'setData', path, data, version: next, nodeDigest: after.digest }
   }
 
-  #setAcl({ request, zxid }: PlacedWrite, reader: ByteReader): Txn {
+  #setAcl({ request, zxid }: OrderedWrite, reader: ByteReader): Txn {
     const { path, acl: given, version } = setAclRequest.read(reader)
     this.#checks.session(request)
     checkPath(path)
@@ -188,7 +188,7 @@ export class Preparer {
     return { type: 'setAcl', path, acl, version: next }
   }
 
-  #closeSession({ request: { sessionId }, zxid }: PlacedWrite): Txn {
+  #closeSession({ request: { sessionId }, zxid }: OrderedWrite): Txn {
     const paths = [...this.#pending.ephemeralsOf(sessionId)]
     for (const path of paths) recordDelete(path, zxid, this.#pending)
     const session = this.#sessions.get(sessionId)
@@ -196,7 +196,7 @@ export class Preparer {
     return { type: 'closeSession', paths: this.#options.closeSessionLists ? paths : null }
   }
 
-  #reconfigure({ request, zxid, wallMs }: PlacedWrite): Txn {
+  #reconfigure({ request, zxid, wallMs }: OrderedWrite): Txn {
     this.#checks.session(request)
     const { reconfigure } = this.#options
     if (reconfigure === null) throw new Refusal(errorCode.RECONFIGDISABLED)
@@ -210,7 +210,7 @@ export class Preparer {
     return { type: 'setData', path: configPath, data, version: -1 }
   }
 
-  #multi(write: PlacedWrite): Txn {
+  #multi(write: OrderedWrite): Txn {
     this.#checks.session(write.request)
     const ops = readMultiRequest(write.request.body.reader())
     if (ops.some(op => op.type === opCode.getData || op.type === opCode.getChildren))

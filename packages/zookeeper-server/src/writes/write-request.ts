@@ -15,7 +15,7 @@ export interface WriteRequest {
 }
 
 /** A write with its zxid. */
-export interface PlacedWrite {
+export interface OrderedWrite {
   readonly request: WriteRequest
   readonly zxid: bigint
   readonly wallMs: number
@@ -28,13 +28,13 @@ export interface WriteOptions {
   skipAcl: boolean
   /** `letAnySaslUserDoX` */
   anySaslUser: string | null
-  /** Whether ACLs may name users who log in with SASL. */
+  /** Whether ACLs may name SASL users. */
   hasSasl: boolean
   /** `closeSessionTxn.enabled`: whether the transaction lists the removed ephemerals. */
   closeSessionLists: boolean
   /** Whether a session that is not tracked here may be a local one, of this server or another. */
   mayBeLocal: (sessionId: bigint) => boolean
-  /** Called for every write that exceeds a quota, even if it is not refused; null: quotas are not checked. */
+  /** Called for every write that exceeds a quota, even if it is not rejected; null: quotas are not checked. */
   onQuotaExceeded: ((message: string) => void) | null
   /** Size limit of a transaction that combines several operations of a client. */
   maxTxnBytes: number

@@ -35,7 +35,7 @@ const watches = encode(setWatches2, {
   persistentRecursiveWatches: ['/'],
 })
 
-/** The two messages of a login. The second one answers no challenge. */
+/** The two messages of a SASL exchange. The second one answers no challenge. */
 const logins = [
   '',
   'username="a",realm="zk-sasl-md5",nonce="n",cnonce="c",nc=00000001,qop=auth,digest-uri="zookeeper/zk-sasl-md5",response=00',

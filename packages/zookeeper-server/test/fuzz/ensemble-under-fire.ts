@@ -13,7 +13,7 @@ export interface EnsembleUnderFire {
 /** Where followers serve observers. */
 export const observerMasterPort = 2191
 
-/** Members may log in, but need not. */
+/** Members may authenticate, but need not. */
 const users = 'QuorumServer { org.apache.zookeeper.server.auth.DigestLoginModule required user_a="b"; };'
 
 /** Starts three members and waits until they serve clients. */

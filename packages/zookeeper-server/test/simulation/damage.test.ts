@@ -84,7 +84,7 @@ test('a member with a damaged log does not vote, so that transactions that only 
   await world.pass(30_000)
   assert.ok(damaged.isUp && other.isUp)
   assert.equal(leader(), undefined, 'one vote of three elects nobody')
-  assert.match(damaged.log, /this server does not vote until it has fetched what is lost/)
+  assert.match(damaged.log, /this server does not vote until it has recovered the lost data/)
   assert.match(
     damaged.log,
     /Cannot repair \d+ bytes at position \d+ of .*\/log\.\w+, .* no other server has these records/,
@@ -96,14 +96,14 @@ test('a member with a damaged log does not vote, so that transactions that only 
   assert.equal(data!.toString(), 'by two of three')
 })
 
-test('a member whose log cannot be repaired gets the database, and votes again afterwards', async () => {
+test('a member whose log cannot be repaired gets a snapshot, and votes again afterwards', async () => {
   const { world, members, zookeeper, leader } = await serving(52)
   const damaged = members.find(member => member !== leader())!
   spoil(world, damaged, inHeader)
   await create(world, zookeeper, '/meanwhile')
   damaged.boot()
   await world.until('it serves', 10_000, () => damaged.isServing)
-  assert.match(damaged.log, /Damaged data has been replaced by the leader’s: this server votes again/)
+  assert.match(damaged.log, /Corrupt data has been replaced by the leader’s: this server votes again/)
   members.find(member => member !== leader() && member !== damaged)!.kill()
   await create(world, zookeeper, '/needs-its-word')
   const before = leader()!
@@ -142,7 +142,7 @@ test('a member with a received database does not search for old lost records bef
   assert.ok(damaged.isUp)
   for (const other of others) other.boot()
   await world.until('all serve', 20_000, () => members.every(({ isServing }) => isServing))
-  assert.match(damaged.log, /Damaged data has been replaced by the leader’s: this server votes again/)
+  assert.match(damaged.log, /Corrupt data has been replaced by the leader’s: this server votes again/)
 })
 
 test('a start refuses a damaged snapshot without which the log has a gap, even if a new epoch follows', async () => {
@@ -177,7 +177,7 @@ test('a start refuses a damaged snapshot without which the log has a gap, even i
   assert.equal(digests.size, 1)
 })
 
-test('a leader with a damaged log sends a learner the database instead', async () => {
+test('a leader with a damaged log sends a learner a snapshot instead', async () => {
   const { world, members, zookeeper, leader } = await serving(53)
   const learner = members.find(member => member !== leader())!
   learner.kill()
@@ -192,7 +192,7 @@ test('a leader with a damaged log sends a learner the database instead', async (
   await world.until('it serves', 10_000, () => learner.isServing)
   assert.match(
     leader()!.log,
-    /Cannot read the log for followers that catch up: they are sent the whole database/,
+    /Cannot read the log for followers that are catching up: sending them a full snapshot/,
   )
   const reader = clientOn('10.0.1.2', world, `${learner.host}:2181`)
   await during(world, reader.sync('/n0'))
@@ -208,7 +208,7 @@ test('members with damage in different places repair each other’s logs', async
   for (const member of members) member.boot()
   await world.until('all serve', 20_000, () => members.every(({ isServing }) => isServing))
   // Two members suffice for a quorum. The third may have got the database from the leader.
-  const mended = members.filter(({ log }) => /The damaged log has been repaired: this server votes/.test(log))
+  const mended = members.filter(({ log }) => /The corrupt log has been repaired: this server votes/.test(log))
   assert.ok(mended.length >= 2)
   for (const { log } of mended)
     assert.match(log, /Repaired from the log of server \d: \d+ bytes at position \d+ of .*\/log\.\w+/)

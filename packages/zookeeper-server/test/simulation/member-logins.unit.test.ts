@@ -51,7 +51,7 @@ async function protectedEnsemble(seed: number): Promise<{ world: World; members:
   return { world, members }
 }
 
-test('logins between members can be enabled step by step while the ensemble works', async () => {
+test('quorum authentication can be enabled step by step while the ensemble works', async () => {
   const world = new World(41)
   const { members, connect } = ensembleOf(3, world)
   for (const member of members) member.boot()
@@ -78,13 +78,13 @@ test('a member with a wrong password cannot join, and the logs of both sides say
   await world.pass(20_000)
   assert.equal(first.isServing, false)
   assert.ok(others.every(({ isServing }) => isServing))
-  assert.match(first.log, /cannot log in as member: unknown user or wrong password/)
+  assert.match(first.log, /cannot authenticate as member: unknown user or wrong password/)
   assert.match(others[0]!.log, /Failed to authenticate using SASL: 10\.0\.0\.1:\d+: unknown user or wrong/)
   assert.doesNotMatch(members.map(({ log }) => log).join(''), /secret|guess/)
 })
 
 // CVE-2018-8012: any server could join an ensemble of Apache's.
-test('a server without a login gets no data from the ports for members', async () => {
+test('an unauthenticated server gets no data from the quorum ports', async () => {
   const { world, members } = await protectedEnsemble(43)
   const info = encode(learnerInfo, { serverid: 9n, protocolVersion: 0x10000, configVersion: 0n })
   const greeting = encode(quorumPacket, {
@@ -110,7 +110,7 @@ test('a server without a login gets no data from the ports for members', async (
   }
 })
 
-test('a recorded login cannot be reused', async () => {
+test('a recorded SASL exchange cannot be replayed', async () => {
   const { world, members } = await protectedEnsemble(44)
   const leader = members.find(({ server }) => server!.role === 'leader')!
   const caller = new Caller(world, '10.0.9.9', { host: leader.host, port: 2888 })

@@ -8,7 +8,7 @@ import { configFor, ensembleOf, hostOf, Member } from '../../../test-support/src
 // Regression tests for bugs in ZooKeeper's issue tracker. If the moment of a failure matters, the same events are repeated and
 // interrupted one step later each time (STEPS=all tries all steps, otherwise sixty of them).
 
-const mostSteps = process.env.STEPS === 'all' ? Number.POSITIVE_INFINITY : 60
+const maxSteps = process.env.STEPS === 'all' ? Number.POSITIVE_INFINITY : 60
 
 interface Life {
   world: World
@@ -27,7 +27,7 @@ async function atEveryStep(
   await whole.world.until('it is done', 60_000, whole.done)
   const steps = whole.world.steps - first
   await whole.afterwards()
-  for (let at = 0; at < steps; at += Math.max(1, Math.floor(steps / mostSteps))) {
+  for (let at = 0; at < steps; at += Math.max(1, Math.floor(steps / maxSteps))) {
     const life = await begin()
     const { world } = life
     await world.timeline.run(world.nowMs + 60_000, () => world.steps >= first + at)
@@ -207,7 +207,7 @@ for (const mode of ['DIFF', 'TRUNC', 'SNAP'] as const) {
   })
 }
 
-// ---- a server alone ------------------------------------------------------------------------------------------------------------
+// ---- standalone ------------------------------------------------------------------------------------------------------------
 
 test('a server that loses power at any step of its first start, its writes and its snapshots starts again (ZOOKEEPER-2332, -3644)', async () => {
   const begin = async (): Promise<Life & { member: Member }> => {

@@ -27,8 +27,8 @@ const groups = { 'group.1': '1:2', 'group.2': '3:4', 'group.3': '5', 'weight.2':
 const slowDisk: DiskFaults = { ...soundDisk, latencyMs: [2, 40] }
 /** Many short runs find more bugs than a few long ones, but some bugs need a long run. */
 const fewestRounds = 2
-const mostRounds = 14
-/** Time limit for an ensemble to serve all clients again after the last fault. */
+const maxRounds = 14
+/** Timeout for an ensemble to serve all clients again after the last fault. */
 const recoveryMs = 60_000
 
 const { committed } = Requests.prototype
@@ -75,7 +75,7 @@ export async function live(seed: number, faults: Faults = {}): Promise<Outcome> 
     resetDisks(world, ensemble.members, disks)
     const work = clients.map(client => client.run())
     const change = isDynamic ? operator.run() : Promise.resolve()
-    for (let round = world.chance.between(fewestRounds, mostRounds); round > 0; round--) {
+    for (let round = world.chance.between(fewestRounds, maxRounds); round > 0; round--) {
       strike(world, ensemble, operator.retired, mayRot, disks, events)
       // Some faults follow each other before the servers have recovered from the last one.
       const [from, to] = world.chance.happens(0.4) ? [1, 40] : [20, 1_500]

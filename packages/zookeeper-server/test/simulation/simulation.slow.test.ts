@@ -9,7 +9,7 @@ const seeds =
     ? [...Array.from({ length: Number(process.env.SEEDS ?? 40) }, (_, i) => i + 1), ...mendedSeeds]
     : [Number(process.env.SEED)]
 
-test('ensembles with killed, disconnected and powerless servers keep all acknowledged writes in the guaranteed order', async () => {
+test('ensembles keep all acknowledged writes in the guaranteed order through kills, network partitions and power losses', async () => {
   const events = new Set<string>()
   let acknowledged = 0
   for (const seed of seeds) {

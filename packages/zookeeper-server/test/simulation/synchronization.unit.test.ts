@@ -78,7 +78,7 @@ function uncommittedOf(packets: readonly QuorumPacket[]): bigint[] {
   return packets.filter(({ type, zxid }) => type === PROPOSAL && !commits.has(zxid)).map(({ zxid }) => zxid)
 }
 
-test('a learner that its leader cannot synchronise pauses between its attempts', async () => {
+test('a learner that its leader cannot synchronise backs off between its attempts', async () => {
   const world = new World(8)
   world.network.faults = soundNetwork
   const member = new Member(3, hostOf(3), world)

@@ -78,7 +78,7 @@ test('the probability of a refusal rises while the bucket is empty, and falls wh
   assert.equal(await isConnected(later, world, 10), true)
 })
 
-test('above the limit of requests in process, further ones wait and are processed in order', async () => {
+test('above the limit of requests in flight, further ones wait and are processed in order', async () => {
   const { world, member, client, stats } = await serverWith({ request_throttle_max_requests: 2 }, 2)
   const zookeeper = client(1)
   await during(world, zookeeper.connected())

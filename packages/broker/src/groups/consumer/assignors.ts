@@ -49,20 +49,20 @@ function uniform(
     for (const partition of target)
       if (topicIds.has(topicOf(partition)) && free.delete(partition)) owned.get(id)!.add(partition)
   const sizeOf = (id: string) => owned.get(id)!.size
-  const poorest = (topicId: string) =>
+  const leastLoaded = (topicId: string) =>
     (readers.get(topicId) ?? []).reduce<string | null>(
       (best, id) => (best === null || sizeOf(id) < sizeOf(best) ? id : best),
       null,
     )
   for (const partition of free) {
-    const id = poorest(topicOf(partition))
+    const id = leastLoaded(topicOf(partition))
     if (id !== null) owned.get(id)!.add(partition)
   }
   for (let hasMoved = true; hasMoved; ) {
     hasMoved = false
     for (const partitions of owned.values())
       for (const partition of partitions) {
-        const to = poorest(topicOf(partition))!
+        const to = leastLoaded(topicOf(partition))!
         if (sizeOf(to) + 1 >= partitions.size) continue
         partitions.delete(partition)
         owned.get(to)!.add(partition)

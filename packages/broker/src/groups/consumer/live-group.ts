@@ -31,7 +31,7 @@ export interface GroupHost {
 interface Session {
   endsAtMs: number
   /** Rebalance deadline: a member that blocks others is removed if it has not revoked its partitions by then. */
-  patienceEndsAtMs: number
+  rebalanceDeadlineMs: number
 }
 
 /**
@@ -132,19 +132,19 @@ export class LiveGroup {
     const isAwaited = mustRejoin || member.state === 'unrevoked'
     this.#sessions.set(member.id, {
       endsAtMs: nowMs + (member.classic?.sessionTimeoutMs ?? this.#host.sessionTimeoutMs(this.id)),
-      patienceEndsAtMs: isAwaited
-        ? Math.min(known?.patienceEndsAtMs ?? Number.POSITIVE_INFINITY, nowMs + member.rebalanceTimeoutMs)
+      rebalanceDeadlineMs: isAwaited
+        ? Math.min(known?.rebalanceDeadlineMs ?? Number.POSITIVE_INFINITY, nowMs + member.rebalanceTimeoutMs)
         : Number.POSITIVE_INFINITY,
     })
   }
 
   /** Removes members whose session has expired, or that did not revoke their partitions in time. */
   elapse(nowMs: number): void {
-    for (const [memberId, { endsAtMs, patienceEndsAtMs }] of this.#sessions) {
+    for (const [memberId, { endsAtMs, rebalanceDeadlineMs }] of this.#sessions) {
       // If a static member returns with another id, its old session remains.
       if (!this.#group.members.has(memberId)) this.#sessions.delete(memberId)
       else if (endsAtMs <= nowMs) void this.#remove(memberId, 'missed its session timeout')
-      else if (patienceEndsAtMs <= nowMs)
+      else if (rebalanceDeadlineMs <= nowMs)
         void this.#remove(memberId, 'did not revoke its partitions within the rebalance timeout')
     }
   }

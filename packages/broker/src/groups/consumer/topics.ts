@@ -31,7 +31,7 @@ export function topicsFor(
 export function regexProblem(regex: string): string | null {
   if (regex.length > maxRegexLength) return `it is longer than ${maxRegexLength} characters`
   const repetitions = regex.matchAll(/\{(\d+)(?:,(\d*))?\}/g)
-  if (repetitions.reduce((sum, [, least, most]) => sum + Number(most || least), 0) > maxRepetitions)
+  if (repetitions.reduce((sum, [, min, max]) => sum + Number(max || min), 0) > maxRepetitions)
     return `it repeats more than ${maxRepetitions} times`
   try {
     RE2JS.compile(regex)

@@ -6,7 +6,7 @@ const impliedBy: Partial<Record<Operation, readonly Operation[]>> = {
   DescribeConfigs: ['AlterConfigs'],
 }
 
-export interface Question {
+export interface AccessRequest {
   readonly principal: string
   readonly host: string
   readonly operation: Operation
@@ -42,27 +42,27 @@ export class AclSet {
   }
 
   /** A matching Deny always wins. Returns null if no ACL applies to the resource. */
-  isAllowed(question: Question): boolean | null {
-    const entries = this.#entriesFor(question.type, question.name)
+  isAllowed(access: AccessRequest): boolean | null {
+    const entries = this.#entriesFor(access.type, access.name)
     if (entries.length === 0) return null
-    const { operation } = question
-    if (entries.some(entry => matches(entry, 'Deny', question, [operation]))) return false
+    const { operation } = access
+    if (entries.some(entry => matches(entry, 'Deny', access, [operation]))) return false
     const sufficient = [operation, ...(impliedBy[operation] ?? [])]
-    return entries.some(entry => matches(entry, 'Allow', question, sufficient))
+    return entries.some(entry => matches(entry, 'Allow', access, sufficient))
   }
 
   /** Whether a Deny for all resources of the type, `*`, forbids this to the principal. */
-  isDeniedEverywhere({ type, ...question }: Omit<Question, 'name'>): boolean {
+  isDeniedEverywhere({ type, ...access }: Omit<AccessRequest, 'name'>): boolean {
     const forAll = this.#literal.get(`${type}:*`) ?? []
-    return forAll.some(entry => matches(entry, 'Deny', question, [question.operation]))
+    return forAll.some(entry => matches(entry, 'Deny', access, [access.operation]))
   }
 
   /** Whether the principal may do this with at least one resource of the type (KIP-679). */
-  isAllowedSomewhere({ type, ...question }: Omit<Question, 'name'>): boolean {
-    const needed = [question.operation]
+  isAllowedSomewhere({ type, ...access }: Omit<AccessRequest, 'name'>): boolean {
+    const needed = [access.operation]
     const patterns = [...this.all()].filter(([pattern]) => pattern.type === type)
     const denied = patterns.filter(([, entries]) =>
-      entries.some(entry => matches(entry, 'Deny', question, needed)),
+      entries.some(entry => matches(entry, 'Deny', access, needed)),
     )
     const isDenied = ({ name, patternType }: ResourcePattern) =>
       denied.some(([{ name: pattern, patternType: kind }]) => {
@@ -71,7 +71,7 @@ export class AclSet {
       })
     return patterns.some(
       ([pattern, entries]) =>
-        entries.some(entry => matches(entry, 'Allow', question, needed)) && !isDenied(pattern),
+        entries.some(entry => matches(entry, 'Allow', access, needed)) && !isDenied(pattern),
     )
   }
 
@@ -86,7 +86,7 @@ export class AclSet {
 function matches(
   entry: AclEntry,
   permissionType: AclEntry['permissionType'],
-  { principal, host }: Pick<Question, 'principal' | 'host'>,
+  { principal, host }: Pick<AccessRequest, 'principal' | 'host'>,
   operations: readonly Operation[],
 ): boolean {
   return (

@@ -6,7 +6,7 @@ import {
   zooKeeperErrorCode as znode,
 } from '../../metadata/zookeeper-session.ts'
 import { type AclEntry, type ResourcePattern, type ResourceType, resourceTypes } from './acl.ts'
-import { AclSet, type Question } from './acl-set.ts'
+import { type AccessRequest, AclSet } from './acl-set.ts'
 import {
   aclPath,
   aclRoots,
@@ -74,26 +74,26 @@ export class Authorizer {
     await Promise.all(this.#notices.map(notices => notices.catchUp()))
   }
 
-  isAllowed(question: Question): boolean {
-    const { principal, host, operation, type, name } = question
+  isAllowed(access: AccessRequest): boolean {
+    const { principal, host, operation, type, name } = access
     const key = `${operation} ${type} ${host} ${principal}\0${name}`
     let decision = this.#decisions.get(key)
     if (decision === undefined) {
-      decision = this.#superUsers.has(principal) || (this.#acls.isAllowed(question) ?? this.#allowsWithoutAcl)
+      decision = this.#superUsers.has(principal) || (this.#acls.isAllowed(access) ?? this.#allowsWithoutAcl)
       if (this.#decisions.size >= maxRemembered) this.#decisions.clear()
       this.#decisions.set(key, decision)
     }
     return decision
   }
 
-  isAllowedSomewhere(question: Omit<Question, 'name'>): boolean {
-    if (this.#superUsers.has(question.principal)) return true
-    if (this.#allowsWithoutAcl) return !this.#acls.isDeniedEverywhere(question)
-    return this.#acls.isAllowedSomewhere(question)
+  isAllowedSomewhere(access: Omit<AccessRequest, 'name'>): boolean {
+    if (this.#superUsers.has(access.principal)) return true
+    if (this.#allowsWithoutAcl) return !this.#acls.isDeniedEverywhere(access)
+    return this.#acls.isAllowedSomewhere(access)
   }
 
   /** Records a decision that has an effect. */
-  record({ principal, host, operation, type, name }: Question, isAllowed: boolean): void {
+  record({ principal, host, operation, type, name }: AccessRequest, isAllowed: boolean): void {
     if (isAllowed && !this.#audit.isDebugEnabled) return
     const verdict = isAllowed ? 'Allowed' : 'Denied'
     const text = `Principal = ${principal} is ${verdict} operation = ${enumName(operation)} from host = ${host} on resource = ${type}:LITERAL:${name}`

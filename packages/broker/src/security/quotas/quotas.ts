@@ -16,7 +16,7 @@ interface QuotasHost {
 }
 
 /** The client of a request. `mute` throttles it. */
-interface Asker {
+interface QuotaClient {
   readonly client: { readonly principal: string }
   readonly clientId: string
   readonly mute: (ms: number) => void
@@ -63,20 +63,24 @@ export class Quotas {
 
   /**
    * The controller mutation quota: counts partitions that a client creates or deletes. Returns false if it has exceeded its quota
-   * and must retry later (KIP-599). Older clients that do not know this error (`isPatient` false) are throttled instead.
+   * and must retry later (KIP-599). Older clients that do not know this error (`supportsQuotaError` false) are throttled instead.
    */
-  mayChange({ client, clientId, mute }: Asker, partitions: number, isPatient: boolean): boolean {
+  mayChange(
+    { client, clientId, mute }: QuotaClient,
+    partitions: number,
+    supportsQuotaError: boolean,
+  ): boolean {
     const key = 'controller_mutation_rate'
     const limit = this.#limit(key, client.principal, clientId)
     if (limit === null) return true
     const nowMs = this.#broker.clock.monotonicMs()
-    if (isPatient && !limit.rate.isOpen(limit.perSecond, this.#windowMs(key), nowMs)) return false
+    if (supportsQuotaError && !limit.rate.isOpen(limit.perSecond, this.#windowMs(key), nowMs)) return false
     mute(this.use(key, client.principal, clientId, partitions))
     return true
   }
 
   /** Maximum response size that does not cause a long throttle time. */
-  largestResponse(principal: string, clientId: string): number {
+  maxResponseBytes(principal: string, clientId: string): number {
     const limit = this.#limit('consumer_byte_rate', principal, clientId)
     if (limit === null) return Number.POSITIVE_INFINITY
     return Math.max(1, (limit.perSecond * this.#windowMs('consumer_byte_rate')) / 1000)

@@ -100,7 +100,7 @@ export class DelegationTokens {
   }
 
   async create(
-    people: Pick<DelegationToken, 'owner' | 'requester' | 'renewers'>,
+    principals: Pick<DelegationToken, 'owner' | 'requester' | 'renewers'>,
     maxLifetimeMs: number,
   ): Promise<DelegationToken> {
     const { settings, clock, random } = this.#broker
@@ -108,7 +108,7 @@ export class DelegationTokens {
     const issuedMs = clock.wallMs()
     const maxMs = issuedMs + (maxLifetimeMs <= 0 ? longestMs : Math.min(maxLifetimeMs, longestMs))
     const expiryMs = Math.min(maxMs, issuedMs + settings.values['delegation.token.expiry.time.ms'])
-    const token = { id: random.bytes(16).toString('base64url'), ...people, issuedMs, maxMs, expiryMs }
+    const token = { id: random.bytes(16).toString('base64url'), ...principals, issuedMs, maxMs, expiryMs }
     await this.#store(token)
     return token
   }

@@ -72,7 +72,7 @@ function valuesOf(name: string, option: OptionSpec | undefined): Candidates {
   return { words: kind === null ? wordsIn(argument) : [], kind }
 }
 
-/** The alternatives in a usage text such as `<preferred|unclean>`. Values in their own words, such as `<a|number>`, are rare. */
+/** The alternatives in a usage text such as `<preferred|unclean>`. Placeholders among them, as in `<a|number>`, are rare. */
 function wordsIn(usage: string): string[] {
   const alternatives = usage.replace(/[<>[\]]/g, '').split('|')
   return alternatives.length < 2

@@ -22,7 +22,7 @@ export const complete =
       const kept = shell === 'bash' ? last.length - (/[^:=]*$/.exec(last)?.[0].length ?? 0) : 0
       for (const word of found) io.stdout.write(`${word === ':file' ? word : word.slice(kept)}\n`)
     } catch {
-      // The cluster does not answer, or the line is wrong. Both leave nothing to propose.
+      // The cluster is not responding, or the line is invalid. Either way there is nothing to suggest.
     }
     return 0
   }

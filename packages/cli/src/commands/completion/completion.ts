@@ -5,7 +5,7 @@ import { scripts } from './scripts.ts'
 
 const spec = {
   name: 'vivarium completion',
-  about: 'Print a script that lets the Tab key complete commands, options, topics, groups and znodes.',
+  about: 'Print a shell completion script for commands, options, topics, groups and znodes.',
   words: 'bash|zsh|fish',
   misuseExitCode: 2,
   options: {},

@@ -8,7 +8,7 @@ import { readClusterFile } from '../../local-cluster/cluster-file.ts'
 import { localCluster, optionsOf, type Profile, profileNamed, readProfiles } from '../../tool/profiles.ts'
 import type { ValueKind } from './candidates.ts'
 
-/** The user waits for completions, so a cluster that does not respond soon is ignored. */
+/** The user is waiting for completions, so a slow cluster is ignored. */
 const timeoutMs = 1_500
 
 /** Looks up names for the command line in `words`. These words also name the cluster. */

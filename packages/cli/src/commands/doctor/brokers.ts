@@ -13,21 +13,21 @@ export interface PartitionFacts {
 export interface BrokerFacts {
   clusterId: string | null
   controller: number | null
-  /** The registered brokers, and the error of those that do not answer. */
+  /** The registered brokers, and the error of those that do not respond. */
   brokers: readonly {
     id: number
     address: string
     error: string | null
     clusterId: string | null
-    /** Missing if the broker is older than Kafka 3.3, or does not tell. */
+    /** Missing if the broker is older than Kafka 3.3, or does not report them. */
     directories?: readonly (Space & { path: string })[]
   }[]
   partitions: readonly PartitionFacts[]
-  /** Partitions that are being moved. They may lack in-sync replicas for a while. */
+  /** Partitions that are being reassigned. They may lack in-sync replicas for a while. */
   moving: ReadonlySet<string>
 }
 
-/** Judges a cluster by the reports of its brokers. */
+/** Assesses a cluster from the reports of its brokers. */
 export function examineBrokers({
   clusterId,
   controller,
@@ -42,8 +42,8 @@ export function examineBrokers({
       findings.push(
         problem(
           name,
-          `is registered, but does not answer: ${error}`,
-          'look at its log. If it runs, make sure that its advertised.listeners can be reached from here',
+          `is registered, but is not responding: ${error}`,
+          'check its log. If it is running, make sure that its advertised.listeners can be reached from here',
         ),
       )
     else if (own !== clusterId)
@@ -65,12 +65,12 @@ export function examineBrokers({
       ),
     )
   const answering = brokers.filter(({ error }) => error === null).length
-  if (findings.length === 0) findings.push(ok('brokers', `all ${answering} answer`))
+  if (findings.length === 0) findings.push(ok('brokers', `all ${answering} respond`))
   findings.push(
     controller === null
       ? problem(
           'controller',
-          'no broker is the controller: nobody elects leaders or creates topics',
+          'no broker is the controller, so no leaders are elected and no topics are created',
           'look for lost ZooKeeper sessions in the logs of the brokers',
         )
       : ok('controller', `is broker ${controller}`),
@@ -86,7 +86,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
   const namesOf = (isSo: (partition: PartitionFacts) => boolean) =>
     partitions.filter(isSo).map(({ name }) => name)
   const offline = namesOf(({ leader }) => leader === null)
-  // A partition with fewer replicas than min.insync.replicas takes writes while all of them are in sync.
+  // A partition with fewer replicas than min.insync.replicas accepts writes while all of them are in sync.
   const isBlocked = ({ isr, replicas, minIsr }: PartitionFacts) =>
     isr.length < Math.min(minIsr, replicas.length)
   const blocked = namesOf(partition => partition.leader !== null && isBlocked(partition))
@@ -104,14 +104,14 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
       problem(
         counted(offline.length, 'partition', ['is offline', 'are offline']),
         `nobody can read or write ${some(offline)}`,
-        `start broker ${[...wanted].join(' or ')}, which has all records. Only if it is lost for ever: kafka-leader-election.sh --election-type unclean, which loses the newest records`,
+        `start broker ${[...wanted].join(' or ')}, which has all records. Only if it is lost for good: kafka-leader-election.sh --election-type unclean, which loses the newest records`,
       ),
     )
   }
   if (blocked.length > 0)
     findings.push(
       problem(
-        counted(blocked.length, 'partition', ['refuses writes with acks=all', 'refuse writes with acks=all']),
+        counted(blocked.length, 'partition', ['rejects writes with acks=all', 'reject writes with acks=all']),
         `fewer replicas than min.insync.replicas are in sync: ${some(blocked)}`,
         'start the missing brokers',
       ),
@@ -120,8 +120,8 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
     findings.push(
       warning(
         counted(behind.length, 'partition', ['is under-replicated', 'are under-replicated']),
-        `some of their replicas are down or late: ${some(behind)}`,
-        'start the missing brokers; if all run, look for a slow disk or network on those that are behind',
+        `some of their replicas are down or lagging: ${some(behind)}`,
+        'start the missing brokers; if all are running, look for a slow disk or network on those that lag',
       ),
     )
   const fragile = namesOf(({ replicas }) => replicas.length === 1)
@@ -129,7 +129,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
     findings.push(
       warning(
         counted(fragile.length, 'partition', ['has a single replica', 'have a single replica']),
-        `they are lost with the disk of their broker: ${some(fragile)}`,
+        `they are lost if their broker's disk fails: ${some(fragile)}`,
         'add replicas with kafka-reassign-partitions.sh',
       ),
     )

@@ -11,7 +11,7 @@ import { type Finding, ok, problem } from './finding.ts'
 import { examineKeytab, examineTickets } from './kerberos.ts'
 import { examineRegistration } from './registration.ts'
 
-/** The folders and ports that a configuration file asks for, and the problems found while reading it. */
+/** The directories and ports that a configuration file asks for, and the problems found while reading it. */
 interface Needs {
   warnings: readonly string[]
   directories: readonly string[]
@@ -140,10 +140,10 @@ async function examinePort({ host, port, key }: Needs['listens'][number]): Promi
       severity: 'warning',
       subject,
       text: `is in use on ${host}`,
-      fix: `no action needed if this server runs already; otherwise find the program with \`ss -ltnp sport = :${port}\`, or change ${key}`,
+      fix: `no action needed if this server is already running; otherwise find the program with \`ss -ltnp sport = :${port}\`, or change ${key}`,
     }
   if (error.code === 'EADDRNOTAVAIL')
-    return problem(subject, `${host} is no address of this machine`, `correct ${key}`)
+    return problem(subject, `${host} is not an address of this machine`, `correct ${key}`)
   if (error.code === 'EACCES')
     return problem(subject, 'may only be used by root', `choose a port above 1023 in ${key}`)
   return problem(subject, error.message, `correct ${key}`)
@@ -168,7 +168,7 @@ async function examineMembers(path: string, own: { sid: bigint } | null): Promis
       findings.push(
         problem(
           `${path}: ${host}`,
-          'has no address',
+          'does not resolve',
           'correct the server.N line, or add the name to the DNS or /etc/hosts',
         ),
       )
@@ -181,7 +181,7 @@ async function examineMembers(path: string, own: { sid: bigint } | null): Promis
     findings.push(
       problem(
         `${path}: ${host}`,
-        `is ${address} on this machine, where the other servers cannot reach it`,
+        `resolves to ${address} on this machine, where the other servers cannot reach it`,
         'set quorumListenOnAllIPs=true, or correct /etc/hosts',
       ),
     )

@@ -22,14 +22,14 @@ export async function examineDirectory(path: string): Promise<Finding[]> {
         ? ok(path, 'is empty: a server can start here')
         : warning(
             path,
-            'holds neither data of Kafka nor of ZooKeeper',
-            'name the directory of dataDir or log.dirs',
+            'holds neither Kafka nor ZooKeeper data',
+            'pass the directory of dataDir or log.dirs',
           ),
     )
   return findings
 }
 
-/** Examines whether a server can write to a directory and has room there. */
+/** Examines whether a server can write to a directory and has free space there. */
 export async function examineDisk(path: string): Promise<Finding[]> {
   const findings: Finding[] = []
   try {
@@ -39,7 +39,7 @@ export async function examineDisk(path: string): Promise<Finding[]> {
     findings.push(
       problem(
         path,
-        'cannot be written by you',
+        'is not writable by you',
         `run the server as the owner (user id ${uid}), or: chown -R $(id -u) ${path}`,
       ),
     )
@@ -57,8 +57,8 @@ async function examineZooKeeperData(path: string, names: readonly string[]): Pro
       findings.push(
         problem(
           join(path, 'myid'),
-          `holds "${id}", which is no server id`,
-          'write the number of this server.N line, from 1 to 255',
+          `holds "${id}", which is not a server id`,
+          'write the N of this server’s server.N line, from 1 to 255',
         ),
       )
   }
@@ -86,8 +86,8 @@ async function examineZooKeeperData(path: string, names: readonly string[]): Pro
     findings.push(
       warning(
         join(folder, snapshot),
-        'is incomplete: the server starts from the next older one',
-        'no action needed if there is an older one; otherwise let this server copy the data of the others: empty version-2',
+        'is incomplete: the server starts from the previous one',
+        'no action needed if there is an older one; otherwise empty version-2, so that this server syncs from the others',
       ),
     )
   if (log !== undefined) findings.push(await examineTxnLog(join(folder, log)))
@@ -106,18 +106,18 @@ async function examineTxnLog(path: string): Promise<Finding> {
         return problem(
           path,
           `transaction 0x${header.zxid.toString(16)} has a wrong checksum`,
-          'in an ensemble, empty version-2 on this server: it copies the data of the others. A single server needs its backup',
+          'in an ensemble, empty version-2 on this server, so that it syncs from the others. A standalone server needs its backup',
         )
       count++
     }
   } catch (error) {
     return warning(
       path,
-      `ends too early: ${(error as Error).message}`,
+      `is truncated: ${(error as Error).message}`,
       'no action needed after a crash: that transaction was never acknowledged',
     )
   }
-  return ok(path, `${count} transactions, all with the right checksum`)
+  return ok(path, `${count} transactions, all with valid checksums`)
 }
 
 async function examineKafkaData(path: string, names: readonly string[]): Promise<Finding[]> {
@@ -133,7 +133,7 @@ async function examineKafkaData(path: string, names: readonly string[]): Promise
       warning(
         path,
         `${partitions.length} partitions, but no meta.properties says whose they are`,
-        'no action needed if the broker is the right one: it writes the file at its start',
+        'no action needed if the broker is the right one: it writes the file at startup',
       ),
     )
   if (strays.length > 0)
@@ -141,7 +141,7 @@ async function examineKafkaData(path: string, names: readonly string[]): Promise
       warning(
         path,
         `holds partitions that the cluster did not know when the broker started: ${some(strays)}`,
-        'delete these folders once you are sure that their topics are gone',
+        'delete these directories once you are sure that their topics are gone',
       ),
     )
   return findings

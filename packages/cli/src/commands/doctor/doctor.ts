@@ -24,7 +24,7 @@ import { examineNextRecords } from './unreadable-records.ts'
 
 const spec = {
   name: 'vivarium doctor',
-  about: 'Examine a cluster, a configuration file or a data directory, and say how to mend it.',
+  about: 'Diagnose a cluster, a configuration file or a data directory, and suggest fixes.',
   words: '[file or directory …]',
   runsBare: true,
   defaultCluster: 'own choice',
@@ -33,7 +33,7 @@ const spec = {
     ...clusterOptions,
     zookeeper: {
       argument: '<host:port,…>',
-      about: 'Servers of the ensemble. Default: those that the brokers use.',
+      about: 'ZooKeeper servers. Default: those that the brokers use.',
     },
     ...zooKeeperOptions,
   },
@@ -42,10 +42,10 @@ const spec = {
     'vivarium doctor --bootstrap-server k1:9092,k2:9092',
     'vivarium doctor /etc/kafka/server.properties /var/lib/zookeeper',
   ],
-  notes: 'It changes nothing. Exit codes: 0 all is well or only at risk, 1 something does not work.',
+  notes: 'It changes nothing. Exit codes: 0 healthy or only at risk, 1 something is broken.',
 } as const
 
-/** Examines the named files and folders, or else the cluster, and prints the findings, worst first. */
+/** Examines the named files and directories, or else the cluster, and prints the findings, worst first. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const findings =
     options.words.length > 0
@@ -119,7 +119,11 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     ] = error.message.split('. Fix: ')
     findings.push(
       error instanceof TlsNeededError
-        ? warning('brokers', 'run, but only tell clients with TLS how they are', 'give --command-config')
+        ? warning(
+            'brokers',
+            'are running, but report their status only to TLS clients',
+            'give --command-config',
+          )
         : problem('brokers', text!, fix),
     )
   }

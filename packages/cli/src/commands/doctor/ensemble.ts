@@ -1,6 +1,6 @@
 import { type Finding, ok, problem, warning } from './finding.ts'
 
-/** The answer of a ZooKeeper server to `srvr`. */
+/** The response of a ZooKeeper server to `srvr`. */
 export interface ServerFacts {
   address: string
   /** `leader`, `follower`, `observer` or `standalone`; null while it has no quorum. */
@@ -12,7 +12,7 @@ export interface ServerFacts {
   outstanding: number
 }
 
-/** Judges an ensemble by the answers of its servers. */
+/** Assesses an ensemble from the responses of its servers. */
 export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
   const findings: Finding[] = []
   const answering = servers.filter(({ error }) => error === null)
@@ -20,23 +20,23 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
     const name = `ZooKeeper server ${address}`
     if (wantsTls)
       findings.push(
-        warning(name, 'runs, but only tells clients with TLS how it is', 'give --zk-tls-config-file'),
+        warning(name, 'is running, but reports its status only to TLS clients', 'give --zk-tls-config-file'),
       )
     else if (error !== null)
-      findings.push(problem(name, `does not answer: ${error}`, 'start it, or look at its log'))
+      findings.push(problem(name, `is not responding: ${error}`, 'start it, or check its log'))
     else if (mode === null)
       findings.push(
         problem(
           name,
-          'serves nobody: it has not found a quorum',
-          'start more servers of the ensemble, and see that they reach each other on the ports in their server.N lines',
+          'is not serving: it has not found a quorum',
+          'start more servers of the ensemble, and make sure that they can reach each other on the ports in their server.N lines',
         ),
       )
     else if (outstanding > 100)
       findings.push(
         warning(
           name,
-          `has ${outstanding} requests waiting`,
+          `has ${outstanding} outstanding requests`,
           'look for a slow disk: each write waits for its fsync',
         ),
       )
@@ -46,7 +46,7 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
     findings.push(
       problem(
         'ensemble',
-        `${leaders.map(({ address }) => address).join(' and ')} each lead an ensemble of their own`,
+        `${leaders.map(({ address }) => address).join(' and ')} each lead a separate ensemble`,
         'give all of them the same server.N lines',
       ),
     )
@@ -54,8 +54,8 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
     findings.push(
       warning(
         'ensemble',
-        'none of these servers leads',
-        'name all servers of the ensemble, to see its leader',
+        'none of these servers is the leader',
+        'list all servers of the ensemble to see its leader',
       ),
     )
   if (findings.length === 0)
@@ -64,7 +64,7 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
         'ensemble',
         servers.length === 1
           ? `${servers[0]!.address} serves`
-          : `all ${servers.length} servers serve; ${leaders[0]!.address} leads`,
+          : `all ${servers.length} servers are serving; ${leaders[0]!.address} is the leader`,
       ),
     )
   const isAtRisk =
@@ -78,7 +78,7 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
   return findings
 }
 
-/** Most time between a broker's own time and ZooKeeper's when it registers, unless their clocks differ. */
+/** Maximum gap between a broker's registration timestamp and ZooKeeper's, unless their clocks differ. */
 const longestRegistrationMs = 5_000
 
 /**

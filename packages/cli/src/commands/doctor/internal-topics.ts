@@ -2,13 +2,13 @@ import type { Cluster } from '../../kafka-tools/cluster.ts'
 import type { BrokerFacts } from './brokers.ts'
 import { counted, type Finding, problem } from './finding.ts'
 
-/** Topics that brokers create for themselves, with the setting for their number of replicas and the clients that need them. */
+/** Topics that brokers create for themselves, with the setting for their replication factor and the clients that need them. */
 const internalTopics = [
   ['__consumer_offsets', 'offsets.topic.replication.factor', 'consumer groups wait'],
   ['__transaction_state', 'transaction.state.log.replication.factor', 'transactions wait'],
 ] as const
 
-/** Reads from a broker how many replicas its internal topics will have, by setting. */
+/** Reads the replication factors of the internal topics from a broker, by setting. */
 export async function askReplicationFactors(
   cluster: Cluster,
   id: number,
@@ -19,7 +19,7 @@ export async function askReplicationFactors(
   return new Map(configs.map(({ name, value }) => [name, Number(value)]))
 }
 
-/** Finds internal topics that cannot be created, because their number of replicas exceeds the number of brokers. */
+/** Finds internal topics that cannot be created, because their replication factor exceeds the number of brokers. */
 export function examineInternalTopics(
   { brokers, partitions }: Pick<BrokerFacts, 'brokers' | 'partitions'>,
   factors: ReadonlyMap<string, number>,
@@ -27,7 +27,7 @@ export function examineInternalTopics(
   return internalTopics.flatMap(([topic, setting, effect]) => {
     const factor = factors.get(setting) ?? 0
     if (factor <= brokers.length || partitions.some(({ name }) => name.startsWith(`${topic}-`))) return []
-    const text = `cannot be created, so ${effect} for ever: ${setting}=${factor}, but only ${counted(brokers.length, 'broker', ['exists', 'exist'])}`
+    const text = `cannot be created, so ${effect} forever: ${setting}=${factor}, but only ${counted(brokers.length, 'broker', ['exists', 'exist'])}`
     const fix = `set ${setting}=${brokers.length} in every server.properties and restart the brokers, or start more`
     return problem(topic, text, fix)
   })

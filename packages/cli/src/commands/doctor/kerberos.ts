@@ -4,8 +4,8 @@ import { type ClientAccess, parseConnectString } from '@vivarium/zookeeper-clien
 import { type Finding, ok, problem } from './finding.ts'
 
 /**
- * Examines a server's keytab by authenticating with it at itself. That takes the library, the KDC, the principal and the current key
- * version. It also shows clock skew: the library gives the client the KDC's time, and the server that of this machine.
+ * Examines a server's keytab by using it to authenticate the server to itself. That needs the library, the KDC, the principal and
+ * the current key version. It also reveals clock skew: the library gives the client the KDC's time, and the server this machine's.
  */
 export function examineKeytab(subject: string, options: KerberosOptions): Promise<Finding> {
   return examine(subject, async () => {
@@ -21,7 +21,7 @@ export function examineKeytab(subject: string, options: KerberosOptions): Promis
       const reply = await exchange(token)
       return Buffer.isBuffer(reply) ? reply : Buffer.alloc(0)
     })
-    return `Kerberos works for ${client.parties.client}: the KDC answers, the key is current, and the clocks agree`
+    return `Kerberos works for ${client.parties.client}: the KDC responds, the key is current, and the clocks agree`
   })
 }
 

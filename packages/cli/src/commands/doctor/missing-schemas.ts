@@ -4,7 +4,10 @@ import { readStoredIds, type StoredIds } from '@vivarium/registry'
 import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
 import { type Finding, problem, some, warning } from './finding.ts'
 
-/** Most partitions to examine, and records of each: the oldest ones, whose schemas are the most likely to be gone, and the newest. */
+/**
+ * Maximum number of partitions to examine, and of records in each: the oldest ones, whose schemas are the most likely to be gone,
+ * and the newest.
+ */
 const mostPartitions = 1_000
 const mostRecords = 100
 const patienceMs = 5_000
@@ -32,7 +35,7 @@ export async function examineSchemas(bootstrapServers: string, security: ClientS
       warning(
         'schemas',
         `could not be examined: ${error.message}`,
-        'try again as a user who may read all topics',
+        'retry as a user who may read all topics',
       ),
     ]
   }
@@ -85,9 +88,9 @@ async function missingIn(
   return missing
 }
 
-/** Returns the id at the beginning, if it was given to a schema that is gone. Other data rarely looks like that. */
+/** Returns the leading schema id, if it belonged to a schema that is gone. Other data rarely looks like that. */
 function missingId(bytes: Buffer | null, { ids, highest }: StoredIds): number | null {
-  // Numbers of eight bytes often begin with zeros.
+  // 8-byte numbers often start with zeros.
   if (bytes === null || bytes.length <= headBytes || bytes.length === 8 || bytes[0] !== 0) return null
   const id = bytes.readInt32BE(1)
   return id > 0 && id <= highest && !ids.has(id) ? id : null
@@ -97,7 +100,7 @@ function judge(missing: Missing): Finding[] {
   return [...missing].map(([topic, ids]) =>
     problem(
       topic,
-      `has records whose schema is gone, so that no serialiser can read them: ${some([...ids].map(([id, place]) => `id ${id} at ${place}`))}`,
+      `has records whose schema is gone, so that no deserializer can read them: ${some([...ids].map(([id, place]) => `id ${id} at ${place}`))}`,
       `register the schema again with its id, after setting the mode of its subject to IMPORT; or delete these records with kafka-delete-records.sh`,
     ),
   )

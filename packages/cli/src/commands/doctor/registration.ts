@@ -6,7 +6,7 @@ import { examineZnodes } from './session.ts'
 /** Facts that a broker registers when it joins a cluster. */
 export interface Applicant {
   id: number
-  /** Addresses as `host:port` that clients get. */
+  /** Its advertised addresses, as `host:port`. */
   addresses: readonly string[]
   /** The cluster that each log directory belongs to, by the path of its meta.properties. */
   clusterIds: ReadonlyMap<string, string>
@@ -30,12 +30,12 @@ async function compare(zk: ZooKeeper, subject: string, applicant: Applicant): Pr
       problem(
         file,
         `belongs to cluster ${own}, but ZooKeeper holds cluster ${clusterId}`,
-        'correct zookeeper.connect. If the old data may go, give the broker an empty directory',
+        'correct zookeeper.connect. If the old data can be discarded, give the broker an empty directory',
       ),
     )
   const registered = await read(zk, `/brokers/ids/${applicant.id}`)
   if (registered === null)
-    return [...findings, ok(subject, 'the ensemble answers, and the id of this broker is free')]
+    return [...findings, ok(subject, 'the ensemble responds, and this broker’s id is free')]
   const others = readBroker(applicant.id, registered).endpoints.map(({ host, port }) => `${host}:${port}`)
   if (others.some(address => applicant.addresses.includes(address)))
     return [...findings, ok(subject, `broker ${applicant.id} is running`)]

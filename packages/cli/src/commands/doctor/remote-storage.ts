@@ -16,15 +16,15 @@ import { counted, type Finding, ok, some } from './finding.ts'
 export interface RemotePartition {
   name: string
   start: number
-  /** First offset on the disk of its leader. */
+  /** The leader's local log start offset. */
   localStart: number
   /** Last offset in remote storage. */
   remoteEnd: number
-  /** Offset of the next record. */
+  /** The log end offset. */
   end: number
 }
 
-/** Finds the partitions that have segments in remote storage. None if the brokers do not know it. */
+/** Finds the partitions that have segments in remote storage. None if the brokers do not support it. */
 export async function askRemotePartitions(cluster: Cluster): Promise<RemotePartition[]> {
   const { topics } = await cluster.metadata(null)
   const led = topics.flatMap(({ name, partitions }) =>
@@ -69,7 +69,7 @@ export async function askRemoteRequests(cluster: Cluster): Promise<number | null
         const [, count] = new RegExp(`^${requestsMetric} (\\d+)$`, 'm').exec(await response.text()) ?? []
         return count === undefined ? null : Number(count)
       } catch {
-        // It has no such page, or one that only its own machine reaches.
+        // It has no metrics endpoint, or one that is bound to localhost.
         return null
       }
     }),
@@ -98,7 +98,7 @@ export function examineRemoteStorage(
   return [
     ok(
       'remote storage',
-      `${counted(partitions.length, 'partition', ['uses', 'use'])} it. ${onlyRemote} records are there and on no disk; the newest ${onlyLocal} are not there yet${most}${cost}`,
+      `${counted(partitions.length, 'partition', ['uses', 'use'])} it. ${onlyRemote} records are only there; the newest ${onlyLocal} are not there yet${most}${cost}`,
     ),
   ]
 }

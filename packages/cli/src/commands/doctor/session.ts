@@ -28,13 +28,13 @@ export async function examineZnodes(
         problem(
           subject,
           `refuses this client: ${message}`,
-          'name a JAAS file with a login in KAFKA_OPTS; docs/security.md shows one',
+          'pass a JAAS file with credentials in KAFKA_OPTS; docs/security.md shows one',
         ),
       ]
     if (zk !== null) throw error
     const fix =
-      'start the ensemble first, or correct the addresses. `vivarium doctor --zookeeper …` says how its servers are'
-    return [problem(subject, `no server answers: ${message}`, fix)]
+      'start the ensemble first, or correct the addresses. `vivarium doctor --zookeeper …` shows the state of its servers'
+    return [problem(subject, `no server responds: ${message}`, fix)]
   } finally {
     await zk?.close()
   }

@@ -15,18 +15,18 @@ import { ServerError } from '../../kafka-tools/server-error.ts'
 import { type Finding, problem, warning } from './finding.ts'
 
 const mostUnpackedBytes = 256 * 1024 * 1024
-/** Most partitions to examine, since each costs a request. */
+/** Maximum number of partitions to examine, since each costs a request. */
 const mostPlaces = 1_000
 
 interface Place extends TopicPartition {
   offset: number
-  /** The groups that continue at this offset. */
+  /** The groups whose committed offset this is. */
   groups: string[]
 }
 
 /**
- * Finds groups that cannot continue, because no consumer can read the next records. Current brokers refuse such records, but
- * earlier ones stored them.
+ * Finds groups that are stuck, because no consumer can read the next records. Current brokers reject such records, but earlier ones
+ * stored them.
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {
@@ -43,12 +43,10 @@ export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
     }
     return findings
   } catch (error) {
-    // Other findings already report brokers that do not answer.
+    // Other findings already report brokers that do not respond.
     if (error instanceof ConnectionError) return []
     if (!(error instanceof ServerError)) throw error
-    return [
-      warning('groups', `could not be examined: ${error.message}`, 'try again as a user who may read them'),
-    ]
+    return [warning('groups', `could not be examined: ${error.message}`, 'retry as a user who may read them')]
   }
 }
 
@@ -99,8 +97,7 @@ function obstacle(records: Buffer | null): Obstacle | null {
 }
 
 function judge({ topic, partition, groups }: Place, { firstOffset, nextOffset, reason }: Obstacle): Finding {
-  const group =
-    groups.length === 1 ? `group ${groups[0]} cannot go on` : `groups ${groups.join(', ')} cannot go on`
+  const group = groups.length === 1 ? `group ${groups[0]} is stuck` : `groups ${groups.join(', ')} are stuck`
   return problem(
     partitionName({ topic, partition }),
     `no consumer can read offsets ${firstOffset} to ${nextOffset - 1}, so ${group}: ${reason}`,

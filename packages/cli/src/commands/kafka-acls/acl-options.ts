@@ -47,8 +47,8 @@ const theCluster: Resource = {
 export function resourcesIn(options: AclOptions): Resource[] {
   const word = (options.value('resource-pattern-type') ?? 'literal').toUpperCase()
   if (!patternWords.includes(word))
-    throw new UsageError(`--resource-pattern-type ${word} is none of literal, prefixed, match, any`)
-  // Filters take MATCH and ANY as well. Brokers refuse them for new ACLs.
+    throw new UsageError(`--resource-pattern-type ${word} is not one of literal, prefixed, match, any`)
+  // Filters take MATCH and ANY as well. Brokers reject them for new ACLs.
   const patternType = word as Acl['patternType']
   const named = (Object.keys(typeOptions) as (keyof typeof typeOptions)[]).flatMap(name =>
     options.values(name).map(resourceName => ({

@@ -4,10 +4,7 @@ import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 
-/**
- * One part of the clients that a quota applies to: `user`, `client-id` or `ip`. The name null means the default for all,
- * undefined means any.
- */
+/** One part of a quota entity: `user`, `client-id` or `ip`. A null name means the default entity, undefined means any. */
 export interface ClientEntity {
   readonly type: 'user' | 'client-id' | 'ip'
   readonly name: string | null | undefined
@@ -104,7 +101,7 @@ async function alterPasswords(
   deleted: readonly string[],
 ): Promise<void> {
   if (user?.type !== 'user' || !user.name || others.length > 0)
-    throw new UsageError('Only a user with a name can have a password')
+    throw new UsageError('Only a named user can have a password')
   const name = user.name
   const changes = [...added].map(([key, text]) => {
     const [, iterations = '4096', password] = /^(?:iterations=(\d+),)?password=(.+)$/s.exec(text) ?? []

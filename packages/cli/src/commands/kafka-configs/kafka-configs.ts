@@ -14,24 +14,24 @@ import { parseConfigList } from './config-list.ts'
 const spec = {
   name: 'kafka-configs',
   about:
-    'Describe and alter the configuration of topics, brokers and groups, quotas, and passwords of users.',
+    'Describe and alter the configuration of topics, brokers and groups, client quotas, and SCRAM credentials.',
   plainWords: { actions: ['describe', 'alter'] },
   options: {
     'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-    'command-config': { argument: '<file>', about: 'Properties of the client.' },
-    describe: { about: 'Print settings.' },
-    alter: { about: 'Change settings.' },
+    'command-config': { argument: '<file>', about: 'Client properties file.' },
+    describe: { about: 'Print the configuration.' },
+    alter: { about: 'Change the configuration.' },
     'entity-type': {
       argument: '<topics|brokers|broker-loggers|groups|users|clients|ips>',
       isRepeatable: true,
-      about: 'Whose settings to describe or alter.',
+      about: 'Type of entity to describe or alter.',
     },
     'entity-name': {
       argument: '<name>',
       isRepeatable: true,
       about: 'Name of the topic or group, or id of the broker.',
     },
-    'entity-default': { about: 'The default settings of all brokers.' },
+    'entity-default': { about: 'The default entity, such as the cluster-wide broker defaults.' },
     user: { argument: '<name>', about: 'Short for --entity-type users --entity-name.' },
     'user-defaults': { about: 'Short for --entity-type users --entity-default.' },
     client: { argument: '<id>', about: 'Short for --entity-type clients --entity-name.' },
@@ -45,11 +45,11 @@ const spec = {
     'broker-logger': { argument: '<id>', about: 'Short for --entity-type broker-loggers --entity-name.' },
     'add-config': {
       argument: '<k=v,k=[v,v]>',
-      about: 'Settings to change. Put values with commas into brackets.',
+      about: 'Configs to set. Put values that contain commas in brackets.',
     },
-    'add-config-file': { argument: '<file>', about: 'A properties file with settings to change.' },
-    'delete-config': { argument: '<k,k>', about: 'Settings to delete.' },
-    all: { about: 'Also describe settings that have their default.' },
+    'add-config-file': { argument: '<file>', about: 'A properties file with configs to set.' },
+    'delete-config': { argument: '<k,k>', about: 'Configs to delete.' },
+    all: { about: 'Also describe configs that have their default value.' },
     force: { about: 'Accepted for compatibility.' },
     zookeeper: {
       argument: '<host:port,…>',
@@ -66,7 +66,7 @@ const spec = {
 type Name = keyof typeof spec.options
 type Given = Options<Name | CommonOption>
 
-/** The thing to describe or alter. An empty name means the defaults of all brokers; null means all things of this type. */
+/** The entity to describe or alter. An empty name means the cluster-wide broker defaults; null means all entities of this type. */
 interface Entity {
   type: keyof typeof ownerTypes
   name: string | null
@@ -162,7 +162,9 @@ function entityOf(options: Given): Entity {
       `The entity name for ${entity.type} must be a valid integer broker id, found: ${entity.name}`,
     )
   if (!isOfBrokers(entity.type) && entity.name === '')
-    throw new UsageError(`All ${entity.type} together have no default: set the setting of the brokers`)
+    throw new UsageError(
+      `There is no default entity for ${entity.type}: set the broker configuration instead`,
+    )
   if (entity.type === 'broker-loggers' && !entity.name)
     throw new UsageError('The name of a broker must be given for broker-loggers')
   if (options.has('alter') && entity.name === null)

@@ -190,7 +190,7 @@ function* soundRecords(
       if (cause instanceof CorruptBatchError)
         throw new ToolError(`${topic}-${partition} at offset ${firstOffset}: ${problem}`)
       const range = `offsets ${firstOffset} to ${nextOffset - 1}`
-      warn(`${topic}-${partition}: ${range} cannot be read and are left out: ${problem}`)
+      warn(`${topic}-${partition}: ${range} cannot be read and are skipped: ${problem}`)
     }
 }
 

@@ -1,7 +1,7 @@
 import { type Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { Fifo } from '@vivarium/platform'
 
-/** Offsets at which a partition begins and ends. */
+/** A partition's start and end offsets. */
 export interface Extent {
   topic: string
   partition: number

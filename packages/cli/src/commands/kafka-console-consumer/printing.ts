@@ -13,7 +13,7 @@ export interface PrintingOptions {
   printer: Pick<RecordPrinter, 'print'>
 }
 
-/** Records are written together up to this size: a write for each would take longer than everything else. */
+/** Records are buffered up to this size: one write per record would dominate the run time. */
 const writeBytes = 64 * 1024
 
 /** Prints records until --max-messages, --timeout-ms or Ctrl-C ends it. */
@@ -66,7 +66,7 @@ export class Printing {
     return true
   }
 
-  /** Writes the records printed so far. Call it before you wait for more. */
+  /** Writes the records printed so far. Call before you wait for more. */
   async flush(): Promise<void> {
     if (this.#unwrittenBytes === 0) return
     const bytes = Buffer.concat(this.#unwritten)

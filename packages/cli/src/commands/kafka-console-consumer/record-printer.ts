@@ -11,7 +11,7 @@ export interface PrintableRecord {
   key: Buffer | null
   value: Buffer | null
   headers: readonly (readonly [Buffer | string, Buffer | null])[]
-  /** How often a queue has given out the record. */
+  /** The record's delivery count in a share group. */
   deliveries?: number
 }
 

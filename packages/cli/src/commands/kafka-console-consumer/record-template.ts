@@ -30,7 +30,7 @@ export class RecordTemplate {
         if (letter === undefined) return () => text
         if (Object.hasOwn(pieces, letter)) return pieces[letter]!
         const known = Object.keys(pieces).map(one => `%${one}`)
-        throw new UsageError(`--format does not know ${text}. It knows ${known.join(' ')}`)
+        throw new UsageError(`--format does not support ${text}. It supports ${known.join(' ')}`)
       },
     )
   }

@@ -15,20 +15,20 @@ const spec = {
   plainWords: { subject: 'topic' },
   options: {
     'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-    'broker-list': { argument: '<host:port,…>', about: 'The former name of --bootstrap-server.' },
+    'broker-list': { argument: '<host:port,…>', about: 'Deprecated name of --bootstrap-server.' },
     topic: { argument: '<name>', about: 'The topic to send to.' },
     property: {
       argument: '<key=value>',
       isRepeatable: true,
       about: 'How to read lines: parse.key, key.separator, parse.headers, ignore.error, null.marker …',
     },
-    'reader-config': { argument: '<file>', about: 'The same properties in a file.' },
+    'reader-config': { argument: '<file>', about: 'Reader properties in a file.' },
     'producer-property': {
       argument: '<key=value>',
       isRepeatable: true,
-      about: 'A property of the producer.',
+      about: 'A producer property.',
     },
-    'producer.config': { argument: '<file>', about: 'Properties of the producer in a file.' },
+    'producer.config': { argument: '<file>', about: 'Producer properties file.' },
     'compression-codec': {
       argument: '[none|gzip|snappy|lz4|zstd]',
       valueWhenBare: 'gzip',
@@ -37,19 +37,19 @@ const spec = {
     },
     'request-required-acks': {
       argument: '<-1|0|1|all>',
-      about: 'Which replicas must have a record: none, the leader, or all in sync.',
+      about: 'Required acks: none, the leader, or all in-sync replicas.',
       default: '-1',
     },
     sync: { about: 'Send one record at a time.' },
-    'batch-size': { argument: '<bytes>', about: 'Largest batch.', default: '16384' },
+    'batch-size': { argument: '<bytes>', about: 'Maximum batch size.', default: '16384' },
     timeout: {
       argument: '<ms>',
-      about: 'How long a record may wait for others to fill a batch.',
+      about: 'Linger time: how long a record may wait for others to fill a batch.',
       default: '1000',
     },
     'message-send-max-retries': {
       argument: '<count>',
-      about: 'How often to retry.',
+      about: 'Number of retries.',
       default: '100',
     },
     'retry-backoff-ms': { argument: '<ms>', about: 'Backoff before a retry.', default: '100' },
@@ -66,7 +66,7 @@ const spec = {
     'max-block-ms': { argument: '<ms>', about: 'Accepted for compatibility.' },
     'max-memory-bytes': {
       argument: '<bytes>',
-      about: 'Most memory for lines that wait to be sent.',
+      about: 'Maximum memory for records that are waiting to be sent.',
       default: '33554432',
     },
     'max-partition-memory-bytes': { argument: '<bytes>', about: 'Accepted for compatibility.' },
@@ -97,7 +97,7 @@ export const run = tool<Name>(spec, async (options, io) => {
   const properties = await clientProperties(options.value('reader-config'), options.values('property'))
   warnOfUnused(properties, lineProperties, io)
   const settings = await senderSettings(options, io)
-  // Fails at once if no broker is reachable, instead of after the first line.
+  // Fails immediately if no broker is reachable, instead of after the first line.
   const { clientId, requestTimeoutMs, tls, sasl } = settings
   await (await Cluster.connect(servers, { clientId, requestTimeoutMs, tls, sasl, totalTimeoutMs: 0 })).close()
   const sender = new RecordSender({ bootstrapServers: servers, topic, ...settings })
@@ -136,10 +136,10 @@ async function senderSettings(options: Given, io: CommandIo) {
   const acksText = options.value('request-required-acks') ?? properties.get('acks') ?? '-1'
   const acks = acksText === 'all' ? -1 : Number(acksText)
   if (acks !== -1 && acks !== 0 && acks !== 1)
-    throw new UsageError(`acks=${acksText} is none of -1, 0, 1, all`)
+    throw new UsageError(`acks=${acksText} is not one of -1, 0, 1, all`)
   const compression = options.value('compression-codec') ?? properties.get('compression.type') ?? 'none'
   if (!compressionTypes.some(type => type === compression))
-    throw new UsageError(`${compression} is none of the codecs ${compressionTypes.join(', ')}`)
+    throw new UsageError(`${compression} is not one of the codecs ${compressionTypes.join(', ')}`)
   const requestTimeoutMs =
     options.integer('request-timeout-ms', { min: 1 }) ??
     milliseconds(properties, 'request.timeout.ms', 30_000)
@@ -155,7 +155,7 @@ async function senderSettings(options: Given, io: CommandIo) {
     clientId: properties.get('client.id') ?? 'console-producer',
     acks: acks === -1 ? ('all' as const) : (acks as 0 | 1),
     compression: compression as Compression,
-    // As in Java's producer, a retry must not store a record twice.
+    // Idempotence, as in Java's producer: a retry must not store a record twice.
     isIdempotent: acks === -1 && properties.get('enable.idempotence')?.trim() !== 'false',
     requestTimeoutMs,
     deliveryTimeoutMs: requestTimeoutMs + retries * retryPauseMs,

@@ -11,17 +11,17 @@ import { formatterProperties, jsonPrinter, RecordPrinter } from '../kafka-consol
 const spec = {
   name: 'kafka-console-share-consumer',
   about:
-    'Print jobs of a queue, as a member of a share group. Printed jobs are done, unless you say otherwise.',
+    'Consume a topic as a member of a share group. Printed records are accepted, unless you pass --reject or --release.',
   plainWords: { subject: 'topic' },
   options: {
     'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-    topic: { argument: '<name>', about: 'The topic with the jobs.' },
+    topic: { argument: '<name>', about: 'The topic to read.' },
     group: { argument: '<id>', about: 'The share group.', default: 'console-share-consumer' },
-    reject: { about: 'Reject the jobs instead: nobody gets them again.' },
-    release: { about: 'Release the jobs instead: the queue gives them out again.' },
-    'reject-message-on-error': { about: 'Reject jobs that cannot be printed, instead of stopping.' },
-    'max-messages': { argument: '<count>', about: 'Stop after this many jobs.' },
-    'timeout-ms': { argument: '<ms>', about: 'Stop if no job arrives for this long.' },
+    reject: { about: 'Reject the records instead: they are not redelivered.' },
+    release: { about: 'Release the records instead: they are redelivered.' },
+    'reject-message-on-error': { about: 'Reject records that cannot be printed, instead of stopping.' },
+    'max-messages': { argument: '<count>', about: 'Stop after this many records.' },
+    'timeout-ms': { argument: '<ms>', about: 'Stop if no record arrives for this long.' },
     'formatter-property': {
       argument: '<key=value>',
       isRepeatable: true,
@@ -30,19 +30,19 @@ const spec = {
     property: {
       argument: '<key=value>',
       isRepeatable: true,
-      about: 'The former name of --formatter-property.',
+      about: 'Deprecated name of --formatter-property.',
     },
-    'formatter-config': { argument: '<file>', about: 'The same properties in a file.' },
-    'key-deserializer': { argument: '<class>', about: 'Deserializer of keys.' },
-    'value-deserializer': { argument: '<class>', about: 'Deserializer of values.' },
-    'command-property': { argument: '<key=value>', isRepeatable: true, about: 'A property of the consumer.' },
+    'formatter-config': { argument: '<file>', about: 'Formatter properties in a file.' },
+    'key-deserializer': { argument: '<class>', about: 'Key deserializer.' },
+    'value-deserializer': { argument: '<class>', about: 'Value deserializer.' },
+    'command-property': { argument: '<key=value>', isRepeatable: true, about: 'A consumer property.' },
     'consumer-property': {
       argument: '<key=value>',
       isRepeatable: true,
-      about: 'The former name of --command-property.',
+      about: 'Deprecated name of --command-property.',
     },
-    'command-config': { argument: '<file>', about: 'Properties of the consumer in a file.' },
-    'consumer-config': { argument: '<file>', about: 'The former name of --command-config.' },
+    'command-config': { argument: '<file>', about: 'Consumer properties file.' },
+    'consumer-config': { argument: '<file>', about: 'Deprecated name of --command-config.' },
     'enable-systest-events': { about: 'Accepted for compatibility.' },
   },
   examples: [
@@ -106,7 +106,7 @@ async function print(
   for await (const job of queue) {
     if (printing.isOver) break
     const isPrinted = await printing.print(printable(job))
-    // A job is done only when its text has left this program.
+    // A record is acknowledged only after it has been written to the output.
     await printing.flush()
     if (isPrinted) job[verdict]()
     else job.reject()

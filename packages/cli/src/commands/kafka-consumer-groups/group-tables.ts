@@ -20,7 +20,7 @@ interface OffsetRow extends TopicPartition {
   clientId: string
 }
 
-/** Prints committed offset, end and lag of each partition that a group reads or has read. */
+/** Prints the committed offset, log end offset and lag of each partition that a group reads or has read. */
 export async function printOffsets(cluster: Cluster, group: GroupDescription, out: Output): Promise<void> {
   const rows = new Map<string, OffsetRow>()
   for (const entry of await committedOffsets(cluster, group.id))
@@ -76,7 +76,7 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
   }
 }
 
-/** Returns the end of each partition. Those that have been deleted or have no leader are missing. */
+/** Returns the log end offset of each partition. Those that have been deleted or have no leader are missing. */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()
   for (const list of Map.groupBy(rows, ({ topic }) => topic).values()) {

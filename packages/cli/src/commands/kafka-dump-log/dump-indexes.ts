@@ -24,7 +24,7 @@ async function readIndex(file: string): Promise<{ bytes: Buffer; baseOffset: num
 export function baseOffsetOf(file: string): number {
   const name = basename(file).split('.')[0]!
   if (!/^\d{1,20}$/.test(name))
-    throw new ToolError(`${file} is not a file of a log segment: its name must be an offset`)
+    throw new ToolError(`${file} is not a log segment file: its name must be an offset`)
   return Number(name)
 }
 
@@ -132,12 +132,12 @@ export async function dumpTransactionIndex(file: string, out: Output): Promise<v
   }
 }
 
-/** Prints the producers that a partition remembered when the segment began. */
+/** Prints a producer snapshot: the producer state at the start of the segment. */
 export async function dumpProducerSnapshot(file: string, out: Output): Promise<void> {
   const bytes = await readFile(file)
   const count = bytes.length < 10 ? 0 : bytes.readInt32BE(6)
   const producerBytes = 46
-  if (10 + count * producerBytes > bytes.length) throw new ToolError(`${file} is corrupt: it ends too early`)
+  if (10 + count * producerBytes > bytes.length) throw new ToolError(`${file} is corrupt: it is truncated`)
   for (let at = 10, i = 0; i < count; i++, at += producerBytes) {
     const long = (from: number) => Number(bytes.readBigInt64BE(at + from))
     const lastSequence = bytes.readInt32BE(at + 10)

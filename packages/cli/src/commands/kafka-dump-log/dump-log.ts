@@ -19,7 +19,7 @@ export interface DumpOptions {
   decode: ((record: DecodedRecord) => { key: string | null; payload: string | null }) | null
 }
 
-/** Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of offsets that do not follow each other. */
+/** Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of non-consecutive offsets. */
 export async function dumpLog(file: string, options: DumpOptions, out: Output): Promise<[number, number][]> {
   const gaps: [number, number][] = []
   let lastOffset = -1

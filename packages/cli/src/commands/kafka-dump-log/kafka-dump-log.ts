@@ -17,11 +17,11 @@ import { decodeOffsets, decodeTransactions } from './internal-records.ts'
 
 const spec = {
   name: 'kafka-dump-log',
-  about: 'Print the files of a partition, and check them. No broker is needed.',
+  about: 'Dump and verify the log files of a partition. No broker is needed.',
   options: {
     files: {
       argument: '<file,file>',
-      about: 'Files with the endings log, index, timeindex, txnindex and snapshot.',
+      about: 'Files with the extensions log, index, timeindex, txnindex and snapshot.',
     },
     'print-data-log': { about: 'Print the records, with keys and values as text.' },
     'deep-iteration': { about: 'Print the records without keys and values.' },
@@ -30,7 +30,7 @@ const spec = {
     'transaction-log-decoder': { about: 'Decode the records of __transaction_state.' },
     'max-bytes': { argument: '<bytes>', about: 'Read only the beginning of each log.' },
     'verify-index-only': { about: 'Check indexes against the log without printing them.' },
-    'index-sanity-check': { about: 'Check only that indexes are whole.' },
+    'index-sanity-check': { about: 'Only sanity-check the indexes.' },
     'max-message-size': { argument: '<bytes>', about: 'Accepted for compatibility.' },
   },
   examples: [
@@ -109,7 +109,7 @@ async function dump(
       break
     default:
       throw new ToolError(
-        `${file} is not a file of a partition: these end with .log, .index, .timeindex, .txnindex or .snapshot`,
+        `${file} is not a partition file: expected .log, .index, .timeindex, .txnindex or .snapshot`,
       )
   }
 }

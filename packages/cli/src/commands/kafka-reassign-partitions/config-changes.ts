@@ -3,7 +3,10 @@ import { errorCode } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { ServerError } from '../../kafka-tools/server-error.ts'
 
-/** Changes settings. A value of null deletes one. It does not wait for the brokers: partitions are often reassigned because one is slow. */
+/**
+ * Alters configs; a null value deletes one. It does not wait for the brokers: partitions are often reassigned because a broker is
+ * slow.
+ */
 export function changeConfigs(
   cluster: Cluster,
   owner: ConfigResource,
@@ -12,7 +15,7 @@ export function changeConfigs(
   return cluster.admin(admin => admin.alterConfigs(owner, changes, { awaitsBrokers: false }))
 }
 
-/** Returns the settings of a topic or broker without defaults; null if it does not exist. */
+/** Returns the config overrides of a topic or broker; null if it does not exist. */
 export async function ownConfigs(
   cluster: Cluster,
   owner: ConfigResource,

@@ -8,7 +8,7 @@ import type { Output } from '../../tool/output.ts'
 import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import { moveDirectories, verifyDirectories } from './directories.ts'
 import { directoryMoves, formatPlan, type Placement, readPlan, readTopicsToMove } from './plan.ts'
-import { placementsOf, ongoingReassignments, submit } from './requests.ts'
+import { ongoingReassignments, placementsOf, submit } from './requests.ts'
 import {
   clearBrokerThrottles,
   clearTopicThrottles,
@@ -23,10 +23,10 @@ const spec = {
   options: {
     ...clusterOptions,
     generate: { about: 'Propose how to spread topics over brokers. Changes nothing.' },
-    execute: { about: 'Start the reassignments in a file.' },
-    verify: { about: 'Say how far a reassignment is. Removes its throttles when it is complete.' },
-    cancel: { about: 'Stop a running reassignment and go back to the replicas before it.' },
-    list: { about: 'List all running reassignments.' },
+    execute: { about: 'Start the reassignment in --reassignment-json-file.' },
+    verify: { about: 'Show the progress of a reassignment. Removes its throttles when it is complete.' },
+    cancel: { about: 'Cancel a reassignment in progress, and revert to the original replicas.' },
+    list: { about: 'List all reassignments in progress.' },
     'topics-to-move-json-file': {
       argument: '<file>',
       about: 'Topics for --generate: {"version":1,"topics":[{"topic":"orders"}]}',
@@ -39,12 +39,12 @@ const spec = {
     'disable-rack-aware': { about: 'Let --generate ignore racks.' },
     throttle: {
       argument: '<bytes/s>',
-      about: 'Limit the traffic between brokers.',
+      about: 'Throttle replication between brokers.',
       default: '-1 (no limit)',
     },
     'replica-alter-log-dirs-throttle': {
       argument: '<bytes/s>',
-      about: 'Limit the copying between directories of a broker.',
+      about: 'Throttle moves between the log directories of a broker.',
       default: '-1 (no limit)',
     },
     'preserve-throttles': { about: 'Keep the throttles after --verify or --cancel.' },
@@ -177,7 +177,7 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
   return 0
 }
 
-/** Adds the present replicas to a plan. Throws a ToolError if a partition does not exist. */
+/** Adds the current replicas to a plan. Throws a ToolError if a partition does not exist. */
 async function movesOf(cluster: Cluster, plan: readonly Placement[]): Promise<Move[]> {
   const present = new Map(
     (

@@ -65,7 +65,7 @@ export async function readTopicsToMove(file: string): Promise<string[]> {
   const names = Array.isArray(topics) ? topics.map(entry => entry?.topic) : []
   if (names.length === 0 || !names.every(name => typeof name === 'string'))
     throw new ToolError(
-      `${file} names no topics. It takes, for example: {"version":1,"topics":[{"topic":"orders"}]}`,
+      `${file} names no topics. Expected, for example: {"version":1,"topics":[{"topic":"orders"}]}`,
     )
   const again = names.filter((name, i) => names.indexOf(name) !== i)
   if (again.length > 0)

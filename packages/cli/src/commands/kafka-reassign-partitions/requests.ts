@@ -6,7 +6,7 @@ import { errorText, ServerError } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { Placement } from './plan.ts'
 
-/** The present placement of all partitions of the topics. Throws a ToolError if one does not exist. */
+/** The current placement of all partitions of the topics. Throws a ToolError if one does not exist. */
 export async function placementsOf(cluster: Cluster, topics: Iterable<string>): Promise<Placement[]> {
   const { topics: found } = await cluster.metadata([...new Set(topics)])
   return found
@@ -35,7 +35,7 @@ export async function submit(cluster: Cluster, partitions: readonly PartitionRea
   }
 }
 
-/** Lists all running reassignments of the cluster. */
+/** Lists all reassignments in progress. */
 export async function ongoingReassignments(cluster: Cluster): Promise<OngoingReassignment[]> {
   return (await cluster.admin(admin => admin.listPartitionReassignments())).sort(byTopicAndPartition)
 }

@@ -2,12 +2,10 @@ import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { changeConfigs, ownConfigs } from './config-changes.ts'
 import type { Placement } from './plan.ts'
 
-/**
- * Limits of a broker in bytes per second: for sending to other replicas, receiving from them, and copying between directories.
- */
+/** Broker throttles in bytes per second: as leader, as follower, and for moves between log directories. */
 const interBrokerKeys = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate'] as const
 const directoryKey = 'replica.alter.log.dirs.io.max.bytes.per.second'
-/** Replicas of a topic to which the limits apply, as `partition:broker` pairs. */
+/** A topic's throttled replicas, as `partition:broker` pairs. */
 const topicKeys = [
   'leader.replication.throttled.replicas',
   'follower.replication.throttled.replicas',
@@ -18,7 +16,7 @@ export interface Move extends Placement {
   before: readonly number[]
 }
 
-/** Limits the traffic of a reassignment: copying replicas read from those that existed before. */
+/** Throttles a reassignment: the new replicas fetch from those that existed before. */
 export async function throttleReplication(
   cluster: Cluster,
   moves: readonly Move[],
@@ -60,7 +58,7 @@ async function limit(
   for (const id of brokers) await changeConfigs(cluster, { type: 'broker', name: String(id) }, changes)
 }
 
-/** Removes the limits from all live brokers. */
+/** Removes the throttles from all live brokers. */
 export async function clearBrokerThrottles(cluster: Cluster, brokers: readonly number[]): Promise<void> {
   for (const id of brokers)
     await clear(cluster, { type: 'broker', name: String(id) }, [...interBrokerKeys, directoryKey])

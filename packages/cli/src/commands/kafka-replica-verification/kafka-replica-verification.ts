@@ -9,14 +9,14 @@ import { compareReplicas, type ReplicatedPartition } from './replica-comparison.
 
 const spec = {
   name: 'kafka-replica-verification',
-  about: 'Compare the replicas of partitions, record by record, until it is stopped.',
+  about: 'Compare the replicas of partitions, record by record, until interrupted.',
   options: {
     ...clusterOptions,
-    'broker-list': { argument: '<host:port,…>', about: 'The older name of --bootstrap-server.' },
+    'broker-list': { argument: '<host:port,…>', about: 'Deprecated name of --bootstrap-server.' },
     'topics-include': { argument: '<regex>', about: 'The topics to compare.', default: '.*' },
     time: {
       argument: '<ms|-1|-2>',
-      about: 'Where to begin: a time, the end (-1) or the beginning (-2).',
+      about: 'Where to start: a timestamp, latest (-1) or earliest (-2).',
       default: '-1',
     },
     'report-interval-ms': { argument: '<ms>', about: 'Time between two reports.', default: '30000' },

@@ -15,7 +15,7 @@ import { printMembers, printProgress, printStates } from './share-group-tables.t
 
 const spec = {
   name: 'kafka-share-groups',
-  about: 'List, describe, delete and reset share groups, which share the jobs of queues.',
+  about: 'List, describe, delete and reset share groups (queues).',
   plainWords: {
     actions: ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'],
     subject: 'group',
@@ -23,17 +23,17 @@ const spec = {
   options: {
     ...clusterOptions,
     list: { about: 'List groups.' },
-    describe: { about: 'Print how far groups have got with their topics.' },
+    describe: { about: 'Print the start offsets and lag of groups.' },
     delete: { about: 'Delete groups without members.' },
-    'reset-offsets': { about: 'Let a group without members begin at other offsets.' },
-    'delete-offsets': { about: 'Make a group without members forget its progress with topics.' },
+    'reset-offsets': { about: 'Reset the offsets of a group without members.' },
+    'delete-offsets': { about: 'Delete the offsets of a group without members for some topics.' },
     group: { argument: '<id>', isRepeatable: true, about: 'The group.' },
     'all-groups': { about: 'All groups.' },
     topic: { argument: '<name[:0,1]>', isRepeatable: true, about: 'The topic, or some of its partitions.' },
     'all-topics': { about: 'All topics that the group has read.' },
     timeout: { argument: '<ms>', about: 'How long to retry.', default: '30000' },
-    members: { about: 'Describe members instead of progress.' },
-    offsets: { about: 'Describe the progress, which is the default.' },
+    members: { about: 'Describe members instead of offsets.' },
+    offsets: { about: 'Describe offsets, which is the default.' },
     state: {
       argument: '[states]',
       valueWhenBare: '',
@@ -44,7 +44,7 @@ const spec = {
     'to-latest': resetOptions['to-latest'],
     'to-datetime': resetOptions['to-datetime'],
     'dry-run': { about: 'Only show what a reset would do.' },
-    execute: { about: 'Carry out the reset.' },
+    execute: { about: 'Execute the reset.' },
   },
   examples: [
     'kafka-share-groups.sh --bootstrap-server 127.0.0.1:9092 --describe --group thumbnails',
@@ -222,7 +222,7 @@ function problemWithDeletion({ groupId, state }: ShareGroupInfo): string | null 
   return state === 'Empty' ? null : `Share group '${groupId}' is not EMPTY.`
 }
 
-/** Returns the explanation if the brokers refuse a request, or null. */
+/** Returns the explanation if the brokers reject a request, or null. */
 async function problemOfServer(request: Promise<void>): Promise<string | null> {
   try {
     await request

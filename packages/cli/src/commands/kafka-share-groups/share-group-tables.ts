@@ -5,7 +5,7 @@ import type { Output } from '../../tool/output.ts'
 
 // Columns and their widths equal those of Apache's kafka-share-groups, because scripts parse them.
 
-/** Prints how far a group has got with each partition. */
+/** Prints a group's start offset and lag in each partition. */
 export function printProgress(
   group: string,
   progress: readonly ShareGroupProgress[],

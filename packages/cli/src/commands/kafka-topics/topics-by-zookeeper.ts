@@ -33,7 +33,7 @@ export class ZooKeeperTopics {
   readonly #zk: ZooKeeper
   /**
    * Whether new znodes get ACLs for the user, as the brokers' znodes do with zookeeper.set.acl. Apache's tools do so if they
-   * log in.
+   * authenticate.
    */
   readonly #isSecure: boolean
 
@@ -43,8 +43,8 @@ export class ZooKeeperTopics {
   }
 
   /**
-   * Connects to `host:port,…[/chroot]`, with the login and TLS from the environment and the properties in `configFile`. Rejects
-   * with a ToolError.
+   * Connects to `host:port,…[/chroot]`, with the credentials and TLS settings from the environment and the properties in
+   * `configFile`. Rejects with a ToolError.
    */
   static async connect(connect: string, configFile: string | null = null): Promise<ZooKeeperTopics> {
     const access = await zooKeeperAccess(configFile)
@@ -117,7 +117,7 @@ export class ZooKeeperTopics {
     ])
   }
 
-  /** Raises the number of partitions. New ones get as many replicas as partition 0. */
+  /** Increases the number of partitions. New ones get as many replicas as partition 0. */
   async addPartitions(
     name: string,
     count: number,
@@ -177,7 +177,7 @@ export class ZooKeeperTopics {
     }
   }
 
-  /** Changes a topic's settings, and creates the znode that notifies the brokers. */
+  /** Changes a topic's configuration, and creates the znode that notifies the brokers. */
   async alterConfig(
     name: string,
     added: ReadonlyMap<string, string>,

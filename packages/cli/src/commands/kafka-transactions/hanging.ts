@@ -3,8 +3,8 @@ import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { byTopicAndPartition, type TopicPartition } from '../../kafka-tools/offsets.ts'
 
 /**
- * Finds transactions that are open in a partition although their coordinator has forgotten them (KIP-664). Such a transaction
- * never ends, so consumers of committed records wait at its first record for ever.
+ * Finds hanging transactions: those that are open in a partition although their coordinator has forgotten them (KIP-664). Such a
+ * transaction never ends, so `read_committed` consumers are stuck at its first record forever.
  */
 export async function hangingTransactions(
   cluster: Cluster,

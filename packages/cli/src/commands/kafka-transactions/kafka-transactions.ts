@@ -12,11 +12,14 @@ import { hangingTransactions } from './hanging.ts'
 
 const spec = {
   name: 'kafka-transactions',
-  about: 'List and describe transactions, and end those that hang.',
+  about: 'List and describe transactions, and abort hanging ones.',
   words: 'list | describe | describe-producers | find-hanging | abort',
   options: {
     ...clusterOptions,
-    'duration-filter': { argument: '<ms>', about: 'list: only transactions that are open for longer.' },
+    'duration-filter': {
+      argument: '<ms>',
+      about: 'list: only transactions that have been open for longer than this.',
+    },
     'transactional-id': { argument: '<id>', about: 'describe: the transaction.' },
     topic: { argument: '<name>', about: 'The topic, except for list and describe.' },
     partition: { argument: '<number>', about: 'The partition of --topic.' },
@@ -29,7 +32,7 @@ const spec = {
       about: 'find-hanging: transaction.max.timeout.ms of the brokers, in minutes.',
       default: '15',
     },
-    'start-offset': { argument: '<offset>', about: 'abort: first record of the transaction.' },
+    'start-offset': { argument: '<offset>', about: 'abort: start offset of the transaction.' },
     'producer-id': { argument: '<id>', about: 'abort: the producer, instead of --start-offset.' },
     'producer-epoch': { argument: '<epoch>', about: 'abort: epoch of --producer-id.' },
     'coordinator-epoch': { argument: '<epoch>', about: 'abort: epoch of the coordinator of --producer-id.' },

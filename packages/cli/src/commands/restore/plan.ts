@@ -175,7 +175,7 @@ async function checkTarget(cluster: Cluster, name: string): Promise<string[]> {
     )
   return ['retention.ms', 'retention.bytes']
     .filter(key => Number(configs.get(key)) >= 0)
-    .map(key => `${name} has ${key}=${configs.get(key)}, which applies to restored records at once.`)
+    .map(key => `${name} has ${key}=${configs.get(key)}, which applies to restored records immediately.`)
 }
 
 /** Returns the offsets of consumer groups and share groups in these topics. Adds a warning for groups that cannot be read. */

@@ -14,7 +14,7 @@ import { ToolError } from '../../tool/tool.ts'
 export type RemoteLog = Infer<typeof describeRemoteLogs.response>['logs'][number]
 export type Lineage = RemoteLog['lineages'][number]
 
-/** A broker reads the manifest of every segment before it answers. */
+/** A broker reads the manifest of every segment before it responds. */
 const describeTimeoutMs = 600_000
 /** How often a running restore reports its progress. */
 const pollMs = 1_000

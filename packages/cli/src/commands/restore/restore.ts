@@ -27,11 +27,11 @@ const spec = {
     'topic-id': { argument: '<id>', about: 'Which topic, if several have had the name.' },
     'leader-epoch': {
       argument: '<epoch>',
-      about: 'Which lineage; default: the newest that the topic has lost.',
+      about: 'Which lineage, by its last leader epoch; default: the newest that the topic has lost.',
     },
     'replication-factor': {
       argument: '<count>',
-      about: 'Replicas of a new topic; default: as the source, or the broker’s default.',
+      about: 'Replication factor of a new topic; default: that of the source, or the broker’s default.',
     },
   },
   examples: [
@@ -43,7 +43,7 @@ const spec = {
     'Only empty partitions are filled, so stop their producers first. Offsets are kept. No existing object is changed.',
 } as const
 
-/** Partitions that are restored at the same time. */
+/** Number of partitions that are restored concurrently. */
 const concurrency = 4
 const progressEveryMs = 5_000
 const newTopicConfigs = {
@@ -53,12 +53,12 @@ const newTopicConfigs = {
   'retention.bytes': '-1',
 }
 
-/** Plans a restore, and has the leaders of the partitions carry it out. */
+/** Plans a restore, and has the partition leaders execute it. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const wishes = wishesIn(options)
   const replicationFactor = options.integer('replication-factor', { min: 1, max: 32_767 })
   const isDryRun = options.has('dry-run')
-  if (isDryRun === options.has('execute')) throw new UsageError('Give either --dry-run or --execute')
+  if (isDryRun === options.has('execute')) throw new UsageError('Pass either --dry-run or --execute')
   return withCluster(options, io, async cluster => {
     const plan = await planRestore(cluster, wishes)
     const nameOf = ({ partition }: PartitionPlan) => `${wishes.target}-${partition}`

@@ -31,7 +31,7 @@ export interface Activity {
     underReplicated: number
     offline: number
   }[]
-  /** Groups by lag, highest first. `rate` is their reading speed. */
+  /** Groups by lag, highest first. `rate` is their consumption rate. */
   groups: { id: string; topics: number; lag: number; rate: number }[]
 }
 

@@ -3,7 +3,7 @@ import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { formatAddress } from '@vivarium/platform'
 import type { Sample } from './activity.ts'
 
-/** Asks the brokers for the log end offsets of all partitions and the committed offsets of all groups. */
+/** Fetches the log end offsets of all partitions and the committed offsets of all groups. */
 export async function takeSample(cluster: Cluster): Promise<Sample> {
   const topics = await cluster.refresh(null)
   const { clusterId, controllerId, brokers } = cluster

@@ -18,9 +18,9 @@ const spec = {
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    interval: { argument: '<seconds>', about: 'Time between two samples.', default: '2' },
+    interval: { argument: '<seconds>', about: 'Refresh interval.', default: '2' },
     once: {
-      about: 'Print the figures of one interval and end. The default if the output is not a terminal.',
+      about: 'Print the figures of one interval and exit. The default if the output is not a terminal.',
     },
   },
   examples: [
@@ -28,10 +28,10 @@ const spec = {
     'vivarium top --cluster production --interval 5',
     'vivarium top --json | jq .topics[0]',
   ],
-  notes: 'q or Ctrl-C quits. With --json, each interval is a line of its own.',
+  notes: 'q or Ctrl-C quits. With --json, each interval is one line.',
 } as const
 
-// Switches to the terminal's second screen, so that the earlier text reappears at the end.
+// Switches to the terminal's alternate screen, so that the earlier text reappears on exit.
 const enterPage = '\x1b[?1049h\x1b[?25l'
 const leavePage = '\x1b[?25h\x1b[?1049l'
 const toTop = '\x1b[H'

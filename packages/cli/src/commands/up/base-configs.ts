@@ -10,8 +10,8 @@ import { quoted } from './running-cluster.ts'
 const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
 
 /**
- * Reads the user's configuration from the folder of `--config`, or from the default one. The installation supplies the files that the
- * folder lacks, with any edits that were made there. A missing folder of `--config` is created with copies of them.
+ * Reads the user's configuration from the directory of `--config`, or from the default one. The installation supplies the files that the
+ * folder lacks, with any edits that were made there. A missing directory of `--config` is created with copies of them.
  */
 export function readBaseConfigs(chosen: string | null, say: (text: string) => void): BaseConfigs {
   const directory = chosen ?? defaultConfigDirectory
@@ -23,7 +23,9 @@ export function readBaseConfigs(chosen: string | null, say: (text: string) => vo
       say(`Created ${chosen} with ${names.join(', ')}.`)
     }
     if (chosen !== null && !statSync(chosen).isDirectory())
-      throw new ToolError(`--config ${chosen} is a file. Fix: name the folder with ${names.join(', ')}`)
+      throw new ToolError(
+        `--config ${chosen} is a file. Fix: pass the directory that contains ${names.join(', ')}`,
+      )
     const read = (name: (typeof names)[number]) => {
       const own = join(directory, name)
       return decodeText(existsSync(own) ? readFileSync(own) : readInstalled(name))
@@ -37,7 +39,7 @@ export function readBaseConfigs(chosen: string | null, say: (text: string) => vo
     const { code, message } = error as NodeJS.ErrnoException
     if (code === undefined) throw error
     throw new ToolError(
-      `The configuration in ${directory} cannot be used: ${message}. Fix: name another folder with --config`,
+      `The configuration in ${directory} cannot be used: ${message}. Fix: pass another directory with --config`,
     )
   }
 }
@@ -53,7 +55,7 @@ function alertsFileIn(directory: string, say: (text: string) => void): string {
     const fix = existsSync(directory)
       ? `move it to ${own}`
       : `run once: ${typed.upWith} --config ${quoted(directory)}`
-    say(`Using ${installedAlertsFile}, which the next npm install may erase. Fix: ${fix}`)
+    say(`Using ${installedAlertsFile}, which the next npm install may overwrite. Fix: ${fix}`)
   }
   return installedAlertsFile
 }

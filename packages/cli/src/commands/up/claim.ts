@@ -11,8 +11,8 @@ import { takeRequests } from './requests.ts'
 import { dataFlag } from './running-cluster.ts'
 
 /**
- * Locks a data directory for this supervisor until its process exits. Throws a ToolError if another supervisor holds the lock,
- * even if that one is only starting, or if the directory is not writable.
+ * Locks a data directory for this supervisor until its process exits. Throws a ToolError if another supervisor holds the lock, even
+ * if that one is only starting, or if the directory is not writable.
  */
 export async function claimDirectory(dataDirectory: string): Promise<void> {
   const problem = writeProblem(dataDirectory)

@@ -6,19 +6,19 @@ const wantedBytes = 1024 * 1024
 
 const problems: Readonly<Record<string, readonly [problem: string, fix: string]>> = {
   ENOSPC: ['its disk is full', 'free some space'],
-  EDQUOT: ['the disk quota is used up', 'free some space, or raise the quota'],
-  EROFS: ['its disk is mounted read-only', 'mount it for writing'],
+  EDQUOT: ['the disk quota is exhausted', 'free some space, or raise the quota'],
+  EROFS: ['its disk is mounted read-only', 'remount it read-write'],
   EACCES: [
     'this user may not write there',
-    'give this user write permission, or name another folder with --data',
+    'give this user write access, or pass another directory with --data',
   ],
-  EEXIST: ['it is a file', 'name a folder'],
-  ENOTDIR: ['it lies below a file', 'name a folder'],
+  EEXIST: ['it is a file', 'pass a directory'],
+  ENOTDIR: ['part of its path is a file', 'pass a directory'],
 }
 
 /**
- * Returns the reason why a folder is not writable, and the remedy; null if it is writable. Writes a file to find out, because
- * the free space that the system reports ignores quotas and disks that have become read-only.
+ * Returns the reason why a directory is not writable, and the fix; null if it is writable. Writes a file to find out, because the free
+ * space that the system reports ignores quotas and disks that have become read-only.
  */
 export function writeProblem(folder: string): string | null {
   const path = join(folder, '.room')
@@ -37,7 +37,7 @@ export function writeProblem(folder: string): string | null {
   }
 }
 
-/** Watches whether a folder can be written to, and reports each change once. */
+/** Watches whether a directory is writable, and reports each change once. */
 export class DiskRoom {
   readonly #folder: string
   readonly #say: (text: string, isGood: boolean) => void
@@ -53,8 +53,8 @@ export class DiskRoom {
     const wasThere = this.#isThere
     this.#isThere = problem === null
     if (wasThere && problem !== null)
-      this.#say(`${problem}; the processes then start again by themselves.`, false)
-    if (!wasThere && problem === null) this.#say(`${this.#folder} can be written to again.`, true)
+      this.#say(`${problem}; the processes then restart automatically.`, false)
+    if (!wasThere && problem === null) this.#say(`${this.#folder} is writable again.`, true)
     return this.#isThere
   }
 }

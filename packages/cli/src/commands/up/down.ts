@@ -42,7 +42,7 @@ export const run = tool(spec, async (options, io, out) => {
     }
     if (performance.now() - newestMs > timeoutMs)
       throw new ToolError(
-        `Process ${supervisorPid} has made no progress in its shutdown for ${timeoutMs / 1000} s. Check its terminal for the reason.`,
+        `Process ${supervisorPid} has made no progress shutting down for ${timeoutMs / 1000} s. See its terminal for the reason.`,
         4,
       )
     await sleep(100)

@@ -25,11 +25,11 @@ export async function portProblem(
   switch (code) {
     case 'ENOTFOUND':
     case 'EAI_AGAIN':
-      return `--host ${host} has no address. Fix: correct the name, or add it to the DNS or /etc/hosts`
+      return `--host ${host} does not resolve. Fix: correct the name, or add it to the DNS or /etc/hosts`
     case 'EADDRNOTAVAIL':
       return `--host ${host} is not an address of this machine. Fix: leave the option out, or name an address of this machine`
     case 'EACCES':
-      return `${process}: port ${port} needs privileges that this user lacks (option ${shown(first)}). Fix: choose a port above 1023`
+      return `${process}: port ${port} needs more privileges than this user has (option ${shown(first)}). Fix: choose a port above 1023`
     case 'EADDRINUSE': {
       const options = new Set(failing.map(({ option }) => option))
       const others = await freePorts(
@@ -61,7 +61,7 @@ function sharedPort(ports: readonly Wanted[]): string | null {
   for (const one of ports) {
     const other = known.get(one.port)
     if (other !== undefined)
-      return `${other.process} (option ${shown(other)}) and ${one.process} (option ${shown(one)}) would share port ${one.port}. Fix: put more distance between the options`
+      return `${other.process} (option ${shown(other)}) and ${one.process} (option ${shown(one)}) would share port ${one.port}. Fix: choose ports that are further apart`
     known.set(one.port, one)
   }
   return null

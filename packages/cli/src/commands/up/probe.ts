@@ -59,7 +59,7 @@ export async function serverMode(address: Address, tls: ClientTls): Promise<stri
   return /^Mode: (\S+)$/m.exec(text)?.[1] ?? null
 }
 
-/** Whether a broker takes requests. */
+/** Whether a broker accepts requests. */
 export function answersKafka(address: Address, security: ClientSecurity): Promise<boolean> {
   return connected(address, security, async () => true).catch(() => false)
 }
@@ -97,7 +97,7 @@ async function connected<T>(
   }
 }
 
-/** Accepts any response: the dashboard may require its token, or lack its page, of which `vivarium up` has warned. */
+/** Accepts any response: the dashboard may require its token, or lack its web app, of which `vivarium up` has warned. */
 async function answersHttp(address: Address, tls: OwnAccess['tls']): Promise<boolean> {
   await ask(address, '/', tls)
   return true
@@ -113,7 +113,7 @@ export async function stoppingProgress(
     const { status, text } = await ask(pages, '/ready', tls)
     return status === 503 ? (JSON.parse(text) as { reasons: string[] }).reasons.join(' ') : null
   } catch {
-    // The process has exited meanwhile, or is too busy to answer.
+    // The process has exited in the meantime, or is too busy to respond.
     return null
   }
 }

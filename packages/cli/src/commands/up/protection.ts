@@ -32,8 +32,8 @@ export interface StoredProtection {
 }
 
 /**
- * Reads the protection that an earlier start has made, or creates one. Passwords and authority stay the same, even if the host
- * changes. Only the current user can read the files.
+ * Reads the protection that an earlier start has made, or creates one. Passwords and CA stay the same, even if the host changes.
+ * Only the current user can read the files.
  */
 export async function protectionIn(dataDirectory: string, host: string): Promise<StoredProtection> {
   const folder = protectionFolder(dataDirectory)
@@ -69,7 +69,7 @@ export async function chosenProtection(
   return { protection: isSecure === true ? await protectionIn(dataDirectory, host) : null, wasProtected }
 }
 
-/** The certificates with which the cluster's own processes connect to each other, as PEM texts. */
+/** The certificates with which the cluster's own processes connect to each other, as PEM strings. */
 export function ownCertificates({ authority, server }: ClusterProtection): {
   ca: string
   cert: string

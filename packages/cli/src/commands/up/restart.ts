@@ -17,7 +17,7 @@ import {
 
 const spec = {
   name: 'vivarium restart',
-  about: 'Stop one process of the running cluster gracefully, and start it again. Starts one that is down.',
+  about: 'Restart one process of the running cluster gracefully. Starts it if it is down.',
   words: '<process>',
   misuseExitCode: 2,
   options: dataOption,
@@ -26,7 +26,7 @@ const spec = {
 } as const
 
 const pollMs = 100
-/** A broker with much data needs long to stop and to start. */
+/** A broker with a lot of data takes a long time to stop and to start. */
 const timeoutMs = 600_000
 
 /** Asks the supervisor to restart a process, and waits until that process serves. */
@@ -48,12 +48,12 @@ export const run = tool(spec, async (options, io, out) => {
   for (;;) {
     const now = runningCluster(options).processes.find(process => process.name === old.name)!
     if (now.pid !== null && now.pid !== old.pid && (await serves(now, access))) {
-      out.result({ name: now.name, pid: now.pid }, `${now.name} runs again (process ${now.pid}).\n`)
+      out.result({ name: now.name, pid: now.pid }, `${now.name} is running again (process ${now.pid}).\n`)
       return 0
     }
     if (performance.now() > deadline)
       throw new ToolError(
-        `${old.name} does not serve after ${timeoutMs / 60_000} minutes. Its log: ${old.logFile}`,
+        `${old.name} is still not serving after ${timeoutMs / 60_000} minutes. Its log: ${old.logFile}`,
         4,
       )
     await sleep(pollMs)

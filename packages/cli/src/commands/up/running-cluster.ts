@@ -21,7 +21,7 @@ export const dataOption = {
   },
 } as const
 
-/** The folder of `--data`. */
+/** The directory of `--data`. */
 export function dataDirectoryOf(options: Options<'data'>): string {
   return resolve(options.filled('data') ?? defaultDataDirectory)
 }
@@ -31,7 +31,7 @@ export function dataFlag(directory: string): string {
   return directory === defaultDataDirectory ? '' : ` --data ${quoted(directory)}`
 }
 
-/** Returns the cluster that runs on the folder of `--data`. Throws a ToolError with exit code 3 if there is none. */
+/** Returns the cluster that runs on the directory of `--data`. Throws a ToolError with exit code 3 if there is none. */
 export function runningCluster(options: Options<'data'>): ClusterFile {
   const directory = dataDirectoryOf(options)
   const cluster = readClusterFile(directory)

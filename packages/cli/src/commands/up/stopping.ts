@@ -14,7 +14,7 @@ export interface StopOptions {
 export interface Stopped {
   name: string
   role: PlannedProcess['role']
-  /** False if it was killed or failed, so that its next start has to check its files. */
+  /** False if it was killed or failed, so that its next startup needs recovery. */
   isGraceful: boolean
   how: string
 }
@@ -62,7 +62,7 @@ export async function stopProcess(
   return { name, role, isGraceful: handle.exitCode === 0 || handle.signalCode === 'SIGTERM', how }
 }
 
-/** Returns the last message, which says whether the next start has to check the data. */
+/** Returns the last message, which says whether the next startup has to check the data. */
 export function stoppedMessage(killed: readonly Stopped[]): string {
   const checked = killed.filter(({ role }) => role === 'broker' || role === 'server')
   if (checked.length === 0) return 'Stopped. Your data is kept for the next start.'

@@ -29,12 +29,12 @@ interface Child {
   /** Number of crashes without a minute of running in between. */
   crashes: number
   restart: NodeJS.Timeout | null
-  /** Whether it starts again at once when it has exited. */
+  /** Whether it is restarted immediately when it exits. */
   isRestarting: boolean
 }
 
 /**
- * Starts the processes of a cluster and restarts those that crash. The backoff before a restart begins at `restartDelayMs` and
+ * Starts the processes of a cluster and restarts those that crash. The backoff before a restart starts at `restartDelayMs` and
  * doubles with each crash, up to 30 s. A process that exits normally is restarted only on request.
  */
 export class Supervisor {
@@ -76,7 +76,9 @@ export class Supervisor {
     await stopProcess(child.planned, child.handle, options)
   }
 
-  /** Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did not end by themselves. */
+  /**
+   * Stops all processes gracefully: dashboard, monitor, registry, brokers, servers. Returns those that did not exit on their own.
+   */
   async stopAll(options: StopOptions): Promise<Stopped[]> {
     this.#isStopping = true
     const ends: Stopped[] = []
@@ -89,7 +91,7 @@ export class Supervisor {
     return ends.filter(({ isGraceful }) => !isGraceful)
   }
 
-  /** Kills all processes at once. */
+  /** Kills all processes immediately. */
   killAll(): void {
     this.#isStopping = true
     for (const { handle } of this.#children) handle?.kill('SIGKILL')
@@ -159,7 +161,7 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
   }
 }
 
-/** Each crash in a row doubles the backoff, up to half a minute or, if that is longer, the first one. */
+/** Each consecutive crash doubles the backoff, up to half a minute or the initial delay, whichever is longer. */
 export function restartDelay(firstMs: number, crashesBefore: number): number {
   return backoff({ initialMs: firstMs, maxMs: Math.max(firstMs, longestDelayMs) }, crashesBefore)
 }

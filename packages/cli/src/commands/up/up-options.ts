@@ -13,11 +13,11 @@ export const upSpec = {
   misuseExitCode: 2,
   lastOptionWins: true,
   options: {
-    data: { ...dataOption.data, about: 'Folder for data, logs and generated configuration.' },
+    data: { ...dataOption.data, about: 'Directory for data, logs and generated configuration.' },
     config: {
       argument: '<directory>',
       about:
-        'Folder with your zoo.cfg, server.properties and alerts.json. Created with the defaults if it is missing.',
+        'Directory with your zoo.cfg, server.properties and alerts.json. Created with the defaults if it is missing.',
     },
     servers: { argument: '<count>', about: 'Number of ZooKeeper servers.', default: '3' },
     brokers: { argument: '<count>', about: 'Number of brokers.', default: '3' },
@@ -29,16 +29,19 @@ export const upSpec = {
       argument: '<port>',
       about: 'Port of the schema registry. Default: the one after that of the dashboard.',
     },
-    secure: { about: 'Protect the cluster with TLS, users and ACLs.' },
+    secure: { about: 'Secure the cluster with TLS, users and ACLs.' },
     open: { about: 'Open a cluster that was protected before to all users of this machine.' },
     'no-monitor': { about: 'Do not start the monitor.' },
     'no-dashboard': { about: 'Do not start the dashboard.' },
     'no-registry': { about: 'Do not start the schema registry.' },
-    'read-only': { about: 'Let the dashboard only show things, and change nothing.' },
-    webhook: { argument: '<url>', about: 'URL that gets alerts, in the format of Alertmanager version 4.' },
+    'read-only': { about: 'Make the dashboard read-only.' },
+    webhook: {
+      argument: '<url>',
+      about: 'Webhook URL that receives alerts, in Alertmanager’s format (version 4).',
+    },
     'schema-registry': {
       argument: '<url>',
-      about: 'Schema registry for the dashboard, instead of one of its own.',
+      about: 'External schema registry for the dashboard, instead of the built-in one.',
     },
     'restart-delay': {
       argument: '<seconds>',
@@ -64,7 +67,7 @@ export const upSpec = {
 /** The choices of the command line. Protection and users are stored in the data directory instead. */
 interface GivenUpOptions {
   options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames'>
-  /** The folder of `--config`, or null. */
+  /** The directory of `--config`, or null. */
   configDirectory: string | null
   /** Whether to protect the cluster; null if the options do not say. */
   isSecure: boolean | null

@@ -21,10 +21,10 @@ export function addressTable(
   return peopleTable(['process', 'address', 'pid', 'log'], rows, io)
 }
 
-/** Returns advice if the dashboard's page was never built; null if it was. */
+/** Returns advice if the dashboard's web app was never built; null if it was. */
 export function missingPage(page: string): string | null {
   if (existsSync(page)) return null
-  return `The dashboard is not built, so browsers see nothing. Fix: ${typed.setup}, also while the cluster runs.`
+  return `The dashboard's web app is not built, so browsers see nothing. Fix: ${typed.setup}, which also works while the cluster is running.`
 }
 
 /** Suggests first steps with a cluster that has just started. */
@@ -44,21 +44,21 @@ export function threeThings(plan: Plan, options: UpOptions): string {
     )
     if (protection !== null)
       lines.push(
-        '      The browser warns once, because it does not know the authority of this',
+        '      The browser warns once, because it does not know the CA of this',
         `      cluster. To avoid that, let it trust ${protection.files.authority}`,
       )
   }
   // The monitor writes this topic.
   if (broker && options.withMonitor) {
     const login = protection === null ? '' : ` --consumer.config ${quoted(protection.clientFiles.client)}`
-    // The command finds the cluster on the default folder by itself.
+    // The command finds the cluster on the default directory by itself.
     const server = data === '' ? '' : ` --bootstrap-server ${broker.host}:${broker.port}${login}`
     lines.push(
       `  ${typed.vivarium} consume zookeeper-logs${server} --from-beginning`,
       "      read the ensemble's own logs from a Kafka topic",
     )
   }
-  const successor = options.servers >= 3 ? 'another server takes over' : 'it starts again by itself'
+  const successor = options.servers >= 3 ? 'another server takes over' : 'it restarts automatically'
   lines.push(
     `  ${typed.vivarium} kill leader${data}`,
     `      kill the leader: ${successor}${options.withMonitor ? ', and an alert appears' : ''}`,
@@ -66,7 +66,7 @@ export function threeThings(plan: Plan, options: UpOptions): string {
   if (protection !== null)
     lines.push(
       '',
-      'Clients must authenticate. These properties are those of the user admin, who may do everything:',
+      'Clients must authenticate. These are the properties of the superuser, admin:',
       '',
       readFileSync(protection.clientFiles.client, 'utf8').trimEnd(),
     )

@@ -12,13 +12,13 @@ import { transactionText } from './transaction-text.ts'
 const spec = {
   name: 'zkTxnLogToolkit',
   about:
-    "Print the transactions in one of ZooKeeper's log files, repair wrong checksums, or cut the file off.",
+    'Print the transactions in a ZooKeeper transaction log, repair wrong checksums, or truncate the file.',
   words: '<log file>',
   misuseExitCode: 2,
   options: {
     dump: { short: 'd', about: 'Print all transactions. This is the default.' },
-    recover: { short: 'r', about: 'Write a copy <file>.fixed in which all checksums are right.' },
-    yes: { short: 'y', about: 'With --recover: repair without asking.' },
+    recover: { short: 'r', about: 'Write a copy, <file>.fixed, in which all checksums are correct.' },
+    yes: { short: 'y', about: 'With --recover: repair without confirmation.' },
     verbose: { short: 'v', about: 'With --recover: print all transactions, not only the repaired ones.' },
     chop: { short: 'c', about: 'Write a copy that ends with the transaction --zxid.' },
     zxid: { short: 'z', argument: '<zxid>', about: 'The last transaction of the copy.' },
@@ -28,7 +28,7 @@ const spec = {
     'zkTxnLogToolkit.sh --recover data/version-2/log.100000001',
     'zkTxnLogToolkit.sh --chop --zxid 0x100000005 data/version-2/log.100000001',
   ],
-  notes: 'Stop the server before you replace one of its files by a copy.',
+  notes: 'Stop the server before you replace one of its files with a copy.',
 } as const
 
 /** Apache's zkTxnLogToolkit. */

@@ -10,7 +10,7 @@ import {
 } from '@vivarium/platform'
 import type { Sid } from '@vivarium/zab'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
-import { listenPatiently } from '../../patient-listening.ts'
+import { listenWithRetries } from '../../listen-with-retries.ts'
 import { connectToAny, listenOnAny } from '../addresses.ts'
 import type { MemberLogins } from '../member-logins.ts'
 import {
@@ -25,14 +25,14 @@ import { misleadingName } from './own-name.ts'
 
 const maxMessageBytes = 512 * 1024
 /**
- * Shortest time between two reconnections to a server, because two servers that close each other's connections would otherwise do
- * so in a loop.
+ * Minimum interval between reconnections to a server, because two servers that close each other's connections would otherwise do so
+ * in a loop.
  */
-const lookAfterEveryMs = 1_000
+const minReconnectIntervalMs = 1_000
 /** A server with this many unread bytes gets no more messages. When it has read them, it gets the newest one. */
 const maxPendingBytes = 64 * 1024
-/** Largest number of connections from servers outside the configuration. */
-const maxStrangers = 100
+/** Maximum number of connections from servers outside the configuration. */
+const maxNonMemberConnections = 100
 
 /**
  * One connection between each pair of servers, on the election ports. The server with the larger id opens it; the other
@@ -51,7 +51,7 @@ export class ElectionConnections {
   /** Addresses that servers outside the configuration have sent; null: this server connects only to members. */
   readonly #joiners: Map<Sid, readonly Address[]> | null
   readonly #onAllInterfaces: boolean
-  readonly #bindTries: number
+  readonly #maxBindAttempts: number
   readonly #connectTimeoutMs: number
   readonly #handshakeTimeoutMs: number
   readonly #onMessage: (from: Sid, frame: Buffer) => void
@@ -61,7 +61,7 @@ export class ElectionConnections {
   readonly #connecting = new Set<Sid>()
   readonly #last = new Map<Sid, Buffer>()
   readonly #incoming = new Set<Connection>()
-  readonly #lookedAfterMs = new Map<Sid, number>()
+  readonly #reconnectedMs = new Map<Sid, number>()
   /** Servers that have sent something since the last `connectAll`. */
   readonly #heard = new Set<Sid>()
   #listeners: Listener[] = []
@@ -79,8 +79,8 @@ export class ElectionConnections {
       own: readonly Address[]
       /** Whether to listen on these ports of all interfaces. */
       onAllInterfaces: boolean
-      /** Number of attempts to listen before giving up; 0: no limit. */
-      bindTries: number
+      /** Number of bind attempts before giving up; 0: no limit. */
+      maxBindAttempts: number
       addresses: ReadonlyMap<Sid, readonly Address[]>
       /** Whether to connect to servers outside the configuration, so that they can learn how to join. */
       mayServersJoin: boolean
@@ -103,7 +103,7 @@ export class ElectionConnections {
     this.#onAllInterfaces = options.onAllInterfaces
     this.#addresses = options.addresses
     this.#joiners = options.mayServersJoin ? new Map() : null
-    this.#bindTries = options.bindTries
+    this.#maxBindAttempts = options.maxBindAttempts
     this.#connectTimeoutMs = options.connectTimeoutMs
     this.#handshakeTimeoutMs = options.handshakeTimeoutMs
     this.#onMessage = onMessage
@@ -121,12 +121,12 @@ export class ElectionConnections {
         { onAllInterfaces: this.#onAllInterfaces, key, log: this.#log },
         connection => this.#accept(connection),
       )
-    this.#listeners = await listenPatiently(
+    this.#listeners = await listenWithRetries(
       listen,
       { clock: this.#clock, log: this.#log },
-      { key, host: this.#own[0]!.host, tries: this.#bindTries, isOver: () => this.#isStopped },
+      { key, host: this.#own[0]!.host, maxAttempts: this.#maxBindAttempts, isOver: () => this.#isStopped },
     )
-    // It may have been stopped meanwhile.
+    // It may have been stopped in the meantime.
     if (this.#isStopped) return this.#closeListeners()
     const others = [...this.#addresses].flatMap(([sid, list]) => (sid === this.#myId ? [] : list))
     this.problem = misleadingName(key, this.#listeners, others)
@@ -206,15 +206,15 @@ export class ElectionConnections {
   }
 
   /** Reconnects to a server after its connection was lost. If that fails, elections do not wait for its vote. */
-  #lookAfter(sid: Sid): void {
+  #reconnect(sid: Sid): void {
     const nowMs = this.#clock.monotonicMs()
-    if (nowMs - (this.#lookedAfterMs.get(sid) ?? Number.NEGATIVE_INFINITY) < lookAfterEveryMs) return
-    this.#lookedAfterMs.set(sid, nowMs)
+    if (nowMs - (this.#reconnectedMs.get(sid) ?? Number.NEGATIVE_INFINITY) < minReconnectIntervalMs) return
+    this.#reconnectedMs.set(sid, nowMs)
     this.#connect(sid)
   }
 
   #accept(connection: Connection): void {
-    if (this.#incoming.size >= maxStrangers + this.#addresses.size) return connection.destroy()
+    if (this.#incoming.size >= maxNonMemberConnections + this.#addresses.size) return connection.destroy()
     let received = Buffer.alloc(0)
     this.#incoming.add(connection)
     const timeout = this.#clock.after(this.#handshakeTimeoutMs, () => connection.destroy())
@@ -237,7 +237,7 @@ export class ElectionConnections {
         const request = readLogRequest(received)
         if (request === null) return
         if (request !== undefined) {
-          // If logins are optional, the other server does not log in before this request.
+          // If authentication is optional, the other server does not authenticate before this request.
           if (this.#logins.isRequired) admit(logRequestBytes, () => this.#sendLog(connection, request))
           else {
             settle()
@@ -270,9 +270,9 @@ export class ElectionConnections {
     }
     this.#recordsFor(request).then(
       records => {
-        const place = `after 0x${formatZxid(request.before)}`
+        const range = `after 0x${formatZxid(request.before)}`
         this.#log.info(
-          `Sending ${records.length} bytes of log records ${place} to server ${request.sid}, whose log is damaged`,
+          `Sending ${records.length} bytes of log records ${range} to server ${request.sid}, whose log is corrupt`,
         )
         sendRecords(connection, records)
       },
@@ -306,10 +306,14 @@ export class ElectionConnections {
     if (rest !== null) this.#register(sid, connection, rest)
   }
 
-  /** Whether to connect to a server outside the configuration at the addresses that it sent. */
+  /** Decides whether to connect to a server outside the configuration, at the addresses that it sent. */
   #admit(sid: Sid, addresses: readonly Address[]): boolean {
     const joiners = this.#joiners
-    if (joiners === null || addresses.length === 0 || (!joiners.has(sid) && joiners.size >= maxStrangers))
+    if (
+      joiners === null ||
+      addresses.length === 0 ||
+      (!joiners.has(sid) && joiners.size >= maxNonMemberConnections)
+    )
       return false
     joiners.set(sid, addresses)
     return true
@@ -317,7 +321,7 @@ export class ElectionConnections {
 
   #register(sid: Sid, connection: Connection, received: Buffer): void {
     const older = this.#connections.get(sid)
-    if (older === undefined && this.#connections.size >= maxStrangers + this.#addresses.size) {
+    if (older === undefined && this.#connections.size >= maxNonMemberConnections + this.#addresses.size) {
       this.#log.warn(`Refusing election connection of server ${sid}: too many are open`)
       return connection.destroy()
     }
@@ -330,7 +334,7 @@ export class ElectionConnections {
       this.#connections.delete(sid)
       this.#heard.delete(sid)
       // Store nothing about servers outside the configuration, because their number is not limited.
-      if (this.#addresses.has(sid)) this.#lookAfter(sid)
+      if (this.#addresses.has(sid)) this.#reconnect(sid)
       else this.#last.delete(sid)
     }
     connection.onDrain = () => {

@@ -10,7 +10,7 @@ import { configTextIn, decodeNotification, encodeNotification } from './election
 import { missingQuorum } from './missing-quorum.ts'
 
 const finalizeMs = 200
-/** An election that takes longer is explained to operators. */
+/** If an election takes longer than this, the reason is logged. */
 const explainAfterMs = 2_000
 export const stateNames = ['LOOKING', 'FOLLOWING', 'LEADING', 'OBSERVING'] as const
 
@@ -21,7 +21,7 @@ interface History {
 }
 
 /** The election addresses of the servers in an ensemble. */
-interface Places {
+interface ElectionAddresses {
   own: readonly Address[]
   all: ReadonlyMap<Sid, readonly Address[]>
 }
@@ -33,12 +33,12 @@ export interface Voter {
   readonly membersText: string
   /** Called with the members that another server knows. Returns true if they are newer and now used here. */
   heardOfMembers(text: string): boolean
-  /** Returns log records for a server whose log is damaged. */
+  /** Returns log records for a server whose log is corrupt. */
   recordsFor(request: LogRequest): Promise<Buffer>
   betterCandidateAppeared(): void
 }
 
-/** Carries out the effects of zab's Election: sends and receives votes, and measures time. */
+/** Executes the effects of zab's Election: sends and receives votes, and runs its timers. */
 export class Elections {
   readonly #clock: Clock
   readonly #log: Log
@@ -58,7 +58,7 @@ export class Elections {
     world: { network: Network; clock: Clock; log: Log; logins: MemberLogins },
     myId: Sid,
     { values }: ServerSettings,
-    places: Places,
+    addresses: ElectionAddresses,
     electorate: Electorate,
     mayServersJoin: boolean,
     voter: Voter,
@@ -72,10 +72,10 @@ export class Elections {
       world,
       {
         myId,
-        own: places.own,
+        own: addresses.own,
         onAllInterfaces: values.quorumListenOnAllIPs,
-        bindTries: values.electionPortBindRetry,
-        addresses: places.all,
+        maxBindAttempts: values.electionPortBindRetry,
+        addresses: addresses.all,
         mayServersJoin,
         connectTimeoutMs: values.cnxTimeout,
         handshakeTimeoutMs: Math.max(0, Number(values.quorumCnxnTimeoutMs)) || 5_000,
@@ -115,9 +115,9 @@ export class Elections {
   }
 
   /** Changes the voters or their addresses. Rejects with CannotListen if this server's new ports are not available. */
-  reconfigure(electorate: Electorate, places: Places): Promise<void> {
+  reconfigure(electorate: Electorate, addresses: ElectionAddresses): Promise<void> {
     this.changeElectorate(electorate)
-    return this.#connections.reconfigure(places.own, places.all)
+    return this.#connections.reconfigure(addresses.own, addresses.all)
   }
 
   changeElectorate(electorate: Electorate): void {
@@ -140,15 +140,15 @@ export class Elections {
     this.#election.epochEstablished(epoch)
   }
 
-  /** Runs an election. Resolves with null if there is no leader after `patienceMs`. */
-  look(patienceMs: number): Promise<PeerState | null> {
+  /** Runs an election. Resolves with null if there is no leader after `timeoutMs`. */
+  look(timeoutMs: number): Promise<PeerState | null> {
     const { lastZxid } = this.#voter.history
     this.#log.info(`New election. My id = ${this.#myId}, proposed zxid=0x${formatZxid(lastZxid)}`)
-    const isLimited = patienceMs < Number.POSITIVE_INFINITY
-    const patience = isLimited ? this.#clock.after(patienceMs, () => this.#end(null)) : null
+    const isLimited = timeoutMs < Number.POSITIVE_INFINITY
+    const timeout = isLimited ? this.#clock.after(timeoutMs, () => this.#end(null)) : null
     return new Promise(resolve => {
       this.#decided = state => {
-        patience?.cancel()
+        timeout?.cancel()
         resolve(state)
       }
       this.#explainWaiting()
@@ -163,7 +163,7 @@ export class Elections {
     decided?.(state)
   }
 
-  /** Tells an operator why no leader can be elected; null if enough servers are up. */
+  /** Explains why no leader can be elected; null if enough servers are up. */
   get missing(): string | null {
     const isUp = (sid: Sid) => sid === this.#myId || this.#reachable.has(sid)
     const reason = missingQuorum(this.#electorate.current, isUp)
@@ -173,12 +173,12 @@ export class Elections {
 
   /** Logs which servers are missing, and again whenever that changes. */
   #explainWaiting(): void {
-    let said: string | null = null
+    let lastLogged: string | null = null
     this.#explaining?.cancel()
     this.#explaining = this.#clock.every(explainAfterMs, () => {
       const reason = this.missing
-      if (reason !== null && reason !== said) this.#log.warn(reason)
-      said = reason
+      if (reason !== null && reason !== lastLogged) this.#log.warn(reason)
+      lastLogged = reason
     })
   }
 

@@ -4,22 +4,22 @@ import type { Sid } from '@vivarium/zab'
 import { connectToAny } from '../addresses.ts'
 import type { MemberLogins } from '../member-logins.ts'
 
-// Lets a member with a damaged log request the lost records from the others. They answer on their election ports, even without a
-// leader or with damage elsewhere in their own logs. Apache's servers do not know this request and close the connection.
+// Lets a member with a corrupt log request the lost records from the others. They answer on their election ports, even without a
+// leader or with corruption elsewhere in their own logs. Apache's servers do not know this request and close the connection.
 
 const logRequestProtocol = -66000n
 export const logRequestBytes = 28
 const timeoutMs = 5_000
-/** Time limit for the receiver to read the records. */
+/** Timeout for the receiver to read the records. */
 export const sendLogTimeoutMs = 30_000
-/** Largest damaged range that is repaired with single records. */
+/** Largest corrupt range that is repaired with single records. */
 export const maxSentLogBytes = 64 * 1024 * 1024
 
 export interface LogRequest {
   sid: Sid
   /** The last transaction before the requested records. */
   before: bigint
-  /** Size limit of the answer. */
+  /** Size limit of the response. */
   maxBytes: number
 }
 
@@ -68,7 +68,7 @@ export async function fetchRecords(
     const chunks: Buffer[] = []
     let received = 0
     let length: number | null = null
-    const timer = world.clock.after(timeoutMs, () => fail(`no answer within ${timeoutMs} ms`))
+    const timer = world.clock.after(timeoutMs, () => fail(`no response within ${timeoutMs} ms`))
     const end = () => {
       timer.cancel()
       connection.destroy()

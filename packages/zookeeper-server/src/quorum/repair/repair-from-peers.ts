@@ -7,7 +7,7 @@ import type { MemberLogins } from '../member-logins.ts'
 import { fetchRecords, LogUnavailable, maxSentLogBytes } from './log-transfer.ts'
 
 /** Larger than most records. */
-const mostRecordBytes = 2 * 1024 * 1024
+const typicalMaxRecordBytes = 2 * 1024 * 1024
 
 export interface RepairContext {
   readonly myId: Sid
@@ -32,21 +32,21 @@ export async function repairFromPeers(
   for (let { damage } = database; damage !== null && !context.isOver(); { damage } = database) {
     const { path, start, end, before } = damage
     const lost = end > start ? `${end - start} bytes` : 'the records'
-    const place = `${lost} at position ${start} of ${path}, after transaction 0x${formatZxid(before)}`
+    const location = `${lost} at position ${start} of ${path}, after transaction 0x${formatZxid(before)}`
     if (repairedBefore?.path === path && start < Math.max(repairedBefore.end, repairedBefore.start + 1)) {
       context.log.error(
-        `Corrupt again after a repair: ${place}. Replace this disk: it loses what is written to it`,
+        `Corrupt again after a repair: ${location}. Replace this disk: it loses what is written to it`,
       )
       return false
     }
     const found = await repairFromFirstThatCan(database, damage, others, context)
     if (found === null) {
       context.log.warn(
-        `Cannot repair ${place}: no other server has these records. Will ask all of them again`,
+        `Cannot repair ${location}: no other server has these records. Will ask all of them again`,
       )
       return false
     }
-    context.log.info(`Repaired from the log of server ${found.peer}: ${place}`)
+    context.log.info(`Repaired from the log of server ${found.peer}: ${location}`)
     if (found.outcome === 'whole') return true
     repairedBefore = damage
   }
@@ -62,7 +62,7 @@ async function repairFromFirstThatCan(
 ): Promise<{ peer: Sid; outcome: RepairOutcome } | null> {
   if (end - start > maxSentLogBytes) return null
   const missing = last === null ? 1 : Number(last - before)
-  const maxBytes = Math.min(end - start + (isAtEnd ? missing * mostRecordBytes : 0), maxSentLogBytes)
+  const maxBytes = Math.min(end - start + (isAtEnd ? missing * typicalMaxRecordBytes : 0), maxSentLogBytes)
   for (const [peer, addresses] of others) {
     if (context.isOver()) return null
     try {

@@ -140,8 +140,8 @@ export class ZnodeStore implements Iterable<Znode> {
   // ---- walks -------------------------------------------------------------------------------------------------------------
 
   /**
-   * Returns every znode, parents before their children. The tree may change meanwhile: a znode that exists all the time is returned
-   * once, and one that is created meanwhile may be returned. Throws if all znodes are replaced, because a snapshot would then be
+   * Returns every znode, parents before their children. The tree may change in the meantime: a znode that exists all the time is returned
+   * once, and one that is created in the meantime may be returned. Throws if all znodes are replaced, because a snapshot would then be
    * incomplete.
    */
   *[Symbol.iterator](): Generator<Znode> {
@@ -159,7 +159,7 @@ export class ZnodeStore implements Iterable<Znode> {
     }
   }
 
-  /** Returns the children of a znode in the order of their creation. They must not change meanwhile. */
+  /** Returns the children of a znode in the order of their creation. They must not change in the meantime. */
   *childrenOf(znode: Znode, behind: Znode | null = null): Generator<Znode> {
     let row =
       behind === null
@@ -168,7 +168,7 @@ export class ZnodeStore implements Iterable<Znode> {
     for (; row !== 0; row = this.#rows.get(row, field.nextSibling)) yield new Znode(this.#memory, row)
   }
 
-  /** Returns a znode and all its descendants, parents before their children. They must not change meanwhile. */
+  /** Returns a znode and all its descendants, parents before their children. They must not change in the meantime. */
   *subtreeOf(znode: Znode): Generator<Znode> {
     for (let { row } = znode; row !== 0; row = this.#after(row, znode.row)) yield new Znode(this.#memory, row)
   }

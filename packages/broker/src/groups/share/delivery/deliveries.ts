@@ -158,10 +158,10 @@ export class Deliveries {
 
   /** When the first acquisition lock expires; null if no records are acquired. */
   get nextTimeoutMs(): number | null {
-    let soonest = Infinity
+    let earliest = Infinity
     for (const { state, change, lockEndsMs } of this.#runs)
-      if (state === acquired && change === null) soonest = Math.min(soonest, lockEndsMs)
-    return soonest === Infinity ? null : soonest
+      if (state === acquired && change === null) earliest = Math.min(earliest, lockEndsMs)
+    return earliest === Infinity ? null : earliest
   }
 
   // ---- acquiring ------------------------------------------------------------------------------------------------------------
@@ -228,7 +228,7 @@ export class Deliveries {
     acknowledgements: readonly Acknowledgement[],
     lockEndsMs: number,
   ): Change | number {
-    // Records before the start may have been deleted from the log meanwhile.
+    // Records before the start may have been deleted from the log in the meantime.
     const current = acknowledgements.filter(({ last }) => last >= this.#start)
     let previous = -1
     for (const { first, last } of current) {
@@ -265,7 +265,7 @@ export class Deliveries {
    * Returns the records that must be written to the dead-letter topic, and the change to store afterwards; null if there are none.
    * If that cannot be stored, they are returned again.
    */
-  bury(): { letters: DeadLetters[]; change: Change } | null {
+  sendToDeadLetters(): { letters: DeadLetters[]; change: Change } | null {
     const batches: StateBatch[] = []
     const letters: DeadLetters[] = []
     const change = { batches }
@@ -421,7 +421,7 @@ function batchOf({ first, last, deliveryCount }: Run, deliveryState: number): St
 }
 
 /**
- * Limits how many records a member acquires at once. A poison record fails everything delivered with it, so records with a high
+ * Limits how many records a member acquires per fetch. A poison record fails everything delivered with it, so records with a high
  * delivery count are delivered in ever smaller batches, and alone on the last attempt.
  */
 class Portion {

@@ -2,7 +2,7 @@ import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { ReadBatch } from './deliveries.ts'
 
 /** A batch, and its byte position in the records that were read. */
-export interface PlacedBatch extends ReadBatch {
+export interface PositionedBatch extends ReadBatch {
   readonly start: number
   readonly end: number
 }
@@ -15,11 +15,11 @@ export function batchesIn(
   records: Buffer,
   readFrom: number,
   aborted: readonly { producerId: number; firstOffset: number }[],
-): PlacedBatch[] {
+): PositionedBatch[] {
   const batch = new BatchCursor(records)
   const waiting = aborted.toSorted((a, b) => a.firstOffset - b.firstOffset)
   const producers = new Set<number>()
-  const found: PlacedBatch[] = []
+  const found: PositionedBatch[] = []
   while (batch.next()) {
     const last = batch.lastOffset
     while (waiting.length > 0 && waiting[0]!.firstOffset <= last) producers.add(waiting.shift()!.producerId)

@@ -83,8 +83,8 @@ export class SharePartition {
   #deliveries: Deliveries | null = null
   #isReading = false
   /** Where the last read found nothing to deliver. Reading there again is useful only once the log has grown. */
-  #fruitless: { offset: number; end: number } | null = null
-  #burying: Promise<void> | null = null
+  #lastEmptyRead: { offset: number; end: number } | null = null
+  #deadLetterWrite: Promise<void> | null = null
   #isEnded = false
   readonly #unstored: Unstored[] = []
   #storing: Promise<void> | null = null
@@ -136,7 +136,11 @@ export class SharePartition {
 
   /** Resolves when all writes have completed, including those to the dead-letter topic. */
   async idle(): Promise<void> {
-    for (let task = this.#storing ?? this.#burying; task !== null; task = this.#storing ?? this.#burying)
+    for (
+      let task = this.#storing ?? this.#deadLetterWrite;
+      task !== null;
+      task = this.#storing ?? this.#deadLetterWrite
+    )
       await task
   }
 
@@ -178,7 +182,7 @@ export class SharePartition {
         const nowMs = clock.monotonicMs()
         counts.loads.record(nowMs - startMs, nowMs)
         this.#onOpened()
-        this.#bury()
+        this.#sendToDeadLetters()
         return this.serveNext()
       }
       // If another broker leads, this one will learn it soon.
@@ -224,7 +228,7 @@ export class SharePartition {
       return await this.#read(memberId, readFrom, end, limits)
     } finally {
       this.#isReading = false
-      this.#fruitless = this.#nextOffset === readFrom ? { offset: readFrom, end } : null
+      this.#lastEmptyRead = this.#nextOffset === readFrom ? { offset: readFrom, end } : null
       this.serveNext()
     }
   }
@@ -280,7 +284,7 @@ export class SharePartition {
     if (!this.isCurrent) return this.end()
     const offset = this.#nextOffset
     if (offset === null) return
-    if (offset === this.#fruitless?.offset && this.#readableEnd === this.#fruitless.end) return
+    if (offset === this.#lastEmptyRead?.offset && this.#readableEnd === this.#lastEmptyRead.end) return
     const [wake] = this.#waiting
     this.#waiting.delete(wake!)
     wake!()
@@ -314,7 +318,7 @@ export class SharePartition {
     this.#reportExhausted(deliveries.settle(change, code === errorCode.NONE))
     this.#watchLocks()
     this.serveNext()
-    this.#bury()
+    this.#sendToDeadLetters()
     return code
   }
 
@@ -329,21 +333,21 @@ export class SharePartition {
   }
 
   /** Writes records in the archiving state to the dead-letter topic. They are archived once the write succeeds. */
-  #bury(): void {
-    if (this.#burying !== null || !this.isCurrent) return
+  #sendToDeadLetters(): void {
+    if (this.#deadLetterWrite !== null || !this.isCurrent) return
     const deliveries = this.#deliveries!
-    const found = deliveries.bury()
+    const found = deliveries.sendToDeadLetters()
     if (found === null) return
     const { deadLetters, clock } = this.#host
-    this.#burying = deadLetters.write(this, found.letters).then(async isWritten => {
+    this.#deadLetterWrite = deadLetters.write(this, found.letters).then(async isWritten => {
       const code = isWritten ? await this.#store(found.change.batches) : errorCode.NOT_LEADER_OR_FOLLOWER
       deliveries.settle(found.change, code === errorCode.NONE)
-      this.#burying = null
+      this.#deadLetterWrite = null
       this.serveNext()
-      if (code === errorCode.NONE) this.#bury()
-      else clock.after(retryMs, () => this.#bury())
+      if (code === errorCode.NONE) this.#sendToDeadLetters()
+      else clock.after(retryMs, () => this.#sendToDeadLetters())
     })
-    this.#inBackground(this.#burying, 'write dead letters of')
+    this.#inBackground(this.#deadLetterWrite, 'write dead letters of')
   }
 
   /** Sets a timer for the first acquisition lock to expire. */
@@ -363,7 +367,7 @@ export class SharePartition {
       if (batches.length > 0) this.#inBackground(this.#store(batches), 'store expired locks of')
       this.#watchLocks()
       this.serveNext()
-      this.#bury()
+      this.#sendToDeadLetters()
     })
     this.#timer = { atMs, timer }
   }

@@ -46,13 +46,13 @@ export function sharedTargets(
   }
   for (const [partition, count] of readerCounts) {
     if (count > 0) continue
-    const reader = least(subscribers.get(topicOf(partition))!, ({ id }) => owned.get(id)!.size)
+    const reader = minBy(subscribers.get(topicOf(partition))!, ({ id }) => owned.get(id)!.size)
     if (reader !== null) give(reader.id, partition)
   }
   for (const { id, topicIds } of members) {
     if (owned.get(id)!.size > 0) continue
     const readable = [...topicIds].flatMap(topicId => byTopic.get(topicId) ?? [])
-    const partition = least(readable, one => readerCounts.get(one)!)
+    const partition = minBy(readable, one => readerCounts.get(one)!)
     if (partition !== null) give(id, partition)
   }
   return owned
@@ -62,7 +62,7 @@ function topicOf(partition: string): string {
   return partition.slice(0, partition.lastIndexOf(' '))
 }
 
-function least<T>(items: readonly T[], sizeOf: (item: T) => number): T | null {
+function minBy<T>(items: readonly T[], sizeOf: (item: T) => number): T | null {
   return items.reduce<T | null>(
     (best, item) => (best === null || sizeOf(item) < sizeOf(best) ? item : best),
     null,

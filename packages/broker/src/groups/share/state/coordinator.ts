@@ -32,9 +32,9 @@ export interface ShareStateHost {
   readonly log: Log
 }
 
-type Place = Coordinated<ProgressOfPartition>
+type StatePartition = Coordinated<ProgressOfPartition>
 
-const tidyMs = 5 * 60_000
+const pruneIntervalMs = 5 * 60_000
 
 /**
  * The share coordinator: keeps the progress of share groups in the partitions of `__share_group_state` that this broker leads.
@@ -64,10 +64,13 @@ export class ShareStateCoordinator {
 
   start(): void {
     this.#runtime.start()
-    this.#timer = this.#broker.clock.every(tidyMs, () => {
-      for (const place of [...this.#runtime.loaded()])
-        background(this.#tidy(place), error =>
-          this.#log.error(`Could not delete old records of ${shareStateTopic}-${place.index}`, error),
+    this.#timer = this.#broker.clock.every(pruneIntervalMs, () => {
+      for (const statePartition of [...this.#runtime.loaded()])
+        background(this.#prune(statePartition), error =>
+          this.#log.error(
+            `Could not delete old records of ${shareStateTopic}-${statePartition.index}`,
+            error,
+          ),
         )
     })
   }
@@ -90,12 +93,12 @@ export class ShareStateCoordinator {
     id: SharePartitionId,
     { stateEpoch, startOffset }: Pick<ShareProgress, 'stateEpoch' | 'startOffset'>,
   ): Promise<number> {
-    const place = this.#runtime.coordinated(shareKey(id))
-    if (typeof place === 'number') return place
-    const known = place.state.get(id)?.progress
+    const statePartition = this.#runtime.coordinated(shareKey(id))
+    if (typeof statePartition === 'number') return statePartition
+    const known = statePartition.state.get(id)?.progress
     if (known !== undefined && known.stateEpoch > stateEpoch) return errorCode.FENCED_STATE_EPOCH
-    if (known !== undefined && startOffset < 0) return this.#snapshot(place, id)
-    return this.#replace(place, id, {
+    if (known !== undefined && startOffset < 0) return this.#snapshot(statePartition, id)
+    return this.#replace(statePartition, id, {
       snapshotEpoch: known === undefined ? 0 : known.snapshotEpoch + 1,
       stateEpoch,
       leaderEpoch: known?.leaderEpoch ?? 0,
@@ -121,62 +124,75 @@ export class ShareStateCoordinator {
   }
 
   async delete(id: SharePartitionId): Promise<number> {
-    const place = this.#runtime.coordinated(shareKey(id))
-    if (typeof place === 'number') return place
-    return place.state.get(id) === null ? errorCode.NONE : this.#replace(place, id, null)
+    const statePartition = this.#runtime.coordinated(shareKey(id))
+    if (typeof statePartition === 'number') return statePartition
+    return statePartition.state.get(id) === null ? errorCode.NONE : this.#replace(statePartition, id, null)
   }
 
   /** Returns the progress for a description of the group; null if there is none. */
   summary(id: SharePartitionId): ShareProgress | null | number {
-    const place = this.#runtime.coordinated(shareKey(id))
-    return typeof place === 'number' ? place : (place.state.get(id)?.progress ?? null)
+    const statePartition = this.#runtime.coordinated(shareKey(id))
+    return typeof statePartition === 'number'
+      ? statePartition
+      : (statePartition.state.get(id)?.progress ?? null)
   }
 
   #find(
     id: SharePartitionId,
     { leaderEpoch, stateEpoch }: Pick<ShareProgress, 'leaderEpoch' | 'stateEpoch'>,
-  ): { place: Place; known: KnownProgress } | number {
-    const place = this.#runtime.coordinated(shareKey(id))
-    if (typeof place === 'number') return place
-    const known = place.state.get(id)
+  ): { statePartition: StatePartition; known: KnownProgress } | number {
+    const statePartition = this.#runtime.coordinated(shareKey(id))
+    if (typeof statePartition === 'number') return statePartition
+    const known = statePartition.state.get(id)
     if (known === null) return errorCode.INVALID_REQUEST
     const { progress } = known
     if (leaderEpoch !== -1 && progress.leaderEpoch > leaderEpoch) return errorCode.FENCED_LEADER_EPOCH
     if (stateEpoch !== -1 && progress.stateEpoch > stateEpoch) return errorCode.FENCED_STATE_EPOCH
-    return { place, known }
+    return { statePartition, known }
   }
 
   // ---- records ----------------------------------------------------------------------------------------------------------------
 
   /** Writes an update, or a snapshot if there have been many updates since the last one. */
-  #update({ place, known }: { place: Place; known: KnownProgress }, change: ProgressChange): Promise<number> {
+  #update(
+    { statePartition, known }: { statePartition: StatePartition; known: KnownProgress },
+    change: ProgressChange,
+  ): Promise<number> {
     const { id, progress, updateCount } = known
     if (updateCount >= this.#broker.settings.values['share.coordinator.snapshot.update.records.per.snapshot'])
-      return this.#replace(place, id, {
+      return this.#replace(statePartition, id, {
         ...progressAfter(progress, change),
         snapshotEpoch: progress.snapshotEpoch + 1,
       })
-    return this.#append(place, updateOf(id, change, progress.snapshotEpoch), () =>
-      place.state.update(id, change),
+    return this.#append(statePartition, updateOf(id, change, progress.snapshotEpoch), () =>
+      statePartition.state.update(id, change),
     )
   }
 
-  #replace(place: Place, id: SharePartitionId, progress: ShareProgress | null): Promise<number> {
+  #replace(
+    statePartition: StatePartition,
+    id: SharePartitionId,
+    progress: ShareProgress | null,
+  ): Promise<number> {
     const record = progress === null ? deletionOf(id) : snapshotOf(id, progress, this.#broker.clock.wallMs())
-    return this.#append(place, record, offset => place.state.replace(id, progress, offset))
+    return this.#append(statePartition, record, offset => statePartition.state.replace(id, progress, offset))
   }
 
   /** Writes a snapshot. Once it is replicated, so are all earlier changes. */
-  #snapshot(place: Place, id: SharePartitionId): Promise<number> {
-    const { progress } = place.state.get(id)!
-    return this.#replace(place, id, { ...progress, snapshotEpoch: progress.snapshotEpoch + 1 })
+  #snapshot(statePartition: StatePartition, id: SharePartitionId): Promise<number> {
+    const { progress } = statePartition.state.get(id)!
+    return this.#replace(statePartition, id, { ...progress, snapshotEpoch: progress.snapshotEpoch + 1 })
   }
 
   /** Applies a change as soon as it is in this broker's log, so that the next one builds on it. */
-  async #append(place: Place, change: StoredChange, apply: (offset: number) => void): Promise<number> {
+  async #append(
+    statePartition: StatePartition,
+    change: StoredChange,
+    apply: (offset: number) => void,
+  ): Promise<number> {
     const records = [{ ...change, timestampMs: this.#broker.clock.wallMs() }]
     const compression = this.#broker.settings.values['share.coordinator.state.topic.compression.codec']
-    const { baseOffset, settled } = this.#runtime.append(place, buildBatch({ records, compression }))
+    const { baseOffset, settled } = this.#runtime.append(statePartition, buildBatch({ records, compression }))
     if (baseOffset >= 0) apply(baseOffset)
     const code = await settled
     return coordinatorErrors.get(code) ?? code
@@ -188,22 +204,23 @@ export class ShareStateCoordinator {
    * Prunes the records before the oldest snapshot that is still needed, and writes fresh snapshots of idle share partitions so that
    * the next pass can prune more. Drops the state of deleted topics.
    */
-  async #tidy(place: Place): Promise<void> {
+  async #prune(statePartition: StatePartition): Promise<void> {
     const { replicas, metadata, earlyRequests } = this.#broker
-    const partition = replicas.partition(shareStateTopic, place.index)
+    const partition = replicas.partition(shareStateTopic, statePartition.index)
     if (partition === null || !partition.isSureLeader) return
     const { log } = partition
-    const neededFrom = Math.min(place.state.neededFrom(log.logEndOffset), partition.highWatermark)
+    const neededFrom = Math.min(statePartition.state.neededFrom(log.logEndOffset), partition.highWatermark)
     if (neededFrom > log.logStartOffset) {
       await log.deleteRecordsBefore(neededFrom)
       partition.wake()
     }
-    const known = [...place.state.all()]
+    const known = [...statePartition.state.all()]
     if (earlyRequests.isClusterKnown)
       for (const { id } of known)
-        if (metadata.topicName(id.topicId) === null) await this.#replace(place, id, null)
+        if (metadata.topicName(id.topicId) === null) await this.#replace(statePartition, id, null)
     // New snapshots pay off only if they make more records obsolete than they add.
     if (log.logEndOffset - log.logStartOffset <= 2 * known.length) return
-    for (const { id } of known) if (place.state.get(id) !== null) await this.#snapshot(place, id)
+    for (const { id } of known)
+      if (statePartition.state.get(id) !== null) await this.#snapshot(statePartition, id)
   }
 }

@@ -12,10 +12,10 @@ import type { ShareStateCoordinator } from './coordinator.ts'
 import type { SharePartitionId } from './share-progress.ts'
 
 /** The part of a request that is about one partition. */
-export type Asked<A extends Api> =
+export type PartitionRequest<A extends Api> =
   Infer<A['request']> extends { topics: { partitions: (infer P)[] }[] } ? P : never
 /** The part of its response. */
-export type Answered<A extends Api> =
+export type PartitionResponse<A extends Api> =
   Infer<A['response']> extends { results: { partitions: (infer P)[] }[] } ? P : never
 
 /** An inter-broker request to the share coordinator. All such requests identify group, topics and partitions in the same way. */
@@ -24,8 +24,8 @@ export interface StateOperation<A extends Api> {
   perform(
     coordinator: ShareStateCoordinator,
     id: SharePartitionId,
-    asked: Asked<A>,
-  ): Promise<Omit<Answered<A>, 'partition' | 'errorMessage'>>
+    asked: PartitionRequest<A>,
+  ): Promise<Omit<PartitionResponse<A>, 'partition' | 'errorMessage'>>
 }
 
 export const initializeState: StateOperation<typeof initializeShareGroupState> = {

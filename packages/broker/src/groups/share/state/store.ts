@@ -3,7 +3,7 @@ import { background, backoff, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../../../cluster/broker-channels.ts'
 import { autoCreateTopic, type TopicHost } from '../../../metadata/topic-creation.ts'
 import { type ShareStateCoordinator, shareStateTopic } from './coordinator.ts'
-import type { Answered, Asked, StateOperation } from './operations.ts'
+import type { PartitionRequest, PartitionResponse, StateOperation } from './operations.ts'
 import { shareKey } from './progress-of-partition.ts'
 import type { SharePartitionId } from './share-progress.ts'
 
@@ -13,14 +13,14 @@ export interface ShareStoreHost extends TopicHost {
   readonly channels: BrokerChannels
 }
 
-interface Question {
+interface PendingOperation {
   readonly id: SharePartitionId
   readonly asked: object
   readonly settle: (answer: { errorCode: number }) => void
 }
 
 /** Retriable errors: they clear once the coordinator's partition has a leader that has loaded it. */
-const passing: ReadonlySet<number> = new Set([
+const retriable: ReadonlySet<number> = new Set([
   errorCode.NOT_COORDINATOR,
   errorCode.COORDINATOR_NOT_AVAILABLE,
   errorCode.COORDINATOR_LOAD_IN_PROGRESS,
@@ -38,7 +38,7 @@ export class ShareStateStore {
   readonly #log: Log
   readonly #coordinator: ShareStateCoordinator
   /** By coordinator, operation and group: operations queued behind the request in flight. */
-  readonly #waiting = new Map<string, Question[]>()
+  readonly #waiting = new Map<string, PendingOperation[]>()
   #isStopped = false
 
   constructor(broker: ShareStoreHost, coordinator: ShareStateCoordinator) {
@@ -55,24 +55,25 @@ export class ShareStateStore {
   async ask<A extends Api>(
     operation: StateOperation<A>,
     id: SharePartitionId,
-    details: Omit<Asked<A>, 'partition'>,
-  ): Promise<Answered<A> & { errorCode: number }> {
+    details: Omit<PartitionRequest<A>, 'partition'>,
+  ): Promise<PartitionResponse<A> & { errorCode: number }> {
     const { clock } = this.#broker
     const asked = { ...details, partition: id.partition }
     const endMs = clock.monotonicMs() + retryTimeoutMs
     for (let retries = 0; ; retries++) {
       const backoffMs = backoff(retryBackoff, retries, this.#broker.random)
-      const answer = await this.#askOnce(operation, id, asked as Asked<A>)
-      const mayRepeat = !this.#isStopped && clock.monotonicMs() + backoffMs < endMs
-      if (!passing.has(answer.errorCode) || !mayRepeat) return answer as Answered<A> & { errorCode: number }
+      const answer = await this.#sendOnce(operation, id, asked as PartitionRequest<A>)
+      const mayRetry = !this.#isStopped && clock.monotonicMs() + backoffMs < endMs
+      if (!retriable.has(answer.errorCode) || !mayRetry)
+        return answer as PartitionResponse<A> & { errorCode: number }
       await sleep(clock, backoffMs)
     }
   }
 
-  #askOnce<A extends Api>(
+  #sendOnce<A extends Api>(
     operation: StateOperation<A>,
     id: SharePartitionId,
-    asked: Asked<A>,
+    asked: PartitionRequest<A>,
   ): Promise<{ errorCode: number }> {
     const { metadata } = this.#broker
     const failed = Promise.resolve({ errorCode: errorCode.COORDINATOR_NOT_AVAILABLE })
@@ -93,11 +94,11 @@ export class ShareStateStore {
     )
   }
 
-  #enqueue(broker: number, api: Api, question: Question): void {
-    const key = `${broker} ${api.key} ${question.id.groupId}`
+  #enqueue(broker: number, api: Api, pending: PendingOperation): void {
+    const key = `${broker} ${api.key} ${pending.id.groupId}`
     const waiting = this.#waiting.get(key)
-    if (waiting !== undefined) return void waiting.push(question)
-    const next = [question]
+    if (waiting !== undefined) return void waiting.push(pending)
+    const next = [pending]
     this.#waiting.set(key, next)
     // Batch everything that is queued in this tick into one request.
     queueMicrotask(() =>
@@ -109,20 +110,20 @@ export class ShareStateStore {
 
   async #drain(key: string, broker: number, api: Api): Promise<void> {
     for (;;) {
-      const questions = this.#waiting.get(key)!
-      if (questions.length === 0) break
+      const operations = this.#waiting.get(key)!
+      if (operations.length === 0) break
       this.#waiting.set(key, [])
-      await this.#send(broker, api, questions)
+      await this.#send(broker, api, operations)
     }
     this.#waiting.delete(key)
   }
 
-  async #send(broker: number, api: Api, questions: readonly Question[]): Promise<void> {
+  async #send(broker: number, api: Api, operations: readonly PendingOperation[]): Promise<void> {
     const topics = Array.from(
-      Map.groupBy(questions, ({ id }) => id.topicId),
+      Map.groupBy(operations, ({ id }) => id.topicId),
       ([topicId, list]) => ({ topicId, partitions: list.map(({ asked }) => asked) }),
     )
-    const { groupId } = questions[0]!.id
+    const { groupId } = operations[0]!.id
     // The coordinator times out a write before that.
     const timeoutMs = 2 * this.#broker.settings.values['share.coordinator.write.timeout.ms']
     try {
@@ -139,10 +140,10 @@ export class ShareStateStore {
         ),
       )
       const none = { errorCode: errorCode.UNKNOWN_SERVER_ERROR }
-      for (const { id, settle } of questions) settle(answers.get(shareKey(id)) ?? none)
+      for (const { id, settle } of operations) settle(answers.get(shareKey(id)) ?? none)
     } catch (error) {
       this.#log.info(`Could not reach the share coordinator on broker ${broker}: ${(error as Error).message}`)
-      for (const { settle } of questions) settle({ errorCode: errorCode.NETWORK_EXCEPTION })
+      for (const { settle } of operations) settle({ errorCode: errorCode.NETWORK_EXCEPTION })
     }
   }
 }

@@ -54,7 +54,9 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
   return { processes, files }
 }
 
-/** Settings with which a broker requires authentication, protects its pages, and connects to ZooKeeper with its certificate. */
+/**
+ * Settings with which a broker requires authentication, secures its HTTP endpoints, and connects to ZooKeeper with its certificate.
+ */
 function protectedSettings({ protection, files }: StoredProtection, address: string): Record<string, string> {
   return {
     ...protectedBrokerSettings(protection, files, address),

@@ -21,13 +21,13 @@ export interface UpOptions {
   withRegistry: boolean
   /** Whether the dashboard refuses changes. */
   readOnly: boolean
-  /** Whether users log in to the dashboard with their names. */
+  /** Whether users log in to the dashboard. */
   asksForNames: boolean
   /** TLS, users and ACLs; null for a cluster without access control. */
   protection: StoredProtection | null
   /** Whether an earlier start has protected the data. Its znodes then still belong to that protection. */
   wasProtected: boolean
-  /** URL that gets alerts, or null. */
+  /** Webhook URL for alerts, or null. */
   webhook: string | null
   /** URL of a schema registry that runs elsewhere, or null. */
   schemaRegistry: string | null
@@ -46,7 +46,7 @@ export interface PlannedProcess {
   logFile: string
   /** Its address; null for the monitor, which does not listen. */
   address: { host: string; port: number } | null
-  /** Address of its pages `/metrics`, `/health` and `/ready`; null if it has none. */
+  /** Address of its endpoints `/metrics`, `/health` and `/ready`; null if it has none. */
   pages: { host: string; port: number } | null
   ports: readonly PlannedPort[]
 }

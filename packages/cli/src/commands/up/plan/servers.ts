@@ -61,8 +61,8 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
 }
 
 /**
- * Settings with which a server requires a certificate of the cluster from everybody: clients, members, and readers of its
- * pages.
+ * Settings with which a server requires a certificate of the cluster from everybody: clients, members, and users of its HTTP
+ * endpoints.
  */
 function protectedSettings({ files }: StoredProtection, host: string, port: number): Record<string, string> {
   const stores = (prefix: string) => ({

@@ -47,7 +47,7 @@ export function ignore(code: number): (error: unknown) => void {
 }
 
 /** A client's node in a wait queue: an ephemeral sequential znode. */
-export interface Place {
+export interface QueueNode {
   parent: string
   name: string
   path: string
@@ -59,7 +59,12 @@ export interface Place {
  * Joins the queue below `parent`. The name contains a unique id, so that the client finds the znode again if the connection
  * broke after its creation.
  */
-export async function takePlace(zk: ZooKeeper, parent: string, kind: string, data: string): Promise<Place> {
+export async function createQueueNode(
+  zk: ZooKeeper,
+  parent: string,
+  kind: string,
+  data: string,
+): Promise<QueueNode> {
   const id = `_c_${randomUUID()}-`
   for (;;) {
     try {
@@ -106,17 +111,17 @@ export function inOrder(names: readonly string[], ...kinds: readonly string[]): 
  */
 export async function awaitTurn(
   zk: ZooKeeper,
-  place: Place,
+  node: QueueNode,
   blocker: (names: readonly string[]) => string | null,
   signal: AbortSignal | undefined,
 ): Promise<boolean> {
   for (;;) {
     signal?.throwIfAborted()
-    const names = await namesBelow(zk, place.parent)
-    if (!names.includes(place.name)) return false
+    const names = await namesBelow(zk, node.parent)
+    if (!names.includes(node.name)) return false
     const before = blocker(names)
     if (before === null) return true
-    await untilChanged(zk, `${place.parent}/${before}`, signal)
+    await untilChanged(zk, `${node.parent}/${before}`, signal)
   }
 }
 

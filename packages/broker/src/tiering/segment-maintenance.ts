@@ -28,8 +28,8 @@ import {
 /** An earlier leader may still store objects for this many intervals after another one has abandoned its copy. */
 const lateIntervals = 20
 
-/** The parts of the broker that `SegmentUpkeep` uses. */
-export interface UpkeepHost {
+/** The parts of the broker that `SegmentMaintenance` uses. */
+export interface SegmentMaintenanceHost {
   readonly id: number
   readonly clock: Clock
   readonly disk: Disk
@@ -39,7 +39,7 @@ export interface UpkeepHost {
 }
 
 /** Counters for metrics, since startup. */
-export interface UpkeepCounts {
+export interface SegmentMaintenanceCounts {
   copies: number
   copiedBytes: number
   failedCopies: number
@@ -48,15 +48,15 @@ export interface UpkeepCounts {
 }
 
 /** Copies closed segments of the partitions that this broker leads to remote storage, and deletes old ones there. */
-export class SegmentUpkeep {
-  readonly counts: UpkeepCounts = {
+export class SegmentMaintenance {
+  readonly counts: SegmentMaintenanceCounts = {
     copies: 0,
     copiedBytes: 0,
     failedCopies: 0,
     deletions: 0,
     failedDeletions: 0,
   }
-  readonly #host: UpkeepHost
+  readonly #host: SegmentMaintenanceHost
   readonly #store: ObjectStore
   readonly #topic: MetadataTopic
   readonly #inventory: Inventory
@@ -67,7 +67,7 @@ export class SegmentUpkeep {
   /** When this broker first saw each abandoned copy. The segment's own time is from another broker's clock, which may differ. */
   readonly #abandonedMs = new WeakMap<RemoteSegment, number>()
 
-  constructor(host: UpkeepHost, store: ObjectStore, topic: MetadataTopic, inventory: Inventory) {
+  constructor(host: SegmentMaintenanceHost, store: ObjectStore, topic: MetadataTopic, inventory: Inventory) {
     this.#inventory = inventory
     this.#host = host
     this.#store = store
@@ -83,7 +83,7 @@ export class SegmentUpkeep {
   }
 
   /** `remote` and its orphan marks must be up to date. Stops as soon as `isCurrent` returns false: then another broker leads. */
-  async tend(
+  async maintain(
     partition: Partition,
     remote: RemoteLog,
     { isCurrent, onCopied }: { isCurrent: () => boolean; onCopied: () => void },
@@ -137,7 +137,7 @@ export class SegmentUpkeep {
     if (missing !== null)
       this.#log.warn(`[${log.name}] Copying offset ${log.remoteEndOffset} again: ${missing}`)
     for (const info of due) {
-      // Later segments may be there already, and copying may have been disabled meanwhile.
+      // Later segments may be there already, and copying may have been disabled in the meantime.
       if (!next().includes(info)) continue
       if (!isCurrent() || !(await this.#copy(partition, info, isCurrent))) return
       await this.#inventory.confirm(log, remote)
