@@ -104,7 +104,7 @@ export declare class Calls {
     get next(): Promise<void>;
     noInput(): void;
     begin(key: unknown, record: KeptRecord, ask: (record: CalledRecord) => unknown, handOn: (answer: unknown) => void): void;
-    handOn(look: (record: KeptRecord) => void): void;
+    handOn(onRecord: (record: KeptRecord) => void): void;
     stop(): void;
 }
 export type Changes = ReadonlyMap<Id, Buffer | null>;
@@ -436,7 +436,7 @@ export declare class Stream<K, V> {
     flatMap<K2, W>(change: (value: V, key: K, record: RecordInfo) => Iterable<readonly [K2, W]>, format?: $kafka_client.Format<K2>): Stream<K2, W>;
     keyBy(select: (value: V, key: K, record: RecordInfo) => string): Stream<string, V>;
     keyBy<K2>(select: (value: V, key: K, record: RecordInfo) => K2, format: $kafka_client.Format<K2>): Stream<K2, V>;
-    peek(look: (value: V, key: K, record: RecordInfo) => void): Stream<K, V>;
+    peek(action: (value: V, key: K, record: RecordInfo) => void): Stream<K, V>;
     merge<W>(...others: readonly Stream<K, W>[]): Stream<K, V | W>;
     branch<T extends Readonly<Record<string, Test<K, V>>>>(tests: T): {
         readonly [B in keyof T]: Stream<K, Passing<T[B], V>>;

@@ -14,7 +14,7 @@ import type { Running } from './start/running.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import { type SourceTopics, Topology } from './topology.ts'
 
-/** Describes the data flow of a stream application. `start` runs it, `testDriver` tests it without brokers. */
+/** Describes the topology of a stream application. `start` runs it; `testDriver` tests it without brokers. */
 export class App {
   readonly id: string
   readonly #builder: Builder
@@ -72,9 +72,9 @@ export class App {
   }
 
   /**
-   * Reads a topic as a table: the latest value of each key. The topic itself is the state's backup. With `history`, the table
-   * keeps old rows for this long, and each record of a stream joins with the row at its own time; such a table has its own
-   * changelog.
+   * Reads a topic as a table: the latest value of each key. The topic itself serves as the changelog. With `history`, the
+   * table is versioned: it keeps old rows for that long, each record of a stream joins with the row as of its timestamp, and
+   * the table has its own changelog.
    */
   table<K, V>(topic: Topic<K, V>, { history }: TableOptions = {}): Table<K, V> {
     if (history !== undefined) return this.stream(topic).toTable(topic.name, { history }) as Table<K, V>
@@ -82,15 +82,15 @@ export class App {
     return new Table(flow, spec)
   }
 
-  /** The same, but every instance holds the whole table. */
+  /** Reads a topic as a global table, of which every instance holds all rows. */
   globalTable<K, V>(topic: Topic<K, V>): GlobalTable<K, V> {
     const { flow, spec } = this.#readTable(topic, true)
     return new GlobalTable(flow, spec)
   }
 
   /**
-   * A store that several processors use: `stores: { stock }` gives it to each. All records of a key are processed by the same
-   * task.
+   * Declares a state store that several processors share; pass it to each with `stores: { stock }`. All records of a key are
+   * processed by the same task.
    */
   store<F extends AnyStores[string]>(name: string, formats: F): F & { readonly spec: StoreSpec } {
     const spec = specOf(this.#builder, this.#builder.claim(name), formats)
@@ -98,7 +98,7 @@ export class App {
     return { ...formats, spec }
   }
 
-  /** The steps described so far, after a check. */
+  /** The validated topology of the steps described so far. */
   get topology(): Topology {
     return new Topology(this.id, this.#builder.nodes)
   }
@@ -113,7 +113,7 @@ export class App {
     return start(this.topology, options)
   }
 
-  /** Reads tables of the running application from another program. */
+  /** Queries the tables of the running application from another program (interactive queries). */
   async connect(options: ConnectOptions): Promise<Reading> {
     const { Reading } = await import('./start/reading.ts')
     return new Reading(this.topology, options)
@@ -123,7 +123,7 @@ export class App {
     const builder = this.#builder
     const { key, value } = sourceFormats(topic, this.id)
     if (topic.startAt === 'latest')
-      throw new TypeError(`the table of '${topic.name}' needs all records; leave out startAt: 'latest'`)
+      throw new TypeError(`the table of '${topic.name}' needs all records; remove startAt: 'latest'`)
     builder.claim(topic.name)
     const origin = builder.add(source, [], {
       source: { topics: [topic.name], key, value, ...readingOf([topic]), internal: null, isGlobal },
@@ -144,7 +144,7 @@ function readingOf<K, V>(topics: readonly Topic<K, V>[]): Pick<SourceTopics, 'ti
   return { timeOf: name => times.get(name), startsAtLatest: name => latest.has(name) }
 }
 
-/** Begins the description of an application. Its id is the name of its consumer group and the prefix of its topics. */
+/** Creates an application. Its id (`application.id`) names its consumer group and prefixes its internal topics. */
 export function app(id: string): App {
   return new App(id)
 }

@@ -36,7 +36,7 @@ function describeStep(node: Node, all: readonly Node[]): DescribedStep {
     name: node.name,
     type: node.operator.type,
     reads: node.source?.pattern ? [`${node.source.pattern}`] : (node.source?.topics ?? []),
-    writes: node.sink === null ? [] : [node.sink.topic ?? 'a topic that each record chooses'],
+    writes: node.sink === null ? [] : [node.sink.topic ?? 'a topic chosen per record'],
     stores: (node.operator.stores ?? []).map(({ name }) => name),
     to: all.filter(({ inputs }) => inputs.includes(node)).map(({ name }) => name),
   }

@@ -1,20 +1,20 @@
 import { channel } from 'node:diagnostics_channel'
 import type { StartOptions, StreamsEvent } from './runtime/options.ts'
 
-/** Progress of a task. Counts begin when an instance takes over the task. */
+/** Progress of a task. Counts restart when the task is assigned to an instance. */
 export interface TaskProgress {
   /** Sub-topology and partition, such as `0_3`. */
   task: string
   processed: number
   /** Records dropped because they were late, from the future, or lacked a key or value. */
   dropped: number
-  /** Records known to wait in its input topics. */
+  /** Consumer lag: known unprocessed records in its input topics. */
   lag: number
-  /** Largest timestamp seen; −1 at first. */
+  /** Stream time: the largest timestamp seen; −1 initially. */
   streamTimeMs: number
 }
 
-/** An instance has committed offsets, state and results. */
+/** Published when an instance has committed offsets, state and output. */
 export interface CommitReport {
   applicationId: string
   ms: number
@@ -23,13 +23,13 @@ export interface CommitReport {
 
 const prefix = 'vivarium:streams'
 
-/** Channels on which programs can follow applications. Without subscribers they cost nothing. */
+/** The `diagnostics_channel` channels for monitoring applications. Without subscribers they cost nothing. */
 export const diagnostics = {
   event: channel<{ applicationId: string; event: StreamsEvent }>(`${prefix}:event`),
   commit: channel<CommitReport>(`${prefix}:commit`),
 }
 
-/** Passes an event to the program. A warning that nobody listens for is logged. */
+/** Delivers an event to the program. A warning is logged if there is no listener. */
 export function report(applicationId: string, event: StreamsEvent, { onEvent, logger }: StartOptions): void {
   onEvent?.(event)
   diagnostics.event.publish({ applicationId, event })

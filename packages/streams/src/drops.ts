@@ -3,14 +3,14 @@ import type { RecordInfo } from './task-context.ts'
 export const dropReasons = ['late', 'future', 'no-key', 'no-value'] as const
 export type DropReason = (typeof dropReasons)[number]
 
-/** The name under which a task commits how many records it has dropped, over all its owners. */
+/** The note (offset metadata) in which a task commits its total of dropped records, across all its owners. */
 export function droppedNote(reason: DropReason): string {
   return `dropped:${reason}`
 }
 
 type Position = Pick<RecordInfo, 'topic' | 'partition' | 'offset'>
 
-/** A record from further in the future than this causes a warning. Wrong time zones stay below it. */
+/** A record further in the future than this causes a warning. A wrong time zone stays below it. */
 export const suspiciousAheadMs = 86_400_000
 
 const limitFutureTimes = "set the option maxTimestampAhead, such as '1h', to drop such records"
@@ -25,7 +25,7 @@ export function dropWarning(
     return `drops records that lack a ${reason.slice(3)} for a join or an aggregation, such as ${nameOf(record)}`
   const example = `such as ${nameOf(record)}, dated ${dateOf(record.timestampMs)}`
   if (reason === 'future')
-    return `drops records from beyond maxTimestampAhead, ${example}. Check the clock of their producer`
+    return `drops records dated later than maxTimestampAhead allows, ${example}. Check the clock of their producer`
   const { streamTimeMs, newest, wallClockMs } = time
   const since = newest === null ? '' : ` since ${nameOf(newest)}`
   const fix =
@@ -36,14 +36,14 @@ export function dropWarning(
 }
 
 export function futureWarning(record: RecordInfo): string {
-  return `has read ${nameOf(record)}, which is dated ${dateOf(record.timestampMs)}. Windows close up to that time, and drop earlier records as late. Check the clock of its producer and the unit of timeOf, and ${limitFutureTimes}`
+  return `has read ${nameOf(record)}, which is dated ${dateOf(record.timestampMs)}. All windows up to that time close, and earlier records are dropped as late. Check the clock of its producer and the unit of timeOf, and ${limitFutureTimes}`
 }
 
 function nameOf({ topic, partition, offset }: Position): string {
   return `${topic}-${partition} offset ${offset}`
 }
 
-/** A time in nanoseconds by mistake is beyond the range of dates. */
+/** A timestamp given in nanoseconds by mistake is outside the range of `Date`. */
 function dateOf(ms: number): string {
   return new Date(ms).toJSON() ?? `${ms} ms after 1970`
 }

@@ -7,7 +7,7 @@ export function toMs(duration: Duration): number {
   if (typeof duration === 'number') return whole(duration, duration)
   const [, amount, unit] = /^(\d+(?:\.\d+)?)(ms|s|m|h|d)$/.exec(duration) ?? []
   if (unit === undefined)
-    throw new RangeError(`'${duration}' is not a duration; write 250ms, 30s, 5m, 1h or 7d`)
+    throw new RangeError(`'${duration}' is not a duration; use a form such as 250ms, 30s, 5m, 1h or 7d`)
   return whole(Number(amount) * unitsMs[unit]!, duration)
 }
 

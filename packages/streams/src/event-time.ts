@@ -7,13 +7,15 @@ export type { TimeOf }
 // biome-ignore lint/suspicious/noExplicitAny: topics give this function its types.
 export type AnyTimeOf = TimeOf<any, any>
 
-/** A deleted key has no value to read a time from, so the timestamp of its record counts. */
+/** A tombstone has no value to extract a time from, so its record timestamp is used. */
 export function eventTime(timeOf: AnyTimeOf, value: unknown, key: unknown, writtenMs: number): number {
   if (value === null) return writtenMs
   const timeMs = timeOf(value, key, writtenMs)
   if (typeof timeMs === 'number' && timeMs >= 0 && timeMs < Number.POSITIVE_INFINITY)
     return Math.floor(timeMs)
-  throw new RangeError(`timeOf gives ${inspect(timeMs)}, which is not a time in milliseconds since 1970`)
+  throw new RangeError(
+    `timeOf returned ${inspect(timeMs)}, which is not a timestamp in milliseconds since the epoch`,
+  )
 }
 
 interface RawEntry {
@@ -25,7 +27,7 @@ interface RawEntry {
   readonly timestampMs: number
 }
 
-/** The same for a record that has not been read yet. If it cannot be read, its timestamp counts until it is processed. */
+/** Like `eventTime`, for a record that is not deserialized yet. Falls back to the record timestamp if deserialization fails. */
 export function rawEventTime(
   timeOf: AnyTimeOf,
   formats: { readonly key: Format<unknown>; readonly value: Format<unknown> },

@@ -23,8 +23,8 @@ export interface Windowed<K> {
 }
 
 /**
- * Keys with the start of their window, as Kafka Streams writes them for time windows; a reader must know the size. All windows
- * of a key are in one partition.
+ * The serde for keys of time windows, compatible with Kafka Streams: the key and the window's start; a reader must know the
+ * size. All windows of a key are in one partition.
  */
 export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>> {
   const sizeMs = typeof size === 'number' ? size : toMs(size)
@@ -39,7 +39,7 @@ export function windowed<K>(key: Format<K>, size: Duration): Format<Windowed<K>>
   }
 }
 
-/** Keys with the end and start of their session, as Kafka Streams writes them. */
+/** The serde for keys of session windows, compatible with Kafka Streams: the key, and the session's end and start. */
 export function sessionKey<K>(key: Format<K>): Format<Windowed<K>> {
   return {
     name: `session ${key.name}`,

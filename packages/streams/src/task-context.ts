@@ -5,7 +5,7 @@ import type { StateStore } from './state/state-store.ts'
 import type { StoreSpec } from './state/store-spec.ts'
 import type { Node, View } from './topology.ts'
 
-/** Origin of the current record. The same object is used for all records: copy the fields that you want to keep. */
+/** Metadata of the current record. The same object is reused for all records: copy the fields that you want to keep. */
 export interface RecordInfo {
   readonly topic: string
   readonly partition: number
@@ -20,13 +20,13 @@ export interface OriginalRecord extends RecordInfo {
   readonly value: Uint8Array | null
 }
 
-/** Copy of a record's facts for steps that need them later. */
+/** A copy of a record's metadata, for steps that need it later. */
 export interface KeptRecord {
   readonly info: RecordInfo
   readonly origin: OriginalRecord
 }
 
-/** The same for operators, which give results their own times. */
+/** `RecordInfo` for operators, which set the timestamps of their results. */
 export interface MutableRecordInfo extends RecordInfo {
   topic: string
   partition: number
@@ -36,14 +36,14 @@ export interface MutableRecordInfo extends RecordInfo {
 }
 
 /**
- * Selects the partition of a record: by its number, by the hash of some bytes, by a function of the partition count, or in
- * rotation.
+ * Selects the partition of a record: by its number, by the hash of some bytes, by a function of the partition count, or
+ * round-robin.
  */
 export type Partitioning = number | Uint8Array | ((partitionCount: number) => number) | null
 
 export interface Timer {
   everyMs: number
-  /** Stream time advances with the records, wall-clock time by itself. */
+  /** Stream time advances with record timestamps, wall-clock time with the system clock. */
   by: 'stream-time' | 'wall-clock'
   run(nowMs: number): void
 }
@@ -51,10 +51,10 @@ export interface Timer {
 /** Services of a task for its operators. All are synchronous; only `calls` allows an operator to wait. */
 export interface TaskContext {
   readonly at: MutableRecordInfo
-  /** Largest timestamp seen by this task. */
+  /** Stream time: the largest timestamp this task has seen. */
   readonly streamTimeMs: number
   readonly wallClockMs: number
-  /** The task has processed all records that were written before this time, by the clock. */
+  /** The task has processed all records that were written before this wall-clock time. */
   readonly readUntilMs: number
   readonly partition: number
   /** Whether to make additional checks, as in tests. */
@@ -63,7 +63,7 @@ export interface TaskContext {
   readonly mostCachedItems?: number
   store(spec: StoreSpec): StateStore
   view(node: Node): View
-  /** Partition, time and headers follow by default from the key and the current record. */
+  /** Partition, timestamp and headers default to those implied by the key and the current record. */
   send(
     topic: string,
     key: Uint8Array | null,
@@ -72,13 +72,13 @@ export interface TaskContext {
     timestampMs?: number,
     headers?: readonly Header[],
   ): void
-  /** Returns a copy of the present values of `at`. */
+  /** Returns a copy of the current values of `at`. */
   keep(): KeptRecord
   /** Creates a queue for asynchronous calls. */
   calls(limits: CallLimits, step: string): Calls
-  /** Counts a record that is dropped, and warns of it. */
+  /** Counts a dropped record, and warns about it. */
   drop(reason: 'late' | 'no-key' | 'no-value'): void
-  /** Reports an error that the present record is not to blame for. The task goes on, and its host decides afterwards. */
+  /** Reports an error that the current record did not cause. The task continues, and its host handles the error afterwards. */
   fail(error: unknown): void
   addTimer(timer: Timer): void
   /** Returns a number that belongs to the task and is committed with its offsets; −1 at first. */

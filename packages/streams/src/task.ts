@@ -41,9 +41,9 @@ export interface RawRecord {
 export interface TaskHost extends CallHost {
   readonly wallClockMs: number
   readonly isStrict: boolean
-  /** Memory in which each store may cache entries as objects. */
+  /** Size of each store's cache of deserialized entries. */
   readonly maxCacheBytes: number
-  /** Records of streams from further in the future are dropped. */
+  /** Stream records further than this in the future are dropped. */
   readonly maxAheadMs: number
   /** `message` continues a sentence whose subject is the task. */
   warn(message: string): void
@@ -65,7 +65,10 @@ const warningIntervalMs = 600_000
 interface TopicReader {
   readonly source: SourceTopics
   readonly handler: Handler
-  /** Whether its records may be dropped for their time. A table's may not: restoring it from its topic would bring them back. */
+  /**
+   * Whether its records may be dropped because of their timestamp. A table's may not: restoring it from its topic would
+   * bring them back.
+   */
   readonly isLimited: boolean
 }
 
@@ -98,8 +101,8 @@ class Current implements MutableRecordInfo {
 }
 
 /**
- * Runs one sub-topology on one partition. Pure and synchronous: takes records, sends results to the host, and keeps changes of
- * state until the host has committed them.
+ * Runs one sub-topology on one partition. Pure and synchronous: takes records, sends results to the host, and keeps state
+ * changes until the host has committed them.
  */
 export class Task implements TaskContext {
   readonly at: MutableRecordInfo
@@ -115,7 +118,7 @@ export class Task implements TaskContext {
   /** The record that set the stream time. */
   readonly #newest = { topic: '', partition: 0, offset: -1 }
   /** Records up to this time are not from the future, so the clock need not be read for them. */
-  #harmlessUntilMs = 0
+  #notFutureUntilMs = 0
   readonly #warnedAtMs = new Map<string, number>()
   readonly #host: TaskHost
   readonly #engine: Engine
@@ -127,7 +130,7 @@ export class Task implements TaskContext {
   readonly #timers: Scheduled[] = []
   readonly #flushes: (() => void)[] = []
   readonly #calls: Calls[] = []
-  /** Errors of timers and of results that were due. The host takes them out after each call. */
+  /** Errors of timers and of results that were due. The host drains them after each call. */
   readonly failures: RecordError[] = []
 
   constructor(
@@ -208,7 +211,7 @@ export class Task implements TaskContext {
       throw new RecordError('read', at.origin, error)
     }
     const { timestampMs } = at
-    if (timestampMs > this.#harmlessUntilMs && !this.#admitsTime(isLimited)) return
+    if (timestampMs > this.#notFutureUntilMs && !this.#admitsTime(isLimited)) return
     try {
       handler(key, value, null)
       if (timestampMs > this.streamTimeMs) {
@@ -227,7 +230,7 @@ export class Task implements TaskContext {
   /** Checks the time of the current record against the clock. */
   #admitsTime(isLimited: boolean): boolean {
     const { wallClockMs, maxAheadMs } = this.#host
-    this.#harmlessUntilMs = wallClockMs + Math.min(maxAheadMs, suspiciousAheadMs)
+    this.#notFutureUntilMs = wallClockMs + Math.min(maxAheadMs, suspiciousAheadMs)
     const aheadMs = this.#at.timestampMs - wallClockMs
     if (isLimited && aheadMs > maxAheadMs) {
       this.drop('future')
@@ -247,7 +250,7 @@ export class Task implements TaskContext {
     return true
   }
 
-  /** Whether a circuit breaker holds calls back, so that their end may be far off. */
+  /** Whether a circuit breaker is open, so that calls may not finish for a long time. */
   get isPaused(): boolean {
     return this.#calls.some(({ isPaused }) => isPaused)
   }
@@ -262,28 +265,28 @@ export class Task implements TaskContext {
     for (const calls of this.#calls) calls.noInput()
   }
 
-  /** Whether the task must wait for answers before it accepts more records. */
-  get isHeldUp(): boolean {
+  /** Whether the task must wait for pending calls before it accepts more records. */
+  get isBlocked(): boolean {
     return this.#calls.some(({ isFull }) => isFull)
   }
 
-  /** Whether answers are outstanding. Offsets and state must not be committed until they have arrived. */
+  /** Whether calls are pending. Offsets and state must not be committed until they complete. */
   get isWaiting(): boolean {
     return this.#calls.some(({ count }) => count > 0)
   }
 
-  /** Whether answers have arrived that were not passed on yet. */
-  get hasAnswers(): boolean {
+  /** Whether calls have completed whose results are not forwarded yet. */
+  get hasCallResults(): boolean {
     return this.#calls.some(({ isReady }) => isReady)
   }
 
-  /** Resolves when another answer can be passed on, or a circuit breaker has changed its state. */
-  async nextAnswer(): Promise<void> {
+  /** Resolves when another result can be forwarded, or a circuit breaker changes state. */
+  async nextCallResult(): Promise<void> {
     await Promise.race(this.#calls.flatMap(({ count, next }) => (count > 0 ? [next] : [])))
   }
 
-  /** Processes the next answer. Throws RecordError for the record that it belongs to. */
-  takeAnswer(): void {
+  /** Forwards the next result of a call. Throws RecordError for the record that it belongs to. */
+  forwardCallResult(): void {
     const at = this.#at
     const calls = this.#calls.find(({ isReady }) => isReady)!
     try {
@@ -311,7 +314,7 @@ export class Task implements TaskContext {
     return timeOf === undefined ? record.timestampMs : rawEventTime(timeOf, source, record)
   }
 
-  /** Runs the timers that are due by the clock. Call it regularly. */
+  /** Runs the wall-clock timers that are due. Call it regularly. */
   tick(): void {
     this.#runTimers('wall-clock', this.wallClockMs)
   }
@@ -414,7 +417,7 @@ export class Task implements TaskContext {
     return [...this.stores.values()]
   }
 
-  /** Applies changes to the state, once the host has committed them. `marks` are by store. */
+  /** Applies changes to the state, once the host has committed them. `marks` has the checkpoint of each store. */
   committed(marks: ReadonlyMap<string, Mark>): void {
     const changes = new Map<string, ReadonlyMap<Id, Buffer | null>>()
     const expired = new Map<string, Id>()

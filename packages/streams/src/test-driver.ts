@@ -74,7 +74,7 @@ export class TestDriver {
       },
       globalView: node => this.#globals.view(node),
       wake: () => {},
-      // Virtual time stands still while answers are awaited.
+      // Virtual time stands still while calls are pending.
       retryAfter: (_, task) => after(0, task),
       timeoutAfter: after,
     }
@@ -111,12 +111,12 @@ export class TestDriver {
     this.#drain()
   }
 
-  /** Waits for the outstanding answers of asynchronous steps, and processes them. */
+  /** Waits for the pending calls of asynchronous steps, and processes their results. */
   async settle(): Promise<void> {
     for (let task = this.#waiting; task !== undefined; task = this.#waiting) {
       task.noInput()
-      await task.nextAnswer()
-      while (task.hasAnswers) task.takeAnswer()
+      await task.nextCallResult()
+      while (task.hasCallResults) task.forwardCallResult()
       this.#drain()
     }
   }
@@ -152,12 +152,12 @@ export class TestDriver {
   }
 
   /**
-   * Restarts all tasks with the state in their changelogs, as after a crash that lost the disk. The results of an application
-   * must not change through this.
+   * Restarts all tasks with the state in their changelogs, as after a crash that lost the disk. This must not change an
+   * application's results.
    */
   restart(): void {
     if (this.#waiting !== undefined)
-      throw new Error('answers are awaited; call `await driver.settle()` before the restart')
+      throw new Error('asynchronous calls are pending; call `await driver.settle()` before the restart')
     this.#tasks = this.#tasks.map(({ task, nodes, engine }) => {
       task.flush()
       task.committed(new Map())
@@ -178,7 +178,7 @@ export class TestDriver {
     const task = this.#tasks.find(one => store !== null && one.task.stores.has(store.name))?.task
     if (store === null || task === undefined)
       throw new TypeError(
-        'this table is worked out from others and keeps no state; read those, or make it one with toTable',
+        'this table is not materialized, so it cannot be queried; query the tables it is derived from, or materialize it with toTable',
       )
     return openReader(task, store)
   }

@@ -13,25 +13,23 @@ export interface Row {
   readonly timestampMs: number
 }
 
-/** The rows of a table, for steps that join with it: the current rows, or those at a given time if the table has a history. */
+/** The rows of a table, for steps that join with it: the current rows, or those as of a given time if the table is versioned. */
 export type View = (key: unknown, atMs?: number) => Row | null
 
-/**
- * Marks a change in a table with history that arrived after a newer one of the same key. Takes the place of the replaced value.
- */
+/** Marks an out-of-order update of a versioned table. Passed in place of the old value. */
 export const outdated: unique symbol = Symbol('outdated')
 
 /** The work of a node. Each task builds its own handlers from this description. */
 export interface Operator {
   readonly type: string
   readonly stores?: readonly StoreSpec[]
-  /** Present only in steps that wait for answers. */
+  /** Present only in steps that make asynchronous calls. */
   readonly calls?: CallLimits
-  /** Whether it passes on changes that are `outdated`. */
+  /** Whether it forwards changes that are `outdated`. */
   readonly keepsHistory?: boolean
   /** Whether it accepts such changes. */
   readonly takesOutdated?: boolean
-  /** A handler for each input, in their order. Results given to `next` go to all following nodes. */
+  /** A handler for each input, in their order. Results given to `next` go to all child nodes. */
   build(task: TaskContext, next: Handler, node: Node): readonly Handler[]
   /** Only for tables. */
   view?(task: TaskContext, node: Node): View
@@ -43,7 +41,7 @@ export interface SourceTopics {
   readonly pattern?: RegExp
   readonly key: Format<unknown>
   readonly value: Format<unknown>
-  /** For topics whose records contain their time. */
+  /** The timestamp extractor, for topics whose values contain their time. */
   readonly timeOf?: (topic: string) => AnyTimeOf | undefined
   /** Whether an application ignores the records of a topic that are older than its first start. */
   readonly startsAtLatest?: (topic: string) => boolean
@@ -64,7 +62,7 @@ export interface Node {
   readonly source: SourceTopics | null
   /** Topic written to, or null if it is chosen for each record. Only for sinks. */
   readonly sink: { readonly topic: string | null } | null
-  /** Tables pass on replaced values only if a later step needs them. */
+  /** Tables send old values only if a downstream step needs them. */
   sendsOld: boolean
 }
 
@@ -81,7 +79,7 @@ export class Topology {
   readonly applicationId: string
   readonly nodes: readonly Node[]
   readonly subTopologies: readonly SubTopology[]
-  /** Tables of which every instance holds all rows: they belong to no task. */
+  /** Global tables, which belong to no task. */
   readonly globalNodes: readonly Node[]
 
   constructor(applicationId: string, nodes: readonly Node[]) {
@@ -96,7 +94,7 @@ export class Topology {
     return storesOf(this.nodes)
   }
 
-  /** Internal topics that bring all records of a key into one partition. */
+  /** The internal topics that repartition records by key. */
   get repartitionTopics(): readonly { name: string; partitions: number | null }[] {
     return this.nodes.flatMap(({ source }) =>
       source?.internal ? [{ name: source.topics[0]!, partitions: source.internal.partitions }] : [],
@@ -123,7 +121,7 @@ function storesOf(nodes: readonly Node[]): StoreSpec[] {
 }
 
 /**
- * Refuses a store that two steps share by accident, and a topic that two sources read in different formats, because both would
+ * Rejects a store that two steps share by accident, and a topic that two sources read in different formats, because both would
  * cause wrong results.
  */
 function checkNames(nodes: readonly Node[]): void {
@@ -135,12 +133,12 @@ function checkNames(nodes: readonly Node[]): void {
       if (owner === undefined) owners.set(spec.name, { spec, node })
       else if (owner.spec !== spec)
         throw new TypeError(
-          `two steps are called '${spec.name}' (${owner.node.operator.type}, ${node.operator.type})`,
+          `two steps are named '${spec.name}' (${owner.node.operator.type}, ${node.operator.type})`,
         )
     }
     for (const topic of node.source?.topics ?? []) {
       if (readers.has(topic))
-        throw new TypeError(`topic '${topic}' is read twice; read it once and use the stream several times`)
+        throw new TypeError(`topic '${topic}' is read twice; read it once and reuse the stream`)
       readers.set(topic, node)
     }
   }

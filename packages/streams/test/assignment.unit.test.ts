@@ -9,7 +9,7 @@ function worker(name: string, of: Partial<Worker> = {}): Worker {
   return { memberId: name, processId: name, owned: [], held: [], ready: [], ...of }
 }
 
-/** The same workers once they have done what they were assigned, and copied what they were to copy. */
+/** The same workers once they run their assigned tasks, and their warm-up replicas have caught up. */
 function later(workers: readonly Worker[], assigned: ReadonlyMap<string, TaskAssignment>): Worker[] {
   return workers.map(({ memberId, processId }) => {
     const { active, standby, warmup } = assigned.get(memberId)!
@@ -18,7 +18,7 @@ function later(workers: readonly Worker[], assigned: ReadonlyMap<string, TaskAss
   })
 }
 
-test('a newcomer gets a task with state only when it has caught up with it', () => {
+test('a new instance gets a stateful task only when it has caught up with its state', () => {
   const workers = [worker('a', { owned: tasks, held: tasks, ready: tasks }), worker('b')]
   const first = assignTasks(tasks, workers, 0, () => true)
   assert.deepEqual(first.get('a')!.active.toSorted(), tasks)
@@ -29,13 +29,13 @@ test('a newcomer gets a task with state only when it has caught up with it', () 
   assert.equal(second.get('b')!.warmup.length, 1)
 })
 
-test('tasks without state move at once', () => {
+test('stateless tasks move immediately', () => {
   const workers = [worker('a', { owned: tasks, ready: tasks }), worker('b')]
   const assigned = assignTasks(tasks, workers, 0, () => false)
   assert.equal(assigned.get('b')!.active.length, 3)
 })
 
-test('the instance with a copy takes over when another one is gone', () => {
+test('the instance with a standby replica takes over when another one is gone', () => {
   const ready = ['0_4', '0_5']
   const assigned = assignTasks(
     ['0_4', '0_5'],
@@ -46,7 +46,7 @@ test('the instance with a copy takes over when another one is gone', () => {
   assert.deepEqual(assigned.get('c')!.active.toSorted(), ready)
 })
 
-test('copies of a state go to other racks, as long as there are some', () => {
+test('standby replicas go to other racks, as long as there are any', () => {
   const held = { held: tasks, ready: tasks }
   const workers = [
     worker('a', { rack: 'west', owned: tasks.slice(0, 2), ...held }),

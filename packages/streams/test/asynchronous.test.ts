@@ -16,7 +16,7 @@ import {
 const words = topic('words', { value: text })
 const answers = topic('answers', { value: text })
 
-/** Asks for an answer to each word. */
+/** Makes an asynchronous call for each word. */
 function asking(
   ask: (word: string, key: string, record: CalledRecord) => Promise<string>,
   options?: CallOptions,
@@ -26,7 +26,7 @@ function asking(
   return shop
 }
 
-test('answers are handed on in the order of the records, with their times and headers', async () => {
+test('results are forwarded in record order, with their timestamps and headers', async () => {
   const open = new Map<string, (answer: string) => void>()
   const driver = testDriver(asking(word => new Promise(resolve => open.set(word, resolve))))
   driver.send(words, 'a', 'first', 10, [['from', Buffer.from('1')]])
@@ -44,7 +44,7 @@ test('answers are handed on in the order of the records, with their times and he
   )
 })
 
-test('calls of one key follow one another, those of others run side by side', async () => {
+test('calls with the same key run sequentially, others concurrently', async () => {
   const underWay: string[] = []
   const seen = new Set<string>()
   const ask = async (word: string, key: string) => {
@@ -64,7 +64,7 @@ test('calls of one key follow one another, those of others run side by side', as
   )
 })
 
-test('a call is tried three times, unless told otherwise, before its record counts as failed', async () => {
+test('a call is tried three times, by default, before its record counts as failed', async () => {
   let tries = 0
   const ask = async (word: string) => {
     tries++
@@ -84,7 +84,7 @@ test('a call is tried three times, unless told otherwise, before its record coun
   assert.equal(tries, 7)
 })
 
-test('a call without an answer ends when its time is up, and is told so', async () => {
+test('a call times out if it does not complete, and its signal aborts', async () => {
   const signals: AbortSignal[] = []
   const ask = (_word: string, _key: string, { signal }: CalledRecord) => {
     signals.push(signal)
@@ -93,7 +93,7 @@ test('a call without an answer ends when its time is up, and is told so', async 
   const driver = testDriver(asking(ask, { timeout: '1ms', retries: 1 }))
   driver.send(words, 'a', 'lost')
   await assert.rejects(driver.settle(), {
-    message: 'words-0 offset 0 cannot be processed: no answer within 1 ms',
+    message: 'words-0 offset 0 cannot be processed: timed out after 1 ms',
   })
   assert.deepEqual(
     signals.map(({ aborted }) => aborted),
@@ -128,7 +128,7 @@ test('windows after an asynchronous step count what they would count without it'
   assert.deepEqual(await count(true), expected)
 })
 
-test('limits that no call could keep to are refused', () => {
+test('invalid call options are rejected', () => {
   const ask = async (word: string) => word
   assert.throws(() => asking(ask, { concurrency: 0 }), { message: 'concurrency must be 1 or more, not 0' })
   assert.throws(() => asking(ask, { retries: -1 }), { message: 'retries must be 0 or more, not -1' })

@@ -1,6 +1,6 @@
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 
-/** Brokers of ours, or those named in KAFKA_BOOTSTRAP_SERVERS, so that the same tests run on Apache's. */
+/** Our brokers, or those named in KAFKA_BOOTSTRAP_SERVERS, so that the same tests run on Apache's. */
 export interface Brokers extends AsyncDisposable {
   readonly bootstrap: string[]
 }

@@ -1,4 +1,4 @@
-// The application of on-a-cluster/instances.slow.test.ts, in a module of its own for worker threads.
+// The application of on-a-cluster/instances.slow.test.ts, in a separate module for worker threads.
 import { app, int64, json, type Topic, topic } from '../src/index.ts'
 
 export interface Order {

@@ -8,7 +8,7 @@ import { until } from '../../test-support/src/until.ts'
 import { int64, type StartOptions } from '../src/index.ts'
 import { counting } from './counting-app.ts'
 
-/** Kafka's number of the request that ends a transaction. */
+/** The API key of EndTxn. */
 const endTxnKey = 26
 
 let servers: InspectableCluster
@@ -19,7 +19,7 @@ before(async () => {
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',
     'group.min.session.timeout.ms=500',
-    // The brokers themselves end no transaction during these tests.
+    // The brokers themselves abort no transaction during these tests.
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=3600000',
   ])
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
@@ -86,7 +86,7 @@ async function countsOf(): Promise<Map<string, number[]>> {
   return found
 }
 
-test('with exactly once, others end the transaction of an instance that is gone, and it can come back', async () => {
+test('with exactly once, others abort the transaction of an instance that has crashed, and it can come back', async () => {
   const network = new BreakingNetwork()
   const options: StartOptions = {
     bootstrapServers: servers.bootstrap,

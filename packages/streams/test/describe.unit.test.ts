@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { app, asMermaid, asText, describe, json, topic } from '../src/index.ts'
 
-test('a topology prints as text, as data and as a drawing', () => {
+test('a topology prints as text, as data and as a Mermaid diagram', () => {
   const orders = topic('orders', { value: json<{ customer: string }>() })
   const counts = topic('counts', { value: json<number>() })
   const shop = app('shop')

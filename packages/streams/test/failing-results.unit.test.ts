@@ -1,4 +1,4 @@
-// One record can make the results of many others due. If one of these fails, `onError` decides about it alone.
+// One record can make the results of many others due. If one of these fails, `onError` applies to it alone.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
@@ -38,7 +38,7 @@ const steps: Record<string, Due> = {
 }
 
 for (const [name, due] of Object.entries(steps))
-  test(`${name}: the results after one that fails are passed on`, () => {
+  test(`${name}: the results after one that fails are forwarded`, () => {
     const site = app('site')
     const seen: string[] = []
     due(site.stream(clicks), site.stream(orders)).peek((_, key) => {

@@ -1,4 +1,4 @@
-// A task drops items from its caches when they take too much memory. Its results must not change through that.
+// A task evicts items from its caches when they take too much memory. That must not change its results.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { MemoryEngine } from '../src/state/engine.ts'

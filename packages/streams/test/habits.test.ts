@@ -1,4 +1,4 @@
-// Everyday habits of JavaScript either work, or fail at once with the reason.
+// Common JavaScript idioms either work, or fail immediately with the reason.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate } from 'node:timers/promises'
@@ -12,7 +12,7 @@ function driverOf(describe: (stream: Stream<string, string>) => void) {
   return testDriver(site)
 }
 
-test('a Set as an aggregate is refused, because a restart would bring it back empty', () => {
+test('a Set as an aggregate is rejected, because a restart would bring it back empty', () => {
   const driver = driverOf(stream =>
     stream
       .groupByKey()
@@ -24,7 +24,7 @@ test('a Set as an aggregate is refused, because a restart would bring it back em
   )
 })
 
-test('formats refuse values that they would write as something else', () => {
+test('formats reject values that they would write as something else', () => {
   assert.throws(() => json().serialize({ prices: new Map([['tea', 2]]) }), /the Map in 'prices'/)
   assert.throws(() => json().serialize({ price: Promise.resolve(2) }), /the promise in 'price'.*await/)
   assert.equal(
@@ -36,7 +36,7 @@ test('formats refuse values that they would write as something else', () => {
   assert.throws(() => float64.serialize(undefined as never), /takes a number, not undefined/)
 })
 
-test('an asynchronous test is refused, because it would let every record pass', () => {
+test('an asynchronous predicate is rejected, because it would let every record pass', () => {
   const never = (async () => false) as never
   const steps: ((stream: Stream<string, string>) => void)[] = [
     stream => stream.filter(never),
@@ -44,7 +44,7 @@ test('an asynchronous test is refused, because it would let every record pass', 
     stream => stream.toTable('latest').filter(never),
   ]
   for (const step of steps)
-    assert.throws(() => driverOf(step).send(visits, '/start', 'ann'), /a test must answer at once/)
+    assert.throws(() => driverOf(step).send(visits, '/start', 'ann'), /a predicate must be synchronous/)
 })
 
 test('a record is done only when an asynchronous peek is, and fails with it', async () => {

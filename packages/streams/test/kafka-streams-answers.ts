@@ -16,18 +16,18 @@ export type RecordedAnswers = Readonly<Record<string, readonly (readonly string[
 const recordCount = 60
 
 /**
- * Kafka Streams hands on records without partner some time after their windows closed, depending on which side gets records. So
- * these cases have no record that comes too late, end with records that close everything, and compare without order.
+ * Kafka Streams emits unmatched records some time after their windows closed, depending on which side gets records. So these
+ * cases have no record that comes too late, end with records that close everything, and compare without order.
  */
 const isOuterJoin = (name: string) => name === 'streamLeftJoin' || name === 'streamOuterJoin'
 
-/** Kafka Streams judges by each input alone which records come too late, ours by all of them. So these cases have none. */
+/** Kafka Streams decides per input which records are late, ours across all inputs. So these cases have none. */
 const isCogrouped = (name: string) => name.startsWith('cogroup')
 
-/** Random topologies are called by their steps. */
+/** Random topologies are named after their steps. */
 const isRandom = (name: string) => name.includes(' ')
 
-/** Time goes on by fits and starts; some records are late, a few lack a key or a value. */
+/** Time advances irregularly; some records are late, a few lack a key or a value. */
 export function randomInput(seed: number, name: string): Input[] {
   let state = seed * 2654435761
   const random = (below: number) => {

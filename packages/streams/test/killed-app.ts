@@ -19,7 +19,7 @@ await counting.start({
   bootstrapServers,
   state: { folder },
   guarantee: 'exactly-once',
-  // The group never gives up on a killed instance, so the test ends only if each takes over from its predecessor.
+  // The group never times out a killed instance, so the test ends only if each takes over from its predecessor.
   sessionTimeout: '20m',
   // Makes every commit read from the disk again.
   maxCacheBytes: 0,

@@ -16,8 +16,8 @@ import {
   within,
 } from '../src/index.ts'
 
-// Kafka Streams and these operators are compared record by record in tools/interop/streams-answers.test.ts. Here stands what
-// differs from it or has no counterpart there.
+// Kafka Streams and these operators are compared record by record in tools/interop/streams-answers.test.ts. This file tests
+// what differs from Kafka Streams or has no counterpart there.
 
 interface Order {
   customer: string
@@ -87,7 +87,7 @@ test('with idle, windows and sessions close when input stops; without, they wait
   }
 })
 
-test('a record that comes later than its grace is left out and counted', () => {
+test('a record that arrives after the grace period is dropped and counted', () => {
   const shop = app('shop')
   shop
     .stream(orders)
@@ -100,7 +100,7 @@ test('a record that comes later than its grace is left out and counted', () => {
   assert.equal(driver.dropped.late, 1)
 })
 
-test('an order without payment is handed on alone when its window has closed', () => {
+test('an order without payment is emitted unmatched when its window has closed', () => {
   const shop = app('shop')
   shop
     .stream(orders)
@@ -119,8 +119,8 @@ test('an order without payment is handed on alone when its window has closed', (
   assert.deepEqual(rowsOf(driver.read(out)), [['a', { total: 1, paid: 0 }]])
 })
 
-// Kafka Streams takes back changes here that it never handed on.
-test('changes that are held back come as one, and aggregates behind them take back what they were told before', () => {
+// Here Kafka Streams retracts updates that it never emitted.
+test('suppressed updates are emitted as one, and downstream aggregates retract what they received before', () => {
   const shop = app('shop')
   const latest = shop.table(orders).suppress('calm', '10s', { idle: '1m' })
   latest.toStream().to(out)
@@ -204,7 +204,7 @@ test('a processor keeps state and acts on timers', () => {
   assert.equal(driver.read(out).length, 1)
 })
 
-test('an aggregate that changes the result it gets fails in a test, not in production', () => {
+test('an aggregate that mutates its accumulator fails in a test, not in production', () => {
   const shop = app('shop')
   const add = (list: number[], order: Order) => {
     list.push(order.total)
@@ -219,7 +219,7 @@ test('an aggregate that changes the result it gets fails in a test, not in produ
   assert.throws(() => driver.send(orders, 'a', { customer: 'a', total: 2 }), /not extensible/)
 })
 
-test('state and topics bear the names that were given, whatever steps are inserted', () => {
+test('state and topics keep the names that were given, whatever steps are inserted', () => {
   const build = (isLonger: boolean) => {
     const shop = app('shop')
     const all = shop.stream(orders)
@@ -232,19 +232,19 @@ test('state and topics bear the names that were given, whatever steps are insert
   assert.deepEqual(build(true), build(false))
 })
 
-test('names that would mix up state are refused before anything runs', () => {
+test('names that would mix up state are rejected before anything runs', () => {
   const shop = app('shop')
   const grouped = shop.stream(orders).groupByKey()
   grouped.count('n')
-  assert.throws(() => grouped.count('n'), /two steps are called 'n'/)
-  assert.throws(() => grouped.count('per customer'), /cannot be part of a topic's name/)
+  assert.throws(() => grouped.count('n'), /two steps are named 'n'/)
+  assert.throws(() => grouped.count('per customer'), /cannot be part of a topic name/)
   const twice = app('shop')
   twice.stream(orders)
   twice.stream(orders)
   assert.throws(() => twice.topology, /read twice/)
 })
 
-test('records count at the time that their values tell, also in tables and after a restart', () => {
+test('event time can be extracted from values, also in tables and after a restart', () => {
   const placed = topic('placed', { value: json<{ at: number }>(), timeOf: order => order.at })
   const prices = topic('prices', { value: json<{ at: number }>(), timeOf: price => price.at })
   const shop = app('shop')
@@ -260,7 +260,7 @@ test('records count at the time that their values tell, also in tables and after
   driver.send(prices, 'tea', { at: 5_000 })
   assert.equal(driver.table(perMinute).get('a', { atMs: 60_000 }), 1)
   assert.deepEqual(driver.table(latest).get('tea'), { at: 5_000 })
-  assert.throws(() => driver.send(placed, 'a', { at: -1 }), /timeOf gives -1, which is not a time/)
+  assert.throws(() => driver.send(placed, 'a', { at: -1 }), /timeOf returned -1, which is not a timestamp/)
 })
 
 test('all topics that match a pattern are one stream, without those that are read by name', () => {
@@ -283,7 +283,7 @@ test('all topics that match a pattern are one stream, without those that are rea
   assert.match(asText(describe(shop.topology)), /reads \/\^orders-\//)
 })
 
-test('results can have a time and headers of their own', () => {
+test('results can have their own timestamp and headers', () => {
   const shop = app('shop')
   shop.stream(orders).to(out, {
     timeOf: order => order.total,

@@ -61,7 +61,7 @@ test('processors share a store, also after a restart', () => {
   )
 })
 
-test('the results of a processor go several ways, each with its type', () => {
+test('the results of a processor can be branched, each with its type', () => {
   const { shop, results } = warehouse()
   const { sold, refused } = results.branch({
     sold: result => 'left' in result,
@@ -92,24 +92,24 @@ test('topics whose records share a store need the same number of partitions', ()
   assert.equal(planPartitions(shop.topology, partitions(2)).get('deliveries'), 2)
   assert.throws(
     () => planPartitions(shop.topology, partitions(3)),
-    /'orders' \(2 partitions\) and 'deliveries' \(3\) meet/,
+    /'orders' \(2 partitions\) and 'deliveries' \(3\) are joined or share a store/,
   )
 })
 
-test('a shared store belongs to one application and has a name of its own', () => {
+test('a shared store belongs to one application and has a unique name', () => {
   const shop = app('shop')
   const seen = shop.store('seen', store(text, int64))
-  assert.throws(() => shop.store('seen', store(text, int64)), /two steps are called 'seen'/)
+  assert.throws(() => shop.store('seen', store(text, int64)), /two steps are named 'seen'/)
   assert.throws(
     () =>
       app('other')
         .stream(orders)
         .process('a', { stores: { seen }, process: () => undefined }),
-    /'seen' belongs to another application than 'other'/,
+    /'seen' belongs to a different application than 'other'/,
   )
 })
 
-test('a window store keeps the values of a key by time, as long as it says', () => {
+test('a window store keeps the values of a key by time, for its retention period', () => {
   const shop = app('shop')
   shop
     .stream(orders)

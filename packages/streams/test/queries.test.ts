@@ -33,7 +33,7 @@ function describeCounting() {
   }
 }
 
-test('any instance, and a program outside, reads every key; changes are followed live', async () => {
+test('any instance, and an external program, reads every key; changes are followed live', async () => {
   const options = {
     bootstrapServers: servers.bootstrap,
     state: 'memory',
@@ -103,7 +103,7 @@ test('any instance, and a program outside, reads every key; changes are followed
   await producer.close()
 })
 
-test('entries() returns all of a large table, also those with long keys', async t => {
+test('entries() returns all of a large table, including those with long keys', async t => {
   const pages = topic('pages', { value: json<number>() })
   await createTopics(cluster, [{ name: pages.name, partitions: 1 }])
   const keys = [...Array.from({ length: 12_000 }, (_, i) => `/page/${i}`), `/search?${'q'.repeat(3_000)}`]

@@ -1,4 +1,4 @@
-// The query server answers only those who may read the tables.
+// The query server serves only authorized clients.
 import assert from 'node:assert/strict'
 import { once } from 'node:events'
 import { get, type IncomingMessage } from 'node:http'
@@ -7,7 +7,7 @@ import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { makeCertificate } from '@vivarium/platform/certificates'
 import { until } from '../../test-support/src/until.ts'
 import { app, inspectApplication, type QueryOptions, text, topic } from '../src/index.ts'
-import { askServer } from '../src/queries/http-client.ts'
+import { queryServer } from '../src/queries/http-client.ts'
 import { type Brokers, startBrokers } from './brokers.ts'
 
 const prices = topic('prices', { value: text })
@@ -44,7 +44,7 @@ async function answerOf(address: string | null, headers: Record<string, string>)
   return response.resume()
 }
 
-test('by default, no other web page can read an answer, even if its name resolves to this machine', async () => {
+test('by default, no other web page can read a response, even if its name resolves to this machine', async () => {
   await using running = await start('closed', {})
   const { statusCode, headers } = await answerOf(running.address, { origin: 'https://other.example' })
   assert.deepEqual([statusCode, headers['access-control-allow-origin']], [200, undefined])
@@ -91,21 +91,21 @@ test('with a token and TLS, instances and programs that have both read the table
   await assert.rejects(read({ ...access, token: 'guess' }), /the token is missing or wrong/)
   await assert.rejects(read({ token: 'secret' }), /certificate.*Check queries\.tls/s)
   for (const path of ['/tables/prices', '/tasks/0_0/prices', '/status', '/topology', '/metrics']) {
-    const { status } = await askServer(first.address!, path, { tls: access.tls }, { timeoutMs: 60_000 })
+    const { status } = await queryServer(first.address!, path, { tls: access.tls }, { timeoutMs: 60_000 })
     assert.equal(status, 401, path)
   }
   assert.equal((await inspectApplication(cluster, 'guarded'))!.isComplete, false)
   await until(async () => (await inspectApplication(cluster, 'guarded', access))!.isComplete)
 })
 
-test('options that would leave the tables open by mistake are refused', async () => {
+test('options that would leave the tables open by mistake are rejected', async () => {
   await assert.rejects(start('wrong', { token: process.env.NO_SUCH_VARIABLE! }), /queries\.token must be/)
   await assert.rejects(start('wrong', { token: '' }), /queries\.token must be/)
   await assert.rejects(start('wrong', { tls: {} }), /queries\.tls needs key and cert/)
   await assert.rejects(start('wrong', { allowedOrigins: ['shop.example'] }), /is not an origin/)
 })
 
-test('instances that advertise the same address say so, instead of asking themselves', async () => {
+test('instances that advertise the same address say so, instead of querying themselves', async () => {
   await using first = await start('twins', {})
   await using second = await start('twins', { advertisedPort: Number(first.address!.split(':')[1]) })
   await until(() => first.warnings.length > 0 && second.warnings.length > 0)

@@ -67,7 +67,7 @@ test('local state from another cluster is discarded, however long the changelog 
   assert.match(warnings[0]!, /store counts .* words-counts-changelog-0/)
 })
 
-test('an application goes on when its temporary files are cleaned up', async t => {
+test('an application keeps running when its temporary files are cleaned up', async t => {
   const state = await newFolder(t)
   await using words = await startWords()
   const events: StreamsEvent[] = []
@@ -91,7 +91,7 @@ test('an application goes on when its temporary files are cleaned up', async t =
   assert.equal(await words.count('tea'), 'tea 3')
 })
 
-test('a folder that cannot hold state is named, with the way out', async t => {
+test('a folder that cannot hold state is named, with the fix', async t => {
   const folder = join((await newFolder(t)).folder, 'a-file')
   await writeFile(folder, '')
   await assert.rejects(
@@ -103,7 +103,7 @@ test('a folder that cannot hold state is named, with the way out', async t => {
 test('with exactly once, restoring waits for the end of a transaction in the changelog', async () => {
   await using words = await startWords()
   const options = { state: 'memory', guarantee: 'exactly-once' } as const
-  // Stands for an instance that has crashed, or for a commit whose marker has not reached the changelog yet.
+  // Simulates an instance that has crashed, or for a commit whose marker has not reached the changelog yet.
   await using late = new TransactionalProducer(words.cluster, { transactionalId: 'late' })
   {
     await using _first = await words.start(options)

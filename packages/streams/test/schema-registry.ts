@@ -1,4 +1,4 @@
-// A schema registry in a thread of its own, because formats stop this one while they wait for it.
+// A schema registry in its own thread, because formats block this one while they wait for it.
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
 import { parentPort } from 'node:worker_threads'

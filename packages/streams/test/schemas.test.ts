@@ -35,7 +35,7 @@ const read = <T>(format: Format<T>, bytes: string) => {
   return format.deserialize(buffer, 0, buffer.length)
 }
 
-test('Avro values begin with a zero and the id of their schema, and are read by readers of other versions', () => {
+test('Avro values begin with the magic byte and the id of their schema, and are read by readers of other versions', () => {
   const old = avro<Order>(registry, 'orders-value', orderSchema())
   const bytes = hex(old, { id: 'a', total: 5 })
   assert.equal(bytes, '000000000102610a')
@@ -60,13 +60,13 @@ test('Avro longs that a number cannot hold are bigints', () => {
   assert.throws(() => hex(long, 'x' as never), /invalid/)
 })
 
-test('Avro values that are only bytes stand alone behind the id, as Confluent writes them', () => {
+test('Avro bytes values follow the schema id directly, as Confluent writes them', () => {
   const raw = avro<Buffer>(schemasInMemory(), 'raw-value', 'bytes')
   assert.equal(hex(raw, Buffer.from('abc')), '0000000001616263')
   assert.deepEqual(read(raw, '0000000001616263'), Buffer.from('abc'))
 })
 
-test('Protocol Buffers name the place of the message behind the id', () => {
+test('Protobuf values have the message indexes after the schema id', () => {
   registry.register('times-value', 'syntax = "proto3"; …')
   const times = protobuf(registry, 'times-value', TimestampSchema)
   const bytes = hex(times, create(TimestampSchema, { seconds: 3n }))
@@ -77,7 +77,7 @@ test('Protocol Buffers name the place of the message behind the id', () => {
   assert.equal(read(times, '00000000010404000803').seconds, 3n)
 })
 
-test('a registry that does not answer is tried again; one that lacks the schema makes the record unreadable', () => {
+test('a registry that does not respond is retried; one that lacks the schema makes the record unreadable', () => {
   const orders = avro<Order>(registry, 'orders-value', orderSchema())
   assert.throws(() => read(orders, '00000003e702610a'), /refuses \/schemas\/ids\/999: 404/)
   assert.throws(() => read(orders, '7b7d'), /does not begin with the id of a schema/)

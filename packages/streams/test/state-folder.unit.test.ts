@@ -51,7 +51,7 @@ test('an instance with the same folder gets the state of a task once its former 
   await next.close()
 })
 
-test('an instance that stood still neither blocks its successor nor overwrites what it has stored', async t => {
+test('a hung instance neither blocks its successor nor overwrites what it has stored', async t => {
   const { open, warnings, folder } = setUp(t)
   const former = await open()
   store(former, '1')
@@ -66,7 +66,7 @@ test('an instance that stood still neither blocks its successor nor overwrites w
   await last.close()
 })
 
-test('a damaged database is emptied with a warning, so that it is restored', async t => {
+test('a corrupt database is cleared with a warning, so that it is restored', async t => {
   const { open, warnings, folder } = setUp(t)
   const engine = await open()
   store(engine, '1')
@@ -75,11 +75,11 @@ test('a damaged database is emptied with a warning, so that it is restored', asy
   for (const name of readdirSync(database)) if (name.endsWith('.sst')) rmSync(join(database, name))
   const next = await open()
   assert.deepEqual([countIn(next), next.markOf('changelog').offset], [undefined, 0])
-  assert.match(warnings.join(), /is damaged, and is restored from the changelogs/)
+  assert.match(warnings.join(), /is corrupt; restoring it from the changelogs/)
   await next.close()
 })
 
-test('damage that shows only when an entry is read is an error of the storage, never a missing entry', async t => {
+test('corruption that shows only when an entry is read is a storage error, never a missing entry', async t => {
   const { open, folder } = setUp(t)
   const engine = await open()
   store(engine, '1')
@@ -108,7 +108,7 @@ test('a folder that is deleted while its state is open does not fail the close',
 /** The state of one task, as the release with LMDB has written it. */
 const lmdbFolder = readFileSync(new URL('./stored-state/lmdb-task.packed', import.meta.url))
 
-test('the LMDB state of an earlier release is migrated once, with long keys, marks and origins', async t => {
+test('the LMDB state of an earlier release is migrated once, with long keys, checkpoints and origins', async t => {
   const { open, warnings, folder } = setUp(t)
   await unpack(lmdbFolder, folder)
   assert.deepEqual(new StateOnDisk(folder).held(), ['0_0'])

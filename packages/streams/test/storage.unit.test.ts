@@ -26,14 +26,14 @@ const commit = fc.record({
   expired: fc.option(id, { freq: 3 }),
 })
 
-test('state in memory and on disk are alike, and the disk keeps it', async () => {
+test('state in memory and on disk behave alike, and the disk keeps it', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'engine-'))
   let round = 0
   await fc.assert(
     fc.asyncProperty(fc.array(commit, { maxLength: 6 }), fc.tuple(id, id), async (commits, [from, to]) => {
-      const place = join(folder, `${round++}`)
+      const dbFolder = join(folder, `${round++}`)
       const memory = new MemoryEngine()
-      let disk: Engine = new RocksDbEngine(place)
+      let disk: Engine = new RocksDbEngine(dbFolder)
       const rows = (engine: Engine, start: string, end: string) =>
         [...engine.range('rows', start, end)].map(([key, value]) => [key, value[0]])
       for (const [i, { changes, expired }] of commits.entries()) {
@@ -50,7 +50,7 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
         assert.deepEqual(rows(disk, '', '\u{ffff}'), rows(memory, '', '\u{ffff}'))
       }
       await disk.close()
-      disk = new RocksDbEngine(place)
+      disk = new RocksDbEngine(dbFolder)
       assert.deepEqual(rows(disk, '', '\u{ffff}'), rows(memory, '', '\u{ffff}'))
       assert.deepEqual(rows(disk, from, to), rows(memory, from, to))
       assert.deepEqual(rows(disk, from, `${from}\u{ffff}`), rows(memory, from, `${from}\u{ffff}`))
@@ -65,7 +65,7 @@ test('state in memory and on disk are alike, and the disk keeps it', async () =>
   rmSync(folder, { recursive: true, force: true })
 })
 
-test('stores keep apart, however many a task has, and one can be cleared alone', async t => {
+test('stores stay separate, however many a task has, and one can be cleared alone', async t => {
   const folder = mkdtempSync(join(tmpdir(), 'engine-'))
   t.after(() => rmSync(folder, { recursive: true, force: true }))
   const engine = new RocksDbEngine(folder)
@@ -82,7 +82,7 @@ test('stores keep apart, however many a task has, and one can be cleared alone',
   await engine.close()
 })
 
-test('a crash may lose the end of a long restore, but never leaves a mark without its entries', async t => {
+test('a crash may lose the end of a long restore, but never leaves a checkpoint without its entries', async t => {
   const parent = mkdtempSync(join(tmpdir(), 'engine-'))
   t.after(() => rmSync(parent, { recursive: true, force: true }))
   const engine = new RocksDbEngine(join(parent, 'live'))

@@ -14,7 +14,7 @@ import {
   within,
 } from '../src/index.ts'
 
-// The topologies of StreamsReference.java, in our words. Both must write the same.
+// The topologies of StreamsReference.java, in our DSL. Both must write the same.
 
 export const left: Topic<string, string> = topic('left', { value: text })
 export const right: Topic<string, string> = topic('right', { value: text })

@@ -4,22 +4,22 @@ import type { Attempt, CircuitBreaker } from './circuit-breaker.ts'
 import { type CallLimits, retryDelayMs } from './limits.ts'
 
 export interface CallTimers {
-  /** Calls `task` when it is time for another attempt. */
+  /** Schedules a retry. */
   retryAfter(ms: number, task: () => void): Timer
-  /** Calls `task` when an attempt has timed out. */
+  /** Schedules the timeout of an attempt. */
   timeoutAfter(ms: number, task: () => void): Timer
 }
 
-/** A call that waits through more pauses fails, even if each looked like an outage. */
+/** A call fails after this many pauses, even if each looked like an outage. */
 const maxPauses = 4
 
-/** Makes the attempts of a step's calls, with timeouts, retries and the circuit breaker. */
+/** Runs a step's calls with timeouts, retries and the circuit breaker. */
 export class Caller {
   readonly #limits: CallLimits
   readonly #timers: CallTimers
   readonly #breaker: CircuitBreaker | null
   readonly #stop = new AbortController()
-  /** Attempts that wait for others to end. After a pause, more calls may be due than `concurrency` allows. */
+  /** Attempts that wait for a free slot. After a pause, more calls may be due than `concurrency` allows. */
   readonly #queued = new Fifo<() => void>()
   #running = 0
 
@@ -30,33 +30,34 @@ export class Caller {
     setMaxListeners(0, this.#stop.signal)
   }
 
-  /** Resolves with the first answer, or rejects with the error of the last attempt. */
+  /** Resolves with the first successful result, or rejects with the error of the last attempt. */
   async call(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
     const [breaker, { signal }] = [this.#breaker, this.#stop]
     let attempt: Attempt | null = null
-    for (let retries = 0, pauses = 0, isToBlame = false; ; ) {
+    for (let retries = 0, pauses = 0, isRecordAtFault = false; ; ) {
       attempt = breaker?.begin(attempt) ?? null
       try {
-        const answer = await (breaker === null ? this.#attempt(ask) : this.#attemptInTurn(ask))
+        const answer = await (breaker === null ? this.#attempt(ask) : this.#attemptWhenFree(ask))
         breaker?.succeeded(attempt!)
         return answer
       } catch (error) {
         if (signal.aborted) throw error
         const mayBeOutage = breaker?.limits.isOutage(error) ?? false
-        // A refusal of the record is an answer of the service, too.
+        // A service that rejects the record is still up.
         if (!mayBeOutage) breaker?.succeeded(attempt!)
         if (retries < this.#limits.retries && !(mayBeOutage && attempt!.isProbe)) {
           const after = (ms: number, task: () => void) => this.#timers.retryAfter(ms, task)
           await sleep({ after }, retryDelayMs(this.#limits, retries++), signal)
           continue
         }
-        if (!mayBeOutage || (isToBlame && !attempt!.isProbe)) throw error
+        if (!mayBeOutage || (isRecordAtFault && !attempt!.isProbe)) throw error
         const verdict = await breaker!.hold(attempt!, error)
         if (verdict === 'probe') continue
         if (verdict === 'failed' || ++pauses > maxPauses) throw error
-        // If the service was hardly down, a further failure is due to the record. After an outage, it may be a relapse.
-        isToBlame = verdict === 'recovered'
-        if (!isToBlame) retries = 0
+        // If the service was barely down, another failure is the record's fault. After a real outage, the service may be
+        // down again.
+        isRecordAtFault = verdict === 'recovered'
+        if (!isRecordAtFault) retries = 0
       }
     }
   }
@@ -67,7 +68,7 @@ export class Caller {
     this.#breaker?.stop()
   }
 
-  async #attemptInTurn(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
+  async #attemptWhenFree(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
     if (this.#running < this.#limits.concurrency) this.#running++
     else await new Promise<void>(resolve => this.#queued.push(resolve))
     try {
@@ -92,7 +93,7 @@ export class Caller {
     }
     const onStop = () => abort(stop.reason)
     const timer = this.#timers.timeoutAfter(timeoutMs, () =>
-      abort(new Error(`no answer within ${timeoutMs} ms`)),
+      abort(new Error(`timed out after ${timeoutMs} ms`)),
     )
     stop.addEventListener('abort', onStop)
     try {

@@ -5,11 +5,12 @@ import { Caller, type CallTimers } from './caller.ts'
 import { CircuitBreaker } from './circuit-breaker.ts'
 import { type CallLimits, maxCallsPerKey } from './limits.ts'
 
-/** Most records that a paused step accepts as probes, beyond its concurrency. */
+/** Maximum number of records that a paused step accepts as probes, beyond its concurrency. */
 const maxProbeRecords = 1_000
 
 /**
- * The record of a call, which does not change while others are processed. `signal` aborts when the answer is no longer needed.
+ * The record that a call is for; it stays valid while other records are processed. `signal` aborts when the result is no
+ * longer needed.
  */
 export interface CalledRecord extends RecordInfo {
   readonly signal: AbortSignal
@@ -17,7 +18,7 @@ export interface CalledRecord extends RecordInfo {
 
 /** Services that calls need from the host of their task. */
 export interface CallHost extends CallTimers {
-  /** Called when answers have arrived, or the step wants more records. */
+  /** Called when results have arrived, or the step wants more records. */
   wake(): void
 }
 
@@ -28,8 +29,8 @@ interface Call {
 }
 
 /**
- * The calls of one asynchronous step. Calls of one key run one after another, others in parallel, and all answers are passed on
- * in the order of the records. So later steps see the same as after synchronous steps.
+ * The calls of one asynchronous step. Calls with the same key run sequentially, others concurrently, and results are forwarded
+ * in record order, so downstream steps see what they would after a synchronous step.
  */
 export class Calls {
   readonly #limits: CallLimits
@@ -70,7 +71,7 @@ export class Calls {
     return this.#waiting.length >= this.#limits.concurrency || this.#fullRows > 0
   }
 
-  /** Whether the circuit breaker holds calls back, so that their end may be far off. */
+  /** Whether the circuit breaker is open, so that calls may not finish for a long time. */
   get isPaused(): boolean {
     return this.#breaker?.isPaused ?? false
   }
@@ -84,12 +85,12 @@ export class Calls {
     return this.#waiting.length < this.#limits.concurrency + maxProbeRecords
   }
 
-  /** Whether `handOn` has an answer to pass on. */
+  /** Whether `handOn` has a result ready. */
   get isReady(): boolean {
     return this.#waiting.length > 0 && this.#waiting.peek()!.outcome !== null
   }
 
-  /** Resolves once `handOn` has an answer to pass on, or the circuit breaker has changed its state. */
+  /** Resolves once `handOn` has a result ready, or the circuit breaker changes state. */
   get next(): Promise<void> {
     if (this.isReady) return Promise.resolve()
     this.#change ??= Promise.withResolvers()
@@ -110,23 +111,24 @@ export class Calls {
     const call: Call = { record, handOn, outcome: null }
     this.#waiting.push(call)
     this.#hasNoInput = false
-    this.#inRow(key, () => this.#caller.call(signal => ask({ ...record.info, signal }))).then(
+    this.#serialize(key, () => this.#caller.call(signal => ask({ ...record.info, signal }))).then(
       answer => this.#settle(call, { answer }),
       (error: unknown) => this.#settle(call, { error }),
     )
   }
 
   /**
-   * Passes on the next answer, after calling `look` with its record. Throws the error of the last attempt, if all have failed.
+   * Calls `onRecord` with the record of the next result, then forwards that result. Throws the last attempt's error if all
+   * attempts failed.
    */
-  handOn(look: (record: KeptRecord) => void): void {
+  handOn(onRecord: (record: KeptRecord) => void): void {
     const { record, outcome, handOn } = this.#waiting.shift()!
-    look(record)
+    onRecord(record)
     if ('error' in outcome!) throw outcome.error
     handOn(outcome!.answer)
   }
 
-  /** Cancels all calls, because their answers are no longer needed. */
+  /** Cancels all calls, because their results are no longer needed. */
   stop(): void {
     this.#caller.stop()
     this.#waiting.clear()
@@ -144,8 +146,8 @@ export class Calls {
     this.#host.wake()
   }
 
-  /** Runs the calls of one key one after another. */
-  #inRow<T>(key: unknown, act: () => Promise<T>): Promise<T> {
+  /** Serializes the calls of one key. */
+  #serialize<T>(key: unknown, act: () => Promise<T>): Promise<T> {
     if (key === null) return act()
     const id = typeof key === 'object' ? serialize(key).toString('latin1') : key
     const row = this.#rows.get(id) ?? { last: Promise.resolve(), length: 0 }

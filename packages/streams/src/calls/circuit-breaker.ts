@@ -2,8 +2,8 @@ import { backoff, type Timer } from '@vivarium/platform'
 import type { BreakerLimits } from './limits.ts'
 
 /**
- * The end of a call's wait. `recovered`: the service is up. `recovered-late`: it is up again after an outage. `probe`: the
- * call is to be tried again, as a probe. `failed`: its record counts as failed.
+ * How a call's wait ends. `recovered`: the service is up. `recovered-late`: it is up again after an outage. `probe`: retry
+ * the call as a probe. `failed`: its record counts as failed.
  */
 export type Verdict = 'recovered' | 'recovered-late' | 'probe' | 'failed'
 
@@ -11,7 +11,7 @@ export interface BreakerHost {
   after(ms: number, task: () => void): Timer
   /** Called when a pause begins or ends, and when the breaker wants more records. */
   onChange(): void
-  /** Whether the step can get no further records. */
+  /** Whether the step has run out of input. */
   isStarved(): boolean
   warn(message: string): void
 }
@@ -22,7 +22,7 @@ export interface Attempt {
   readonly pauses: number
   /** Whether it began during a pause. */
   readonly isProbe: boolean
-  /** The number of its call among all calls, in the order of their first attempts. */
+  /** The sequence number of its call, in the order of first attempts. */
   readonly call: number
 }
 
@@ -31,9 +31,9 @@ const probeBackoff = { initialMs: 100, maxMs: 1_000 }
 const outageMs = 1_000
 
 /**
- * Tells an outage from bad records. A call that has used up its retries does not fail, but waits here, and the step pauses. Further
- * records serve as probes, twice as many in each round, so that the probes get past a run of bad records. When there are no further
- * records, the waiting calls take turns. The first success ends the pause.
+ * Distinguishes an outage from bad records. A call that has exhausted its retries does not fail, but waits here, and the step
+ * pauses. Further records serve as probes, twice as many in each round, so that the probes get past a run of bad records. When
+ * there are no further records, the waiting calls take turns. The first success ends the pause.
  */
 export class CircuitBreaker {
   readonly limits: BreakerLimits
@@ -46,7 +46,7 @@ export class CircuitBreaker {
   #wantedProbes = 0
   #calls = 0
   #newestSuccess = 0
-  /** Whether a pause has reached its limit. There is no further one until a call succeeds. */
+  /** Whether a pause has reached `maxPause`. The breaker does not open again until a call succeeds. */
   #hasGivenUp = false
 
   constructor(limits: BreakerLimits, maxProbes: number, host: BreakerHost) {
@@ -73,7 +73,7 @@ export class CircuitBreaker {
     return { pauses: this.#pauses, isProbe: this.isPaused, call: previous?.call ?? ++this.#calls }
   }
 
-  /** Call it when the service has answered. */
+  /** Call it when the service has responded. */
   succeeded({ pauses, call }: Attempt): void {
     this.#newestSuccess = Math.max(this.#newestSuccess, call)
     // An attempt from before the pause says nothing about the service now.
@@ -84,10 +84,10 @@ export class CircuitBreaker {
     if (this.isPaused) this.#end(this.#isOutage ? 'recovered-late' : 'recovered')
   }
 
-  /** Makes a failed call wait. */
+  /** Holds a failed call until the breaker has a verdict. */
   hold({ isProbe }: Attempt, error: unknown): Promise<Verdict> {
     if (this.#hasGivenUp) return Promise.resolve('failed')
-    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would cause ever new pauses.
+    // A probe that outlasts its pause shares its verdict. Otherwise, probes of bad records would keep causing new pauses.
     if (isProbe && this.#pause === null) return Promise.resolve(this.#lastVerdict)
     const { promise, resolve } = Promise.withResolvers<Verdict>()
     this.#held.add(resolve)
@@ -116,7 +116,7 @@ export class CircuitBreaker {
     const pause = this.#pause!
     const wasOutage = this.#isOutage
     pause.ms += elapsedMs
-    // Nothing is left to probe with, and the newest record was answered: the service is up, as far as anybody can know.
+    // Nothing is left to probe with, and the call for the newest record succeeded, so assume that the service is up.
     if (this.#host.isStarved() && this.#newestSuccess === this.#calls) return this.#end('recovered')
     const cause = pause.error instanceof Error ? pause.error.message : String(pause.error)
     if (pause.ms >= this.limits.maxPauseMs) {

@@ -3,11 +3,11 @@ import { type Duration, toMs } from '../duration.ts'
 
 /** Limits for the calls of an asynchronous step. */
 export interface CallOptions {
-  /** Most calls that each task makes at the same time: 100 by default. */
+  /** Maximum number of concurrent calls per task: 100 by default. */
   concurrency?: number
-  /** Attempts after the first one, before a record counts as failed: 2 by default. */
+  /** Number of retries before a record counts as failed: 2 by default. */
   retries?: number
-  /** Delay before the first retry, which doubles with each further one: 100 by default. */
+  /** Backoff before the first retry, doubled for each further retry: 100 by default. */
   retryBackoffMs?: number
   /** Timeout of one attempt: 5s by default. */
   timeout?: Duration
@@ -17,7 +17,7 @@ export interface CallOptions {
     | {
         /** After this long, the waiting records fail, and so do further ones until a call succeeds: 5m by default. */
         maxPause?: Duration
-        /** Whether an error may be due to an outage. Other errors fail their record without a pause. By default, all may. */
+        /** Whether an error may indicate an outage. Other errors fail their record without a pause. By default, any error may. */
         isOutage?: (error: unknown) => boolean
       }
   /** @deprecated Use `concurrency`. */
@@ -43,7 +43,7 @@ export interface CallLimits {
   readonly tries: number
 }
 
-/** Most calls of one key that are accepted at once. They wait for each other, and a transaction must end in limited time. */
+/** Maximum number of pending calls per key. They run sequentially, and must finish within the transaction timeout. */
 export const maxCallsPerKey = 4
 const maxBackoffMs = 60_000
 
@@ -65,12 +65,12 @@ function checkCounts(min: number, counts: Readonly<Record<string, number>>): voi
       throw new RangeError(`${name} must be ${min} or more, not ${count}`)
 }
 
-/** The delay before a retry; `retries` counts the earlier ones. */
+/** The backoff before a retry; `retries` is the number of earlier retries. */
 export function retryDelayMs({ retryBackoffMs }: CallLimits, retries: number): number {
   return backoff({ initialMs: retryBackoffMs, maxMs: Math.max(retryBackoffMs, maxBackoffMs) }, retries)
 }
 
-/** Longest time that a commit waits for the accepted calls. */
+/** Upper bound on how long a commit waits for pending calls. */
 export function maxDrainMs(limits: CallLimits): number {
   const { retries, timeoutMs } = limits
   // Later retries would only add to a time that is already beyond any transaction's timeout.

@@ -1,7 +1,7 @@
 import { existsSync, statfsSync } from 'node:fs'
 import { StorageError } from '../state/engine.ts'
 
-/** Runs a write to a state folder. An error then names the folder and its free space. */
+/** Runs a write to a state folder, adding the folder and its free space to any error. */
 export function writingTo<T>(folder: string, write: () => T): T {
   try {
     return write()
@@ -22,7 +22,7 @@ export function storageError(action: string, cause: Error): StorageError {
 
 function fixFor(message: string): string {
   const other = "choose another folder with the option 'state'"
-  if (/no space|quota/i.test(message)) return `Make room there, or ${other}`
+  if (/no space|quota/i.test(message)) return `Free disk space there, or ${other}`
   if (/too many open files/i.test(message)) return 'Raise the limit on open files (ulimit -n)'
   if (/corruption/i.test(message)) return 'Delete that folder'
   return `Check the folder and its permissions, or ${other}`

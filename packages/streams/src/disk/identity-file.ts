@@ -4,7 +4,9 @@ import { fileLockRelease, tryFileLock } from '@harperfast/rocksdb-js'
 import type { Identity, IdentityRecord } from '../runtime/identity.ts'
 import { writingTo } from './folder-error.ts'
 
-/** Takes the first identity in a folder that no live instance holds. Instances and threads that share the folder get one each. */
+/**
+ * Acquires the first identity in a folder that no live instance holds. Instances and threads that share the folder get one each.
+ */
 export function takeIdentity(folder: string): Identity {
   for (let slot = 0; ; slot++) {
     const path = join(folder, `instance-${slot}`)
@@ -17,7 +19,9 @@ class IdentityFile implements Identity {
   readonly inherited: IdentityRecord | null
   readonly #folder: string
   readonly #file: string
-  /** Identifies the lock file. A copy of the folder has another one, and must not take over from the live holder of the original. */
+  /**
+   * Identifies the lock file. A copy of the folder has a different one, and must not take over from the live holder of the original.
+   */
   readonly #lockId: string
   #lock: number | null
   #saved = ''
@@ -35,7 +39,7 @@ class IdentityFile implements Identity {
   save(record: IdentityRecord | null): void {
     const text = JSON.stringify({ lockId: this.#lockId, record })
     if (this.#lock === null || text === this.#saved) return
-    // Programs that clean up temporary files may have deleted the folder, and the lock with it.
+    // A temporary-file cleaner may have deleted the folder, and the lock with it.
     if (record === null || !existsSync(this.#folder)) rmSync(this.#file, { force: true })
     else
       writingTo(this.#folder, () => {

@@ -1,4 +1,4 @@
-// Earlier releases kept the state of a task in an LMDB environment: one database for each store, and two of their own.
+// Earlier releases kept the state of a task in an LMDB environment: one database for each store, and two for bookkeeping.
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate } from 'node:timers/promises'
@@ -9,7 +9,7 @@ import type { Id } from '../state/ids.ts'
 const offsetsName = ' offsets'
 const longKeysName = ' long keys'
 const binary = { keyEncoding: 'binary', encoding: 'binary' } as const
-/** Bytes that are copied before the event loop gets a turn. */
+/** Bytes to copy before yielding to the event loop. */
 const batchBytes = 1024 * 1024
 
 /** Whether the environment is complete. It was written without fsync, so a power failure may have damaged it. */
@@ -21,7 +21,7 @@ export function isIntact(folder: string): boolean {
   return writtenSince === 'on disk' || writtenSince.startsWith(readFileSync(bootIdFile, 'utf8'))
 }
 
-/** Copies all entries, and then their marks, into an empty engine. */
+/** Copies all entries, and then their checkpoints, into an empty engine. */
 export async function migrate(folder: string, engine: Engine): Promise<void> {
   const root = open<Buffer, Buffer>({ path: folder, ...binary, maxDbs: 201, readOnly: true })
   try {
@@ -67,7 +67,7 @@ function longEntry(key: Id, value: Buffer): [store: string, id: Id, stored: Buff
   return [key.slice(0, key.indexOf(' ')), value.toString('latin1', 4, idEnd), value.subarray(idEnd)]
 }
 
-/** The offset is stored under the changelog's name, and the other facts under that name and a word. */
+/** The offset is stored under the changelog's name, and the other checkpoint fields under that name plus a suffix. */
 function copyMarks(rows: Iterable<Row>, engine: Engine): void {
   const facts = new Map(Array.from(rows, ([key, value]) => [key, value.toString()]))
   for (const [key, text] of facts)

@@ -39,19 +39,19 @@ const options = {
 /**
  * State on disk, in one RocksDB database for each task.
  *
- * Writes go through the write-ahead log without waiting for the disk, so after a crash or a power failure the database holds a
- * prefix of them. That is enough, without transactions: an entry is written only after it is committed to its changelog, and a mark
- * only after its entries. Restoring from the mark therefore overwrites whatever part of a commit has survived.
+ * Writes go through the write-ahead log without fsync, so after a crash or a power failure the database holds a prefix of them.
+ * That is enough, without transactions: an entry is written only after it is committed to its changelog, and a checkpoint (`Mark`)
+ * only after its entries. Restoring from the checkpoint therefore overwrites whatever part of a commit has survived.
  */
 export class RocksDbEngine implements Engine {
   readonly #folder: string
   readonly #db: RocksDatabase
   /** The same database, written without its write-ahead log, which would double the writes of a long restore. */
   readonly #unlogged: RocksDatabase
-  /** Stores that were written that way since the last flush. */
+  /** Stores with unlogged writes since the last flush. */
   readonly #unflushed = new Set<string>()
   readonly #onClosed: () => void
-  /** By store: no entry lies before this id. Ranges start there, because RocksDB steps over deleted entries one by one. */
+  /** Per store, a lower bound on its ids. Range scans start there, because RocksDB skips tombstones one by one. */
   readonly #floors = new Map<string, Id>()
 
   /** The caller must hold the folder's lock until `onClosed` is called. */
@@ -100,7 +100,7 @@ export class RocksDbEngine implements Engine {
     })
   }
 
-  /** A mark in the write-ahead log must not survive a crash without the entries that bypassed the log. */
+  /** A checkpoint in the write-ahead log must not survive a crash without the entries that bypassed the log. */
   #flushUnlogged(): void {
     this.#db.flushSync()
     this.#unflushed.clear()
@@ -155,7 +155,7 @@ export class RocksDbEngine implements Engine {
       // Closing flushes, too, but blocks the event loop meanwhile. It also reports a flush that has failed.
       await Promise.allSettled([this.#db.flush()])
       if (existsSync(join(this.#folder, 'CURRENT'))) return writingTo(this.#folder, () => this.#db.close())
-      // Programs that clean up temporary files have deleted the database. The next owner restores the state.
+      // A temporary-file cleaner has deleted the database. The next owner restores the state.
       mkdirSync(this.#folder, { recursive: true })
       this.#db.destroy()
     } finally {

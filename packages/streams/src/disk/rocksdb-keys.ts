@@ -14,7 +14,7 @@ export const keyEncoder = {
   readKey: (source: Buffer, start: number, end?: number) => source.toString('latin1', start, end),
 }
 
-/** The key of a fact about a changelog. No store has an empty name. */
+/** The key of a changelog's metadata. It cannot collide, because no store has an empty name. */
 export function metadataKey(kind: 'mark' | 'origin', changelog: string): string {
   return `\0${kind} ${changelog}`
 }
@@ -55,7 +55,7 @@ function successor(prefix: string): string {
   return prefix.slice(0, last) + String.fromCharCode(prefix.charCodeAt(last) + 1)
 }
 
-/** Decodes the rows of one store, and sorts long ids with a common beginning, which are stored in the order of their hashes. */
+/** Decodes the rows of one store, and sorts long ids with a common prefix, which are stored in the order of their hashes. */
 export function* entriesOf(
   store: string,
   rows: Iterable<{ key: unknown; value: Buffer }>,

@@ -2,7 +2,7 @@
 //
 //   process-id                    tells the group which instances share the folder
 //   instance-0.lock, .json        the identity of each instance
-//   rocksdb/0_1/0/{lock,db/}      the state of task 0_1, in its generation 0
+//   rocksdb/0_1/0/{lock,db/}      the state of task 0_1, generation 0
 //   0_1/data.mdb                  the state of an earlier release, until it is migrated
 import { randomUUID } from 'node:crypto'
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
@@ -29,14 +29,14 @@ export class StateOnDisk implements StateFolders {
   readonly #folder: string
   readonly #lockTimeoutMs: number
 
-  /** `lockTimeoutMs`: how long to wait for the former owner of a task to close its state. */
+  /** `lockTimeoutMs`: how long to wait for the previous owner of a task to close its state. */
   constructor(folder: string, lockTimeoutMs = 5_000) {
     this.#folder = folder
     this.#lockTimeoutMs = lockTimeoutMs
     const idFile = join(folder, 'process-id')
     writingTo(folder, () => {
       mkdirSync(folder, { recursive: true })
-      // A full disk leaves an empty file, with which all such machines would count as one.
+      // A full disk leaves an empty file, and all machines with an empty id would count as one process.
       if (!existsSync(idFile) || statSync(idFile).size === 0) writeFileSync(idFile, randomUUID())
     })
     this.processId = readFileSync(idFile, 'utf8')
@@ -61,7 +61,7 @@ export class StateOnDisk implements StateFolders {
     }
   }
 
-  /** Locks the newest generation of a task's state. An owner that is frozen keeps its lock, so its successor starts a new one. */
+  /** Locks the newest generation of a task's state. A hung owner keeps its lock, so its successor starts a new generation. */
   async #lock(task: string, warn: Warn): Promise<{ folder: string; lock: number }> {
     const parent = join(this.#folder, 'rocksdb', task)
     for (let waitedMs = 0; ; waitedMs += lockRetryMs) {
@@ -91,13 +91,13 @@ async function openDatabase(folder: string, onClosed: () => void, warn: Warn): P
   } catch (error) {
     const { message } = (error as Error).cause as Error
     if (!/corruption|no such file/i.test(message)) throw error
-    warn(`the state in ${folder} is damaged, and is restored from the changelogs: ${message}`)
+    warn(`the state in ${folder} is corrupt; restoring it from the changelogs: ${message}`)
     await rm(folder, wholly)
     return open()
   }
 }
 
-/** Replaces the database by the state of an earlier release, if there is any. A crash in between only repeats the work. */
+/** Replaces the database with the state of an earlier release, if any. After a crash, the migration simply starts over. */
 async function migrateOnce(legacy: string, database: string, warn: Warn): Promise<void> {
   const dataFile = join(legacy, 'data.mdb')
   if (!existsSync(dataFile)) return
@@ -110,7 +110,7 @@ async function migrateOnce(legacy: string, database: string, warn: Warn): Promis
   } catch (error) {
     if (error instanceof StorageError) throw error
     warn(
-      `cannot migrate the state in ${legacy}, so it is restored from the changelogs: ${(error as Error).message}`,
+      `cannot migrate the state in ${legacy}; restoring it from the changelogs: ${(error as Error).message}`,
     )
     await rm(database, wholly)
   }

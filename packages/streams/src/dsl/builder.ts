@@ -8,7 +8,10 @@ import type { Table } from './table.ts'
 
 const maxNameLength = 200
 
-/** Constructors of the classes that a step may return. They return each other, and get them here so that their imports form no cycle. */
+/**
+ * Constructors of the classes that a step may return. The classes return one another, so they are injected here to avoid an import
+ * cycle.
+ */
 export interface Constructors {
   stream<K, V>(flow: Flow): Stream<K, V>
   table<K, V, R extends null = null>(flow: Flow, store: StoreSpec): Table<K, V, R>
@@ -39,7 +42,7 @@ export class Builder {
   ): Node {
     for (const input of inputs)
       if (this.nodes[input.id] !== input)
-        throw new TypeError(`'${input.name}' belongs to another application than '${this.applicationId}'`)
+        throw new TypeError(`'${input.name}' belongs to a different application than '${this.applicationId}'`)
     const node: Node = {
       id: this.nodes.length,
       name: options.name ?? `${operator.type.replaceAll(' ', '-')}-${this.nodes.length}`,
@@ -54,13 +57,13 @@ export class Builder {
   }
 
   /**
-   * Reserves a name. State and topics outlive the program under their names, so the user must choose each name, and use it only
-   * once.
+   * Reserves a name. Stores and internal topics are named after their step and outlive the process, so the user must give each
+   * a unique name.
    */
   claim(name: string): string {
     checkName(name)
     if (this.#names.has(name))
-      throw new TypeError(`two steps are called '${name}'; their state would be mixed up`)
+      throw new TypeError(`two steps are named '${name}' and would share their state; rename one`)
     this.#names.add(name)
     return name
   }
@@ -90,20 +93,20 @@ export class Builder {
   }
 }
 
-/** A stream's or table's place in the topology, with the formats of its keys and values, as far as they are known. */
+/** A stream's or table's node in the topology, with the formats of its keys and values where they are known. */
 export interface Flow {
   readonly builder: Builder
   readonly node: Node
   /** null after a step that changed the keys or values. */
   readonly key: Format<unknown> | null
   readonly value: Format<unknown> | null
-  /** Whether records of one key may be in different partitions. */
+  /** Whether records of one key may be in different partitions, so that a stateful step needs a repartition. */
   readonly isScattered: boolean
 }
 
 const plainJson = json<unknown>()
 
-/** Keys of unknown format must be strings; others are refused when they are written. */
+/** Keys of unknown format must be strings; others are rejected when they are written. */
 export const plainText = text as Format<unknown>
 
 /** Values of unknown format are kept as JSON. */
@@ -120,15 +123,15 @@ export function sourceFormats<K, V>(
   return { key: forState(key), value: forState(value) }
 }
 
-/** Throws unless a topic's name may contain `name`. */
+/** Throws unless `name` is valid as part of a topic name. */
 function checkName(name: string): void {
   if (!/^[\w.-]+$/.test(name) || name.length > maxNameLength)
-    throw new TypeError(`'${name}' cannot be part of a topic's name: use letters, digits, '.', '_' and '-'`)
+    throw new TypeError(`'${name}' cannot be part of a topic name: use letters, digits, '.', '_' and '-'`)
 }
 
-/** Makes a table pass on replaced values. A table without state gets them from its input tables. */
-export function askForOld(node: Node): void {
+/** Makes a table send old values downstream. A table without a store gets them from its parent tables. */
+export function enableSendingOldValues(node: Node): void {
   if (node.sendsOld) return
   node.sendsOld = true
-  if (node.operator.stores === undefined) for (const input of node.inputs) askForOld(input)
+  if (node.operator.stores === undefined) for (const input of node.inputs) enableSendingOldValues(input)
 }

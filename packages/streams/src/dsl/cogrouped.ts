@@ -3,7 +3,7 @@ import { mapValues, merge } from '../operators/stateless.ts'
 import type { FixedWindowSpec, SessionSpec } from '../windows.ts'
 import type { Flow } from './builder.ts'
 import type { Aggregation, Grouped } from './grouped.ts'
-import { gather } from './repartition.ts'
+import { repartitionIfNeeded } from './repartition.ts'
 import type { Table } from './table.ts'
 
 /** A stream and the function that adds its values to the result. */
@@ -20,11 +20,11 @@ export interface CogroupedWindows<K, R> {
 }
 
 export interface CogroupedSessions<K, R> {
-  /** `merge` joins the results of two sessions that were merged. */
+  /** `merge` combines the aggregates of two sessions that merge. */
   aggregate(name: string, merge: (a: R, b: R, key: K) => R): Table<Windowed<K>, R>
 }
 
-/** Streams that add to one result per key. They share one store, whereas joined aggregates need one each. */
+/** Streams that contribute to one aggregate per key. They share one store, whereas joined aggregates need one each. */
 export class Cogrouped<K, R> {
   readonly #inputs: readonly Input<K, R>[]
   readonly #result: { start: () => R; value?: Format<R> }
@@ -34,7 +34,7 @@ export class Cogrouped<K, R> {
     this.#result = result
   }
 
-  /** Adds the records of another stream. `add` must not change its argument `result`. */
+  /** Adds the records of another stream. `add` must not mutate `result`. */
   with<V>(other: Grouped<K, V>, add: (result: R, value: V, key: K) => R): Cogrouped<K, R> {
     return new Cogrouped([...this.#inputs, { flow: other.flow, add }], this.#result)
   }
@@ -43,7 +43,7 @@ export class Cogrouped<K, R> {
     return this.#together(name).aggregate(name, this.#aggregation)
   }
 
-  /** One result per key and window instead of one per key. */
+  /** Aggregates per key and window instead of per key. */
   window(spec: SessionSpec): CogroupedSessions<K, R>
   window(spec: FixedWindowSpec): CogroupedWindows<K, R>
   window(spec: SessionSpec | FixedWindowSpec): CogroupedSessions<K, R> | CogroupedWindows<K, R> {
@@ -65,12 +65,12 @@ export class Cogrouped<K, R> {
 
   #together(name: string): Grouped<K, Added<K, R>> {
     const flows = this.#inputs.map(({ flow, add }, i) => {
-      const gathered = gather(flow, `${name}-${i + 1}`)
+      const gathered = repartitionIfNeeded(flow, `${name}-${i + 1}`)
       const tag = mapValues(value => (value === null ? null : { value, add }))
       return { ...gathered, node: flow.builder.add(tag, [gathered.node]), value: null }
     })
     const nodes = flows.map(({ node }) => node)
-    // Unlike merged streams, these must bring all records of a key into one partition.
+    // Unlike plain merged streams, these must be co-partitioned.
     const operator = { ...merge(flows.length), type: 'cogroup' }
     return flows[0]!.builder.create.grouped({ ...flows[0]!, node: flows[0]!.builder.add(operator, nodes) })
   }

@@ -7,19 +7,19 @@ import type { StoreSpec } from '../state/store-spec.ts'
 import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
 import { type Flow, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
-import { gather } from './repartition.ts'
+import { repartitionIfNeeded } from './repartition.ts'
 import type { Table } from './table.ts'
 
 export interface Aggregation<K, V, R> {
   start: () => R
-  /** Returns a new result; must not change the one it gets. */
+  /** Returns a new aggregate; must not mutate the one it receives. */
   add: (result: R, value: V, key: K) => R
-  /** Format of the results; JSON by default. */
+  /** Format of the aggregates; JSON by default. */
   value?: Format<R>
 }
 
 export interface SessionAggregation<K, V, R> extends Aggregation<K, V, R> {
-  /** Joins the results of two sessions that were merged. */
+  /** Combines the aggregates of two sessions that merge. */
   merge: (a: R, b: R, key: K) => R
 }
 
@@ -30,7 +30,7 @@ export interface TableAggregation<K, V, R> extends Aggregation<K, V, R> {
 
 /** Records of a stream, grouped by key. */
 export class Grouped<K, V> {
-  /** For the steps that build on this one. */
+  /** For use by downstream steps. */
   readonly flow: Flow
   declare readonly types: { key: K; value: V }
 
@@ -43,7 +43,7 @@ export class Grouped<K, V> {
     return this.#aggregate(name, counting, int64)
   }
 
-  /** Combines each new record of a key with the result so far. `combine` must not change its arguments. */
+  /** Combines each new record of a key with the aggregate so far. `combine` must not mutate its arguments. */
   reduce(name: string, combine: (result: V, value: V, key: K) => V): Table<K, V, never> {
     return this.#aggregate(name, reducing(combine), valueFormat(this.flow) as Format<V>)
   }
@@ -52,12 +52,12 @@ export class Grouped<K, V> {
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
 
-  /** Begins a result to which other streams can contribute. */
+  /** Starts an aggregate to which other streams can contribute. */
   cogroup<R>(aggregation: Aggregation<K, V, R>): Cogrouped<K, R> {
     return new Cogrouped([{ flow: this.flow, add: aggregation.add }], aggregation)
   }
 
-  /** One result per key and window instead of one per key. */
+  /** Aggregates per key and window instead of per key. */
   window(spec: SessionSpec): SessionGrouped<K, V>
   window(spec: FixedWindowSpec): WindowGrouped<K, V>
   window(spec: SessionSpec | FixedWindowSpec): WindowGrouped<K, V> | SessionGrouped<K, V> {
@@ -67,7 +67,7 @@ export class Grouped<K, V> {
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
     const { builder } = this.flow
     builder.claim(name)
-    const flow = gather(this.flow, name)
+    const flow = repartitionIfNeeded(this.flow, name)
     const spec = builder.store(
       name,
       'key-value',
@@ -79,7 +79,7 @@ export class Grouped<K, V> {
   }
 }
 
-/** Records by key and by windows that do not depend on the gaps between records. */
+/** Records grouped by key and by tumbling, hopping or sliding windows. */
 export class WindowGrouped<K, V> {
   readonly #flow: Flow
   readonly #windows: WindowSpec
@@ -113,7 +113,7 @@ export class WindowGrouped<K, V> {
   }
 }
 
-/** Records by key and session. Rows disappear when sessions are merged. */
+/** Records grouped by key and session. Rows disappear when sessions are merged. */
 export class SessionGrouped<K, V> {
   readonly #flow: Flow
   readonly #windows: WindowSpec
@@ -175,7 +175,7 @@ export class GroupedTable<K, V> {
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
     const { builder } = this.#flow
     builder.claim(name)
-    const flow = gather(this.#flow, name, { isChange: true })
+    const flow = repartitionIfNeeded(this.#flow, name, { isChange: true })
     const spec = builder.store(
       name,
       'key-value',
@@ -194,7 +194,7 @@ function windowStore(
   value: Format<never> | Format<unknown> | undefined | object,
 ): { flow: Flow; spec: StoreSpec } {
   from.builder.claim(name)
-  const flow = gather(from, name)
+  const flow = repartitionIfNeeded(from, name)
   const kind = type === 'session' ? 'session' : type === 'sliding' ? 'series' : 'window'
   const spec = from.builder.store(
     name,

@@ -5,7 +5,7 @@ import type { AnyStores, StoreFormats, WindowStoreFormats } from '../operators/p
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { RecordInfo } from '../task-context.ts'
 import type { Builder, Flow } from './builder.ts'
-import { gather } from './repartition.ts'
+import { repartitionIfNeeded } from './repartition.ts'
 
 export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
   stores?: S
@@ -13,7 +13,7 @@ export interface ProcessorOptions<K, V, K2, W, S extends AnyStores> {
   process: (value: V, key: K, context: ProcessorContext<S>, record: RecordInfo) => Results<K2, W>
   timers?: readonly {
     every: Duration
-    /** Stream time advances with the records, wall-clock time by itself. */
+    /** Stream time advances with record timestamps, wall-clock time with the system clock. */
     by: 'stream-time' | 'wall-clock'
     run: (context: ProcessorContext<S>, nowMs: number) => Results<K2, W>
   }[]
@@ -26,7 +26,7 @@ export function store<K, V>(key: Format<K>, value: Format<V>): StoreFormats<K, V
   return { key, value }
 }
 
-/** Declares a store for processors that keeps several values of a key, by time, for a limited period. */
+/** Declares a window store for processors, which keeps timestamped values per key for a retention period. */
 export function windowStore<K, V>(
   key: Format<K>,
   value: Format<V>,
@@ -48,13 +48,13 @@ export function addProcessor<K, V, K2, W, S extends AnyStores>(
 ): Flow {
   const { builder } = from
   builder.claim(name)
-  const flow = options.stores === undefined ? from : gather(from, name)
+  const flow = options.stores === undefined ? from : repartitionIfNeeded(from, name)
   const specs = new Map<string, StoreSpec>()
   for (const [own, formats] of Object.entries(options.stores ?? {})) {
     const { spec } = formats
     if (spec !== undefined && !builder.sharedStores.has(spec))
       throw new TypeError(
-        `the store '${spec.name}' belongs to another application than '${builder.applicationId}'`,
+        `the store '${spec.name}' belongs to a different application than '${builder.applicationId}'`,
       )
     specs.set(own, spec ?? specOf(builder, `${name}-${own}`, formats))
   }

@@ -3,10 +3,10 @@ import { internalSource, sink, source } from '../operators/stateless.ts'
 import { type Flow, plainText, valueFormat } from './builder.ts'
 
 /**
- * Brings all records of a key into one partition, through an internal topic, unless they already are. `isChange`: the records
- * are rows of a table, each with the row that it replaces.
+ * Repartitions by key through an internal topic, unless the records are already partitioned by key. `isChange`: the records
+ * are table updates, each with its old value.
  */
-export function gather(
+export function repartitionIfNeeded(
   flow: Flow,
   name: string,
   options: { isChange?: boolean; partitions?: number | null; isForced?: boolean } = {},

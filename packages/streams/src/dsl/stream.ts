@@ -14,17 +14,20 @@ import type { Operator } from '../topology.ts'
 import { type Flow, plainText, valueFormat } from './builder.ts'
 import { Grouped } from './grouped.ts'
 import { addProcessor, type ProcessorOptions } from './processor.ts'
-import { gather } from './repartition.ts'
+import { repartitionIfNeeded } from './repartition.ts'
 import { GlobalTable, historyStore, Table, type TableOptions } from './table.ts'
 
-/** Greatest difference in time between two records that are joined. */
+/** The join window: the maximum time difference between two joined records. */
 export interface Within {
   readonly beforeMs: number
   readonly afterMs: number
   readonly graceMs: number
 }
 
-/** At most `difference` apart. With `before` and `after`: from `before` earlier than the left record to `after` later. */
+/**
+ * A join window for records at most `difference` apart. With `before` and `after`, it runs from `before` earlier than the
+ * left record to `after` later.
+ */
 export function within(
   difference: Duration,
   options: { before?: Duration; after?: Duration; grace?: Duration } = {},
@@ -35,13 +38,13 @@ export function within(
 
 type Test<K, V> = (value: V, key: K, record: RecordInfo) => boolean
 
-/** The values for which a test holds, as far as its type shows. */
+/** The value type as narrowed by a predicate that is a type guard. */
 // biome-ignore lint/suspicious/noExplicitAny: the test takes more than its value.
 type Passing<T, V> = T extends (value: any, ...rest: any[]) => value is infer W ? W : V
 
 /** A sequence of records, each an independent event. */
 export class Stream<K, V> {
-  /** For the steps that build on this one. */
+  /** For use by downstream steps. */
   readonly flow: Flow
   declare readonly types: { key: K; value: V }
 
@@ -60,9 +63,8 @@ export class Stream<K, V> {
   }
 
   /**
-   * Replaces each value by the result of an asynchronous call, for example to a database. Calls of one key run one after
-   * another, others in parallel, and results are passed on in the order of their records. After a failure a call may be
-   * repeated.
+   * Replaces each value with the result of an asynchronous call, for example to a database. Calls with the same key run
+   * sequentially, others concurrently, and results are forwarded in record order. After a failure a call may be repeated.
    */
   mapValuesAsync<W>(
     change: (value: V, key: K, record: CalledRecord) => Promise<W>,
@@ -100,8 +102,8 @@ export class Stream<K, V> {
    * Calls a function for each record. After a failure, it may be called again for the same records. If it is asynchronous, later steps
    * do not wait for it, but the commit does. After a minute, the record counts as failed.
    */
-  peek(look: (value: V, key: K, record: RecordInfo) => void): Stream<K, V> {
-    return this.#then(peek(look))
+  peek(action: (value: V, key: K, record: RecordInfo) => void): Stream<K, V> {
+    return this.#then(peek(action))
   }
 
   merge<W>(...others: readonly Stream<K, W>[]): Stream<K, V | W> {
@@ -120,7 +122,10 @@ export class Stream<K, V> {
     })
   }
 
-  /** Splits into one stream for each test. A record goes to the first test that holds, or is dropped if none does. */
+  /**
+   * Splits the stream into one branch per predicate. A record goes to the first branch that matches, and is dropped if none
+   * does.
+   */
   branch<T extends Readonly<Record<string, Test<K, V>>>>(
     tests: T,
   ): { readonly [B in keyof T]: Stream<K, Passing<T[B], V>> }
@@ -139,8 +144,8 @@ export class Stream<K, V> {
   }
 
   /**
-   * Writes to a topic, which must exist. In a compacted topic, a null value deletes the key. By default, records keep the time
-   * and headers of the input record and go to the partition of their key; `options` can change that.
+   * Writes to a topic, which must exist. In a compacted topic, a null value deletes the key. By default, records keep the
+   * timestamp and headers of the input record and go to the partition of their key; `options` can change that.
    */
   to(topic: WritableTopic<K, Exclude<V, null>>, options: steps.SinkOptions<K, V> = {}): void {
     const { key, value } = topic as WritableTopic<unknown, unknown>
@@ -165,7 +170,7 @@ export class Stream<K, V> {
   toTable(name: string, { history }: TableOptions = {}): Table<K, Exclude<V, null>> {
     const { builder } = this.flow
     builder.claim(name)
-    const flow = gather(this.flow, name)
+    const flow = repartitionIfNeeded(this.flow, name)
     const spec = builder.store(name, 'key-value', flow.key!, valueFormat(flow))
     const operator =
       history === undefined
@@ -187,17 +192,19 @@ export class Stream<K, V> {
   }
 
   /**
-   * Writes the records to an internal topic, partitioned by key: to get more partitions, or to share one such topic between
-   * several groupings.
+   * Repartitions the records by key through an internal topic, to get more partitions or to share one repartition topic
+   * between several groupings.
    */
   repartition(name: string, options: { partitions?: number } = {}): Stream<K, V> {
     this.flow.builder.claim(name)
-    return new Stream(gather(this.flow, name, { partitions: options.partitions ?? null, isForced: true }))
+    return new Stream(
+      repartitionIfNeeded(this.flow, name, { partitions: options.partitions ?? null, isForced: true }),
+    )
   }
 
   /**
-   * Pairs each record with the table's current row, with a global table's, or with the records of another stream that are close
-   * in time.
+   * Inner join: joins each record with the current row of a table or global table, or with the records of another stream within
+   * a join window.
    */
   join<W, R>(name: string, table: Table<K, W>, combine: (value: V, row: W, key: K) => R): Stream<K, R>
   join<F, W, R>(
@@ -216,7 +223,7 @@ export class Stream<K, V> {
     return this.#join('inner', name, other, how)
   }
 
-  /** The same, but includes records without a partner, with null. */
+  /** Left join: like `join`, but also emits records without a match, with null for the other side. */
   leftJoin<W, R>(
     name: string,
     table: Table<K, W>,
@@ -238,7 +245,7 @@ export class Stream<K, V> {
     return this.#join('left', name, other, how)
   }
 
-  /** Records of both streams, with null for a partner that did not arrive in time. */
+  /** Outer join: emits the records of both streams, with null for the other side if no match arrives within the window. */
   outerJoin<W, R>(
     name: string,
     other: Stream<K, W>,
@@ -248,7 +255,10 @@ export class Stream<K, V> {
     return this.#join('outer', name, other, [within, combine])
   }
 
-  /** Adds a custom step, with stores and timers. All records of a key are processed by the same task. */
+  /**
+   * Adds a custom processor (the Processor API), with state stores and timers. All records of a key are processed by the
+   * same task.
+   */
   process<K2, W, S extends AnyStores = Record<never, never>>(
     name: string,
     options: ProcessorOptions<K, V, K2, W, S>,
@@ -270,20 +280,20 @@ export class Stream<K, V> {
       return new Stream({ ...this.flow, node, value: null })
     }
     if (other instanceof Table) {
-      const left = gather(this.flow, name)
+      const left = repartitionIfNeeded(this.flow, name)
       const node = builder.add(joinTable(kind as 'inner', how[0] as never), [left.node, other.flow.node], {
         name,
       })
       return new Stream({ ...left, node, value: null })
     }
     const window = how[0] as Within
-    const left = gather(this.flow, `${name}-left`)
-    const right = gather(other.flow, `${name}-right`)
+    const left = repartitionIfNeeded(this.flow, `${name}-left`)
+    const right = repartitionIfNeeded(other.flow, `${name}-right`)
     const store = (side: string, { key, value }: Flow) =>
       builder.store(`${name}-${side}`, 'series', key!, json(), {
-        // Records without a partner are still needed when their window has just closed.
+        // Unmatched records are still needed just after their window has closed.
         retentionMs: window.beforeMs + window.afterMs + window.graceMs + (kind === 'inner' ? 0 : 1),
-        ...(value === null ? {} : { value: waitingFormat(value) }),
+        ...(value === null ? {} : { value: bufferedFormat(value) }),
       })
     const stores = [store('this-join', left), store('other-join', right)] as const
     const node = builder.add(joinStreams(stores, kind, window, how[1] as never), [left.node, right.node], {
@@ -300,8 +310,8 @@ function rekeyed<K>(format: Format<K> | undefined): Partial<Flow> {
   return { key: (format ?? plainText) as Format<unknown>, isScattered: true }
 }
 
-/** The value of a waiting record, after a byte that shows whether the record has been passed on. */
-function waitingFormat(value: Format<unknown>): Format<unknown> {
+/** The value of a buffered record, after a byte that says whether the record has been emitted. */
+function bufferedFormat(value: Format<unknown>): Format<unknown> {
   const format: Format<{ value: unknown; isSettled: boolean }> = {
     name: value.name,
     serialize: waiting =>

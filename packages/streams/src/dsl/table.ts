@@ -1,7 +1,12 @@
 import { type Duration, toMs } from '../duration.ts'
 import { bytes, type Format } from '../formats.ts'
 import { rekey } from '../operators/changes.ts'
-import { answerSubscribers, type ForeignJoin, subscribe, takeAnswers } from '../operators/foreign-join.ts'
+import {
+  type ForeignJoin,
+  handleResponses,
+  respondToSubscribers,
+  subscribe,
+} from '../operators/foreign-join.ts'
 import { optional } from '../operators/history.ts'
 import { internalSource, source } from '../operators/stateless.ts'
 import type { JoinKind } from '../operators/stream-join.ts'
@@ -10,12 +15,12 @@ import { tableFilter, tableMap, tableStore, toStream } from '../operators/table.
 import { joinTables } from '../operators/table-join.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, Operator } from '../topology.ts'
-import { askForOld, type Builder, type Flow, plainText, valueFormat } from './builder.ts'
+import { type Builder, enableSendingOldValues, type Flow, plainText, valueFormat } from './builder.ts'
 import { GroupedTable } from './grouped.ts'
 import type { Stream } from './stream.ts'
 
 export interface TableOptions {
-  /** Time for which the table keeps earlier rows. By default, it keeps only the latest. */
+  /** How long the table keeps earlier versions of its rows. By default, it keeps only the latest. */
   history?: Duration
 }
 
@@ -30,13 +35,13 @@ export function historyStore(
 }
 
 /**
- * The latest value of each key. The type `Deleted` is `null` if rows can be deleted, otherwise `never`. A stream of the table's
- * changes contains it besides values.
+ * The latest value of each key. The type `Deleted` is `null` if rows can be deleted, otherwise `never`. It is added to the
+ * value type of `toStream()`.
  */
 export class Table<K, V, Deleted extends null = null> {
-  /** For the steps that build on this one. */
+  /** For use by downstream steps. */
   readonly flow: Flow
-  /** State that can be queried; null for tables that are computed on request. */
+  /** The store that can be queried; null if the table is not materialized. */
   readonly store: StoreSpec | null
   declare readonly types: { key: K; value: V; deleted: Deleted }
 
@@ -45,13 +50,13 @@ export class Table<K, V, Deleted extends null = null> {
     this.store = store
   }
 
-  /** Keeps the rows for which `test` holds. */
+  /** Keeps the rows that satisfy `test`. */
   filter<W extends V>(test: (value: V, key: K) => value is W): Table<K, W>
   filter(test: (value: V, key: K) => boolean): Table<K, V>
   filter(test: (value: V, key: K) => boolean): Table<K, V> {
     const filtered = this.#derive<V, null>(tableFilter(test), this.flow.value)
-    // Without replaced values, a row that never passed is deleted with each change. Kafka Streams lets that happen only on topics' tables.
-    if (isComputed(this.flow.node)) askForOld(filtered.flow.node)
+    // Without old values, every update of a filtered-out row emits a tombstone. Kafka Streams allows that only for source tables.
+    if (isComputed(this.flow.node)) enableSendingOldValues(filtered.flow.node)
     return filtered
   }
 
@@ -68,9 +73,9 @@ export class Table<K, V, Deleted extends null = null> {
   }
 
   /**
-   * Holds back a row's changes until `limit` has passed since the first of them, by the time of the records, and then passes on
-   * only the latest. `maxRows`: when more rows than this are held back, the oldest are passed on early. `idle`: when input
-   * stops for this long, time advances with the clock. For one result per window, use `emit: 'close'` instead.
+   * Buffers a row's updates until `limit` has passed in stream time since the first, then emits only the latest. `maxRows`:
+   * when more rows than this are buffered, the oldest are emitted early. `idle`: when input stops for this long, time advances
+   * with the wall clock. For one result per window, use `emit: 'close'` instead.
    */
   suppress(
     name: string,
@@ -78,7 +83,7 @@ export class Table<K, V, Deleted extends null = null> {
     { maxRows = Number.POSITIVE_INFINITY, idle }: { maxRows?: number; idle?: Duration } = {},
   ): Table<K, V, Deleted> {
     const { builder, node, key } = this.flow
-    askForOld(node)
+    enableSendingOldValues(node)
     builder.claim(name)
     const value = heldFormat(valueFormat(this.flow)) as Format<unknown>
     const spec = builder.store(name, 'key-value', key ?? plainText, value)
@@ -96,29 +101,29 @@ export class Table<K, V, Deleted extends null = null> {
     select: (value: V, key: K) => readonly [K2, W],
     formats: { key?: Format<K2>; value?: Format<W> } = {},
   ): GroupedTable<K2, W> {
-    askForOld(this.flow.node)
+    enableSendingOldValues(this.flow.node)
     const key = (formats.key ?? plainText) as Format<unknown>
     const node = this.flow.builder.add(rekey(select, key), [this.flow.node])
     const value = (formats.value ?? null) as Format<unknown> | null
     return new GroupedTable({ builder: this.flow.builder, node, key, value, isScattered: true })
   }
 
-  /** Joins the rows that both tables have. */
+  /** Inner join: joins the keys that both tables have. */
   join<W, R>(other: Table<K, W>, combine: (value: V, other: W, key: K) => R): Table<K, R> {
     return this.#join('inner', other, combine as never)
   }
 
-  /** Joins all rows of this table, with null for a missing partner. */
+  /** Left join: joins all rows of this table, with null where the other has no match. */
   leftJoin<W, R>(other: Table<K, W>, combine: (value: V, other: W | null, key: K) => R): Table<K, R> {
     return this.#join('left', other, combine as never)
   }
 
-  /** Joins all rows of either table, with null for a missing partner. */
+  /** Outer join: joins all rows of either table, with null for the missing side. */
   outerJoin<W, R>(other: Table<K, W>, combine: (value: V | null, other: W | null, key: K) => R): Table<K, R> {
     return this.#join('outer', other, combine as never)
   }
 
-  /** Joins each row with the row of another table whose key it contains. */
+  /** Foreign-key join: joins each row with the row of another table whose key it contains. */
   foreignJoin<F, W, R>(
     name: string,
     other: Table<F, W>,
@@ -147,8 +152,8 @@ export class Table<K, V, Deleted extends null = null> {
     combine: (a: unknown, b: unknown, key: unknown) => unknown,
   ): Table<K, R> {
     const { builder, node } = this.flow
-    if (kind !== 'inner') askForOld(node)
-    if (kind === 'outer') askForOld(other.flow.node)
+    if (kind !== 'inner') enableSendingOldValues(node)
+    if (kind === 'outer') enableSendingOldValues(other.flow.node)
     const joined = builder.add(joinTables(kind, combine), [node, other.flow.node])
     return new Table({ ...this.flow, value: null, node: joined }, null)
   }
@@ -163,7 +168,7 @@ export class Table<K, V, Deleted extends null = null> {
     const { builder, node } = this.flow
     const right = other.flow
     builder.claim(name)
-    askForOld(node)
+    enableSendingOldValues(node)
     const requests = builder.internalTopic(name, 'subscription-registration-topic')
     const answers = builder.internalTopic(name, 'subscription-response-topic')
     const raw = bytes as Format<unknown>
@@ -181,9 +186,9 @@ export class Table<K, V, Deleted extends null = null> {
     }
     builder.add(subscribe(join), [node], { name: `${name}-subscribe`, sink: requests })
     const asked = builder.add(source, [], { source: internalSource(requests, join.rightKey, raw, null) })
-    builder.add(answerSubscribers(join), [asked, right.node], { name: `${name}-lookup`, sink: answers })
+    builder.add(respondToSubscribers(join), [asked, right.node], { name: `${name}-lookup`, sink: answers })
     const answered = builder.add(source, [], { source: internalSource(answers, join.leftKey, raw, null) })
-    const result = builder.add(takeAnswers(join), [answered, node], { name: `${name}-answers` })
+    const result = builder.add(handleResponses(join), [answered, node], { name: `${name}-answers` })
     const spec = builder.store(name, 'key-value', join.leftKey, valueFormat({ ...this.flow, value: null }))
     const table = builder.add(tableStore(spec, 'foreign-key join'), [result], { name })
     return new Table({ ...this.flow, key: join.leftKey, value: spec.value, node: table }, spec)
@@ -202,7 +207,7 @@ export class GlobalTable<K, V> {
   }
 }
 
-/** Whether a table's rows are the results of a step, rather than those of a topic. */
+/** Whether a table is derived by a step, rather than read from a topic. */
 function isComputed({ operator: { type, stores, keepsHistory }, inputs }: Node): boolean {
   if (keepsHistory) return false
   if (type === 'filter' || type === 'mapValues' || type === 'suppress') return isComputed(inputs[0]!)

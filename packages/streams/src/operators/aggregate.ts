@@ -4,7 +4,7 @@ import type { TaskContext } from '../task-context.ts'
 import type { Operator } from '../topology.ts'
 import { forwardAt, sharedRows, storeView } from './table.ts'
 
-/** Functions that combine values into a result. They must not change their arguments. */
+/** Functions that combine values into an aggregate. They must not mutate their arguments. */
 export interface Folding {
   /** Returns the result for a first value. */
   first(value: unknown, key: unknown): unknown
@@ -15,7 +15,7 @@ export interface Folding {
   merge?(a: unknown, b: unknown, key: unknown): unknown
 }
 
-/** In tests results are frozen, so that a function which changes its argument fails there, instead of corrupting the state. */
+/** In tests, aggregates are frozen, so that a function that mutates its argument throws instead of corrupting the state. */
 export function foldingIn(task: TaskContext, folding: Folding): Folding {
   if (!task.isStrict) return folding
   const { first, add, subtract, merge } = folding

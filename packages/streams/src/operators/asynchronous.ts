@@ -4,7 +4,7 @@ import { type CallLimits, limitsOf } from '../calls/limits.ts'
 import type { Operator } from '../topology.ts'
 import type { Callback } from './stateless.ts'
 
-/** Replaces each value by the result of an asynchronous call. */
+/** Replaces each value with the result of an asynchronous call. */
 export function mapValuesAsync(
   // biome-ignore lint/suspicious/noExplicitAny: the builders give this function its types.
   change: (value: any, key: any, record: CalledRecord) => unknown,
@@ -30,17 +30,20 @@ export function mapValuesAsync(
 
 const peekLimits = limitsOf({ concurrency: 1_000, retries: 0, timeout: '1m' })
 
-/** Shows each record to a function, and passes it on at once. If the function returns a promise, the next commit waits for it. */
-export function peek(look: Callback): Operator {
+/**
+ * Calls a function for each record and forwards the record immediately. If the function returns a promise, the next commit
+ * waits for it.
+ */
+export function peek(action: Callback): Operator {
   return {
     type: 'peek',
-    ...(types.isAsyncFunction(look) && { calls: peekLimits }),
+    ...(types.isAsyncFunction(action) && { calls: peekLimits }),
     build: (task, next, node) => {
       let calls: Calls | null = null
       return [
         (key, value) => {
-          const result = look(value, key, task.at)
-          // Query builders of databases are not promises, but start their query when they are awaited.
+          const result = action(value, key, task.at)
+          // Database query builders are thenables, not promises: they start their query when awaited.
           if (typeof result?.then === 'function') {
             calls ??= task.calls(peekLimits, node.name)
             calls.begin(null, task.keep(), () => result, ignore)

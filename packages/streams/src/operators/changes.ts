@@ -34,7 +34,7 @@ export function changeFormat(value: Format<unknown>): Format<Change> & Format<un
         if (byte < 0x80) break
       }
       const middle = at + length / 2
-      if (bytes[last] !== 2 || middle > last) throw new RangeError('these bytes are no change of a table')
+      if (bytes[last] !== 2 || middle > last) throw new RangeError('these bytes are not a valid table change')
       return { value: value.deserialize(bytes, at, middle), old: value.deserialize(bytes, middle, last) }
     },
   }
@@ -50,7 +50,9 @@ function zigzag(length: number): Buffer {
   return Buffer.from([...bytes, rest])
 }
 
-/** Gives rows new keys. If the key of a row does not change, this sends one change; otherwise it deletes the old row first. */
+/**
+ * Rekeys rows. If a row's new key stays the same, this sends one change; otherwise it first deletes the row under the old key.
+ */
 export function rekey(select: Callback, key: Format<unknown>): Operator {
   return {
     type: 'groupBy',

@@ -6,8 +6,8 @@ import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator, Row } from '../topology.ts'
 
 // A foreign-key join sends two messages. Each left row subscribes to its foreign key, in the partition of the right table that
-// has this key. Every change of the right row is sent to all its subscribers. An answer identifies the left value that it
-// belongs to, so an outdated answer is ignored.
+// has this key. Every change of the right row is sent to all its subscribers. A response identifies the left value that it
+// belongs to, so stale responses are ignored.
 
 export interface ForeignJoin {
   readonly kind: 'inner' | 'left'
@@ -32,7 +32,7 @@ type Instruction = (typeof instructions)[number]
 const headBytes = 21
 const noValue = Buffer.alloc(16)
 
-/** Subscribes rows of the left table. Its input must send replaced values. */
+/** Subscribes rows of the left table. Its input must send old values. */
 export function subscribe(join: ForeignJoin): Operator {
   const { kind, leftKey, leftValue, rightKey, requests } = join
   return {
@@ -55,7 +55,7 @@ export function subscribe(join: ForeignJoin): Operator {
           !Buffer.from(rightKey.serialize(before)).equals(rightKey.serialize(now))
         if (now === null) {
           if (before !== null) send(before, kind === 'inner' ? 'clear' : 'leave')
-          if (kind === 'left' && (value !== null || old !== null)) answerAlone(join, task, key, value)
+          if (kind === 'left' && (value !== null || old !== null)) respondLocally(join, task, key, value)
           else if (value !== null && before === null) task.drop('no-key')
           return
         }
@@ -66,8 +66,8 @@ export function subscribe(join: ForeignJoin): Operator {
   }
 }
 
-/** In a left join, a row that has no foreign key, or was deleted, needs no answer from the right side. */
-function answerAlone(
+/** In a left join, a row that has no foreign key, or was deleted, needs no response from the right side. */
+function respondLocally(
   { answers, leftKey, leftValue }: ForeignJoin,
   task: Parameters<Operator['build']>[0],
   key: unknown,
@@ -77,7 +77,7 @@ function answerAlone(
 }
 
 /** Stores the subscriptions together with the right table. Inputs: the requests, then the table. */
-export function answerSubscribers(join: ForeignJoin): Operator {
+export function respondToSubscribers(join: ForeignJoin): Operator {
   const { subscriptions, rightKey, rightValue, answers } = join
   return {
     type: 'foreign-key lookup',
@@ -121,8 +121,8 @@ export function answerSubscribers(join: ForeignJoin): Operator {
   }
 }
 
-/** Turns answers into results. Inputs: the answers, then the left table. */
-export function takeAnswers(join: ForeignJoin): Operator {
+/** Turns responses into join results. Inputs: the responses, then the left table. */
+export function handleResponses(join: ForeignJoin): Operator {
   const { kind, leftValue, rightValue } = join
   return {
     type: `${kind} foreign-key join`,

@@ -9,13 +9,13 @@ import { sharedRows } from './table.ts'
 
 interface Specs {
   readonly latest: StoreSpec
-  /** Earlier values. The time of an item is the end of its value's validity, its tail is the start. */
+  /** Earlier versions. An item's `timeMs` is the end of its validity and its `tail` is the start. */
   readonly earlier: StoreSpec
 }
 
 /**
- * A table that keeps earlier versions of its rows for a limited time. A record that arrives after a newer one of its key
- * changes only the history (KIP-889, KIP-914).
+ * A versioned table, which keeps earlier versions of its rows for a limited time. An out-of-order record changes only the
+ * history (KIP-889, KIP-914).
  */
 export function tableWithHistory(specs: Specs, type = 'table'): Operator {
   return {
@@ -67,7 +67,7 @@ class Versions {
     task.onFlush(() => this.#earlier.flush(this.#time.value))
   }
 
-  /** Returns the row as it was at a time. */
+  /** Returns the row as of `atMs`. */
   get(id: Id, atMs: number): Row | null {
     const row = this.#rows.entry(this.#rows.bucket(''), id)
     if (row.value !== null && row.timestampMs <= atMs) return row

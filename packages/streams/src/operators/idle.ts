@@ -1,31 +1,31 @@
 import type { TaskContext } from '../task-context.ts'
 
 /**
- * Advances stream time with the clock, by calling `advance`, once the input has stopped for `idleMs`. The caller must call the
- * returned function for each record. With null, time never advances by itself.
+ * Advances stream time with the wall clock, by calling `advance`, once the input has stopped for `idleMs`. The caller must
+ * call the returned function for each record. With null, time never advances by itself.
  */
-export function goOnWhenIdle(
+export function advanceWhenIdle(
   task: TaskContext,
   idleMs: number | null,
   time: { value: number },
   advance: () => void,
 ): () => void {
   if (idleMs === null) return () => {}
-  let heardAtMs = task.wallClockMs
+  let lastInputAtMs = task.wallClockMs
   task.addTimer({
     everyMs: Math.max(1, Math.floor(idleMs / 2)),
     by: 'wall-clock',
     run: nowMs => {
       // Records may be waiting during a pause, a rebalance or an outage, so that time does not count.
       const untilMs = Math.min(nowMs, task.readUntilMs)
-      const quietMs = untilMs - heardAtMs
+      const quietMs = untilMs - lastInputAtMs
       if (quietMs < idleMs || time.value < 0) return
       time.value += quietMs
-      heardAtMs = untilMs
+      lastInputAtMs = untilMs
       advance()
     },
   })
   return () => {
-    heardAtMs = task.wallClockMs
+    lastInputAtMs = task.wallClockMs
   }
 }

@@ -7,10 +7,10 @@ import type { TaskContext } from '../task-context.ts'
 import type { Handler, Node, View } from '../topology.ts'
 import type { WindowSpec } from '../windows.ts'
 import { CloseQueue } from './close-queue.ts'
-import { goOnWhenIdle } from './idle.ts'
+import { advanceWhenIdle } from './idle.ts'
 import { forwardAt, forwardDue } from './table.ts'
 
-/** Reads the limits of a window from a store's item. */
+/** Reads the bounds of a window from a store's item. */
 interface Shape {
   startOf(item: Item): number
   endOf(item: Item): number
@@ -45,12 +45,12 @@ export function windowView(spec: StoreSpec, shape: Shape): (task: TaskContext) =
 }
 
 /**
- * The common part of sliding and session windows, whose limits depend on the records of a key. Passes on each change of a
+ * The common part of sliding and session windows, whose bounds depend on the records of a key. Emits each update of a
  * window, or only its final result.
  */
 export class KeyedWindows {
   readonly time: { value: number }
-  /** Windows that ended before this time have been passed on. */
+  /** Windows that ended before this time have been emitted. */
   readonly #closed: { value: number }
   readonly series: SeriesStore
   readonly #task: TaskContext
@@ -87,7 +87,7 @@ export class KeyedWindows {
         item,
         key: keyOf(spec.key, id),
       })
-    this.#heard = goOnWhenIdle(task, windows.idleMs, this.time, () =>
+    this.#heard = advanceWhenIdle(task, windows.idleMs, this.time, () =>
       this.close(this.time.value - windows.graceMs),
     )
   }
@@ -120,7 +120,7 @@ export class KeyedWindows {
     this.#tell(key, item, null, item.value)
   }
 
-  /** Passes on the windows that ended before `closedMs`. */
+  /** Emits the windows that ended before `closedMs`. */
   close(closedMs: number): void {
     if (this.#queue === null) return
     if (closedMs > this.#closed.value) this.#closed.value = closedMs

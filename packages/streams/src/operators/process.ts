@@ -5,7 +5,7 @@ import { type AnyStores, type OpenStores, openStore } from './processor-stores.t
 
 export interface ProcessorContext<S extends AnyStores> {
   readonly stores: OpenStores<S>
-  /** Largest timestamp this task has seen. */
+  /** Stream time: the largest timestamp this task has seen. */
   readonly streamTimeMs: number
   readonly wallClockMs: number
 }
@@ -18,7 +18,7 @@ export interface ProcessorTimer<S extends AnyStores, K, V> {
   run(context: ProcessorContext<S>, nowMs: number): Results<K, V>
 }
 
-/** A custom step of the user, with stores and timers. */
+/** A user-defined processor, with state stores and timers. */
 export function process<S extends AnyStores>(
   specs: ReadonlyMap<string, StoreSpec>,
   take: (

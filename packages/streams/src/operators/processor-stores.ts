@@ -7,7 +7,7 @@ import type { TaskContext } from '../task-context.ts'
 import { sharedSeries } from './keyed-windows.ts'
 import { sharedRows } from './table.ts'
 
-/** A store of a processor. Values must not be changed after they were put. */
+/** A processor's key-value store. Do not mutate a value after putting it. */
 export interface KeyValueStore<K, V> {
   get(key: K): V | null
   put(key: K, value: V): void
@@ -17,8 +17,8 @@ export interface KeyValueStore<K, V> {
 }
 
 /**
- * A store of a processor that keeps several values of a key, by time. Values expire relative to the newest time in the store.
- * Values must not be changed after they were put.
+ * A processor's window store, which keeps timestamped values per key. Values expire relative to the newest timestamp in the
+ * store. Do not mutate a value after putting it.
  */
 export interface WindowStore<K, V> {
   get(key: K, timeMs: number): V | null
@@ -36,7 +36,7 @@ export interface StoreFormats<K, V> {
   readonly spec?: StoreSpec
 }
 
-/** Declares a store whose entries have times, and the period for which it keeps them. */
+/** Declares a window store: the formats of its entries, and their retention period. */
 export interface WindowStoreFormats<K, V> extends StoreFormats<K, V> {
   readonly keepMs: number
 }

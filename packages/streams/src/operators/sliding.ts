@@ -39,7 +39,7 @@ export function aggregateSliding(spec: StoreSpec, windows: WindowSpec, how: Fold
           // The right window gets this result, which does not include the new record.
           const latest = containing[0]
           const right = latest !== undefined && latest.timestampMs > t ? { ...latest } : undefined
-          // A late record counts only in the windows that are still open, and leaves none that begins after it. So does Kafka Streams.
+          // A late record counts only in the windows that are still open, and creates no window that starts after it, as in Kafka Streams.
           const previousMs = [containing.find(({ timeMs }) => timeMs === leftMs), before]
             .map(item => item?.timestampMs ?? t)
             .find(timestampMs => timestampMs < t)

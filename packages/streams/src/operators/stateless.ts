@@ -4,7 +4,7 @@ import { UnwritableError } from '../record-error.ts'
 import type { RecordInfo } from '../task-context.ts'
 import type { Operator, SourceTopics } from '../topology.ts'
 
-// Steps without state. The functions are the users', called with (value, key, record).
+// Stateless steps. They call the user's functions with (value, key, record).
 
 // biome-ignore lint/suspicious/noExplicitAny: the builders give these functions their types.
 export type Callback = (value: any, key: any, record: RecordInfo) => any
@@ -12,11 +12,11 @@ export type Callback = (value: any, key: any, record: RecordInfo) => any
 /** The first step of every stream. */
 export const source: Operator = { type: 'source', build: (_task, next) => [next] }
 
-/** Reads the result of a user's test. Refuses a promise, which would count as true whatever it resolves to. */
+/** Checks the result of a user's predicate. Rejects a promise, which would be truthy whatever it resolves to. */
 export function holds(result: unknown): boolean {
   if (result instanceof Promise)
     throw new TypeError(
-      'a test must answer at once, not with a promise; ask with mapValuesAsync, and test its result',
+      'a predicate must be synchronous, but returned a promise; make the call in mapValuesAsync and filter on its result',
     )
   return Boolean(result)
 }
@@ -84,7 +84,7 @@ export function merge(inputCount: number): Operator {
   return { type: 'merge', build: (_task, next) => Array.from({ length: inputCount }, () => next) }
 }
 
-/** Finds the first test that holds, and passes on its index in the argument for replaced values, which streams do not use. */
+/** Finds the first matching predicate and forwards its index in the old-value argument, which streams do not otherwise use. */
 export function choose(tests: readonly Callback[]): Operator {
   return {
     type: 'branch',
@@ -99,7 +99,7 @@ export function choose(tests: readonly Callback[]): Operator {
   }
 }
 
-/** Records for which `choose` found a certain test. */
+/** Keeps the records for which `choose` picked the predicate at `index`. */
 export function chosen(index: number): Operator {
   return {
     type: 'chosen',
@@ -111,13 +111,16 @@ export function chosen(index: number): Operator {
   }
 }
 
-/** Overrides for time, headers and partition of written records, which otherwise follow from the key and the input record. */
+/**
+ * Overrides for the timestamp, headers and partition of written records, which otherwise follow from the key and the input
+ * record.
+ */
 export interface SinkOptions<K, V> {
-  /** Time of the record, in milliseconds since 1970. */
+  /** The record's timestamp, in milliseconds since the epoch. */
   readonly timeOf?: (value: V, key: K, record: RecordInfo) => number
   /** Headers; by default, those of the input record. */
   readonly headersOf?: (value: V, key: K, record: RecordInfo) => readonly Header[]
-  /** Number of the partition, from 0 to `partitionCount` − 1. */
+  /** The partition number, from 0 to `partitionCount` − 1. */
   readonly partitionOf?: (value: V, key: K, partitionCount: number) => number
 }
 
@@ -161,7 +164,7 @@ export function sink(
 function checkedPartition(partition: number, count: number, topic: string): number {
   if (Number.isInteger(partition) && partition >= 0 && partition < count) return partition
   throw new RangeError(
-    `partitionOf gives ${partition} for '${topic}', which has the partitions 0 to ${count - 1}`,
+    `partitionOf returned ${partition} for '${topic}', which has partitions 0 to ${count - 1}`,
   )
 }
 

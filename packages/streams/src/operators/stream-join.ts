@@ -9,15 +9,15 @@ import { forwardAt } from './table.ts'
 
 export type JoinKind = 'inner' | 'left' | 'outer'
 
-/** A right record is a partner if it is at most `beforeMs` earlier than the left one and at most `afterMs` later. */
+/** A right record matches if it is at most `beforeMs` earlier than the left one and at most `afterMs` later. */
 export interface JoinWindow {
   readonly beforeMs: number
   readonly afterMs: number
   readonly graceMs: number
 }
 
-/** A record that waits for partners. `isSettled`: it has been passed on, with a partner or alone. */
-export interface Waiting {
+/** A record buffered for the join. `isSettled`: it has been emitted, matched or unmatched. */
+export interface BufferedRecord {
   readonly value: unknown
   readonly isSettled: boolean
 }
@@ -25,14 +25,14 @@ export interface Waiting {
 interface Side {
   readonly series: SeriesStore
   readonly time: { value: number }
-  /** Whether its records are passed on alone if they find no partner. */
+  /** Whether its unmatched records are emitted. */
   readonly isOuter: boolean
-  /** Partners are at most `beforeMs` earlier than a record and at most `afterMs` later. */
+  /** Matching records are at most `beforeMs` earlier than a record and at most `afterMs` later. */
   readonly beforeMs: number
   readonly afterMs: number
 }
 
-/** Pairs records of two streams that have the same key and are close in time. */
+/** Joins the records of two streams that have the same key and fall within the join window. */
 export function joinStreams(
   specs: readonly [StoreSpec, StoreSpec],
   kind: JoinKind,
@@ -56,8 +56,8 @@ class StreamJoin {
   readonly #graceMs: number
   readonly #idOf: (key: unknown) => Id
   readonly #combine: (left: unknown, right: unknown, key: unknown) => unknown
-  /** Records without a partner so far, by the time after which none can arrive. */
-  readonly #lonely = new CloseQueue<{ side: 0 | 1; id: Id; key: unknown; item: Item }>()
+  /** Records that are unmatched so far, ordered by the time after which no match can arrive. */
+  readonly #unmatched = new CloseQueue<{ side: 0 | 1; id: Id; key: unknown; item: Item }>()
 
   constructor(
     task: TaskContext,
@@ -85,7 +85,7 @@ class StreamJoin {
     for (const number of [0, 1] as const) {
       const { isOuter, series, time } = this.#sides[number]
       if (!isOuter) continue
-      for (const { id, item } of series.hold(time.value, ({ value }) => !(value as Waiting).isSettled))
+      for (const { id, item } of series.hold(time.value, ({ value }) => !(value as BufferedRecord).isSettled))
         this.#wait(number, id, keyOf(specs[0].key, id), item)
     }
   }
@@ -94,13 +94,13 @@ class StreamJoin {
     const own = this.#sides[number]
     if (value === null) return this.#task.drop('no-value')
     const { timestampMs } = this.#task.at
-    // A record without a key has no partners.
+    // A record without a key matches nothing.
     if (key === null)
       return own.isOuter ? this.#emit(number, key, value, null, timestampMs) : this.#task.drop('no-key')
     const id = this.#idOf(key)
     if (timestampMs > own.time.value) own.time.value = timestampMs
     const streamMs = Math.max(this.#sides[0].time.value, this.#sides[1].time.value)
-    if (timestampMs === streamMs) this.#giveUpWaiting(streamMs)
+    if (timestampMs === streamMs) this.#emitUnmatched(streamMs)
 
     const item = this.#remember(own, id, value, timestampMs)
     const isMatched = this.#match(number, id, key, item)
@@ -110,9 +110,9 @@ class StreamJoin {
     this.#emit(number, key, value, null, timestampMs)
   }
 
-  /** Remembers that a record has been passed on, with a partner or alone. */
+  /** Marks a record as emitted, matched or unmatched. */
   #settle(side: 0 | 1, id: Id, item: Item): void {
-    item.value = { value: (item.value as Waiting).value, isSettled: true } satisfies Waiting
+    item.value = { value: (item.value as BufferedRecord).value, isSettled: true } satisfies BufferedRecord
     this.#sides[side].series.changed(id, item)
   }
 
@@ -123,14 +123,14 @@ class StreamJoin {
     const item = {
       timeMs: timestampMs,
       tail: last?.timeMs === timestampMs ? last.tail + 1 : 0,
-      value: { value, isSettled: false } satisfies Waiting,
+      value: { value, isSettled: false } satisfies BufferedRecord,
       timestampMs,
     }
     series.add(id, item)
     return item
   }
 
-  /** Pairs a new record with all waiting records within its window. */
+  /** Joins a new record with all buffered records within its window. */
   #match(number: 0 | 1, id: Id, key: unknown, item: Item): boolean {
     const own = this.#sides[number]
     const other = this.#sides[number === 0 ? 1 : 0]
@@ -141,17 +141,17 @@ class StreamJoin {
       const partner = partners[i]!
       if (partner.timeMs > lastMs) break
       isMatched = true
-      const waiting = partner.value as Waiting
+      const waiting = partner.value as BufferedRecord
       if (other.isOuter && !waiting.isSettled) this.#settle(number === 0 ? 1 : 0, id, partner)
       const timestampMs = Math.max(item.timeMs, partner.timeMs)
-      this.#emit(number, key, (item.value as Waiting).value, waiting.value, timestampMs)
+      this.#emit(number, key, (item.value as BufferedRecord).value, waiting.value, timestampMs)
     }
     if (isMatched && own.isOuter) this.#settle(number, id, item)
     return isMatched
   }
 
   #wait(side: 0 | 1, id: Id, key: unknown, item: Item): void {
-    this.#lonely.push(
+    this.#unmatched.push(
       item.timeMs + this.#sides[side].afterMs + this.#graceMs,
       `${1 - side}${id}${timeId(item.tail)}`,
       {
@@ -163,17 +163,17 @@ class StreamJoin {
     )
   }
 
-  /** Passes on alone the records that can no longer find a partner. */
-  #giveUpWaiting(streamMs: number): void {
-    for (let due = this.#lonely.take(streamMs); due !== undefined; due = this.#lonely.take(streamMs)) {
+  /** Emits the unmatched records whose window has closed. */
+  #emitUnmatched(streamMs: number): void {
+    for (let due = this.#unmatched.take(streamMs); due !== undefined; due = this.#unmatched.take(streamMs)) {
       const { side, id, key, item } = due
-      const { value, isSettled } = item.value as Waiting
+      const { value, isSettled } = item.value as BufferedRecord
       if (isSettled) continue
       this.#settle(side, id, item)
       try {
         this.#emit(side, key, value, null, item.timeMs)
       } catch (error) {
-        // The other records that are due must still be passed on.
+        // The other records that are due must still be emitted.
         this.#task.fail(error)
       }
     }

@@ -5,23 +5,23 @@ import type { StoreSpec } from '../state/store-spec.ts'
 import type { Operator } from '../topology.ts'
 import { type Change, changeFormat } from './changes.ts'
 import { CloseQueue } from './close-queue.ts'
-import { goOnWhenIdle } from './idle.ts'
+import { advanceWhenIdle } from './idle.ts'
 import { forwardDue, sharedRows } from './table.ts'
 
-/** The latest change of a row that is held back. `old` is the value that was last passed on. */
+/** The latest suppressed update of a row. `old` is the value that was last emitted. */
 interface Held extends Change {
   readonly sinceMs: number
 }
 
 export interface Limits {
-  /** Time for which the changes of a row are held back. */
+  /** How long a row's updates are suppressed. */
   readonly limitMs: number
-  /** When more rows than this are held back, the oldest are passed on early. */
+  /** When more rows than this are buffered, the oldest are emitted early. */
   readonly maxRows: number
   readonly idleMs: number | null
 }
 
-/** Holds back changes of a table, and passes on the latest of each row after the time limit (KIP-328). */
+/** Suppresses the updates of a table, and emits the latest of each row after the time limit (KIP-328). */
 export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits): Operator {
   return {
     type: 'suppress',
@@ -33,7 +33,7 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
       const queue = new CloseQueue<{ id: Id; key: unknown }>()
       for (const { id, value } of rows.range('', '\u{ffff}'))
         queue.push((value as Held).sinceMs, id, { id, key: keyOf(spec.key, id) })
-      const handOn = (beforeMs: number) => {
+      const emitDue = (beforeMs: number) => {
         const due = queue.take(beforeMs)
         if (due === undefined) return false
         const { id, key } = due
@@ -44,10 +44,10 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
         forwardDue(task, next, entry.timestampMs, key, value, node.sendsOld ? old : null)
         return true
       }
-      const handOnAll = () => {
-        while (handOn(time.value - limitMs + 1));
+      const emitAll = () => {
+        while (emitDue(time.value - limitMs + 1));
       }
-      const heard = goOnWhenIdle(task, idleMs, time, handOnAll)
+      const heard = advanceWhenIdle(task, idleMs, time, emitAll)
       return [
         (key, value, old) => {
           const { timestampMs } = task.at
@@ -60,12 +60,12 @@ export function suppress(spec: StoreSpec, { limitMs, maxRows, idleMs }: Limits):
           if (held === null) queue.push(timestampMs, id, { id, key })
           const first = held ?? { old, sinceMs: timestampMs }
           rows.set(bucket, id, entry, { value, old: first.old, sinceMs: first.sinceMs }, timestampMs)
-          handOnAll()
-          if (queue.size > maxRows) handOn(Number.POSITIVE_INFINITY)
+          emitAll()
+          if (queue.size > maxRows) emitDue(Number.POSITIVE_INFINITY)
         },
       ]
     },
-    /** Other steps see the value that was passed on, not the one held back. */
+    /** Other steps see the emitted value, not the buffered one. */
     view: (task, node) => {
       const rows = sharedRows(task, spec)
       const idOf = idMaker(spec.key)

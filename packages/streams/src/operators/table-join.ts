@@ -6,8 +6,8 @@ import { forwardAt } from './table.ts'
 type Combine = (left: unknown, right: unknown, key: unknown) => unknown
 
 /**
- * Joins each record of a stream with a row of a table. If the table has a history, it takes the row at the record's time.
- * Inputs: the stream, then the table, whose changes produce no results.
+ * Joins each record of a stream with a row of a table. For a versioned table, it takes the row as of the record's
+ * timestamp. Inputs: the stream, then the table, whose changes produce no results.
  */
 export function joinTable(kind: 'inner' | 'left', combine: Combine): Operator {
   return {
@@ -19,7 +19,7 @@ export function joinTable(kind: 'inner' | 'left', combine: Combine): Operator {
   }
 }
 
-/** The same with a global table, whose key is computed from the record. */
+/** Joins each record with a row of a global table, whose key is computed from the record. */
 export function joinGlobalTable(
   kind: 'inner' | 'left',
   select: (value: unknown, key: unknown) => unknown,
@@ -51,7 +51,7 @@ function lookUp(
   }
 }
 
-/** Pairs the rows of two tables that have the same key. A change on either side updates the result. */
+/** Joins the rows of two tables that have the same key. A change on either side updates the result. */
 export function joinTables(kind: JoinKind, combine: Combine): Operator {
   const result = (left: unknown, right: unknown, key: unknown) => {
     if (left === null && (kind !== 'outer' || right === null)) return null

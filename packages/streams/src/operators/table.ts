@@ -4,7 +4,7 @@ import type { TaskContext } from '../task-context.ts'
 import { type Handler, type Operator, outdated, type View } from '../topology.ts'
 import { type Callback, holds } from './stateless.ts'
 
-/** Passes on a result with its own timestamp. */
+/** Forwards a result with its own timestamp. */
 export function forwardAt(
   { at }: TaskContext,
   next: Handler,
@@ -22,7 +22,10 @@ export function forwardAt(
   }
 }
 
-/** Passes on a result whose time has come, such as that of a closed window. If it fails, the other results and the present record are still processed. */
+/**
+ * Forwards a result that is due, such as that of a closed window. If that fails, the other results and the current record are still
+ * processed.
+ */
 export function forwardDue(
   task: TaskContext,
   next: Handler,
@@ -88,7 +91,7 @@ export function tableStore(spec: StoreSpec, type = 'table'): Operator {
   }
 }
 
-/** Keeps the rows for which the test holds, and deletes a row once it no longer does. */
+/** Keeps the rows that satisfy the predicate, and deletes a row once it no longer does. */
 export function tableFilter(test: Callback): Operator {
   return {
     type: 'filter',
@@ -101,7 +104,7 @@ export function tableFilter(test: Callback): Operator {
           const newValue = pass(key, value)
           if (old === outdated) return next(key, newValue, old)
           const oldValue = node.sendsOld ? pass(key, old) : null
-          // The row was not passed on before, so there is nothing to delete.
+          // The row was not forwarded before, so there is nothing to delete.
           if (node.sendsOld && newValue === null && oldValue === null) return
           next(key, newValue, oldValue)
         },

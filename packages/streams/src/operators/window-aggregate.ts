@@ -6,10 +6,10 @@ import type { TaskContext } from '../task-context.ts'
 import type { Handler, Operator } from '../topology.ts'
 import type { WindowSpec } from '../windows.ts'
 import { type Folding, foldingIn } from './aggregate.ts'
-import { goOnWhenIdle } from './idle.ts'
+import { advanceWhenIdle } from './idle.ts'
 import { forwardAt, forwardDue, sharedRows } from './table.ts'
 
-/** One result per key and window, for windows that begin at regular times. */
+/** One aggregate per key and window, for tumbling and hopping windows. */
 export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Folding): Operator {
   const { sizeMs, advanceMs, graceMs, emit } = windows
   return {
@@ -66,14 +66,14 @@ export function aggregateWindows(spec: StoreSpec, windows: WindowSpec, how: Fold
   }
 }
 
-/** Passes on the results of windows that no record can change any more, each once. */
+/** Emits the final result of each closed window, once. */
 class Closing {
   readonly #task: TaskContext
   readonly #spec: StoreSpec
   readonly #windows: WindowSpec
   readonly #rows: Rows
   readonly #next: Handler
-  /** Windows that start before this time have been passed on. */
+  /** Windows that start before this time have been emitted. */
   readonly #closed: { value: number }
   readonly #heard: () => void
 
@@ -85,7 +85,7 @@ class Closing {
     this.#next = next
     this.#closed = task.note(`${spec.name} closed`)
     const time = task.note(`${spec.name} time`)
-    this.#heard = goOnWhenIdle(task, windows.idleMs, time, () => this.#close(time.value - windows.graceMs))
+    this.#heard = advanceWhenIdle(task, windows.idleMs, time, () => this.#close(time.value - windows.graceMs))
   }
 
   /** Closes windows that end at `closedMs` or before. */

@@ -13,7 +13,7 @@ export interface Refusal {
 export class Access {
   readonly #tokenHash: Buffer | null
   readonly #origins: ReadonlySet<string>
-  /** The names under which a server on loopback may be asked; null if any will do. */
+  /** The host names that a server on loopback accepts in the Host header; null to accept any. */
   readonly #names: ReadonlySet<string> | null
 
   constructor(options: QueryOptions) {
@@ -30,7 +30,7 @@ export class Access {
     this.#names = isGuarded ? new Set(['localhost', advertisedHost.toLowerCase(), ...pages]) : null
   }
 
-  /** The headers that let the page of a request read the answer, if it may. */
+  /** The CORS headers for a request, if its origin is allowed. */
   corsHeaders({ origin }: IncomingHttpHeaders): Record<string, string> {
     if (origin === undefined || !(this.#origins.has('*') || this.#origins.has(origin)))
       return { vary: 'origin' }
@@ -41,7 +41,7 @@ export class Access {
     }
   }
 
-  /** Returns null if the request may be answered. */
+  /** Returns null if the request is allowed. */
   refusalOf({ authorization = '', host = 'localhost' }: IncomingHttpHeaders): Refusal | null {
     const name = host
       .replace(/:\d+$/, '')
@@ -51,8 +51,7 @@ export class Access {
     if (this.#names !== null && !this.#names.has(name) && isIP(name) === 0)
       return {
         status: 403,
-        message:
-          'this server does not answer under that name; add it to queries.allowedOrigins, or set queries.token',
+        message: 'this Host header is not allowed; add it to queries.allowedOrigins, or set queries.token',
       }
     if (this.#tokenHash === null) return null
     const [, given = ''] = /^bearer +(\S+)$/i.exec(authorization) ?? []

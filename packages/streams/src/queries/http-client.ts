@@ -3,8 +3,8 @@ import { get as getHttp, type IncomingMessage } from 'node:http'
 import { get as getHttps } from 'node:https'
 import type { QueryClientOptions } from '../runtime/options.ts'
 
-/** Sends a request to the query server of an instance. Rejects if there is no complete answer within the limits. */
-export async function askServer(
+/** Sends a request to the query server of an instance. Rejects if there is no complete response within the limits. */
+export async function queryServer(
   address: string,
   path: string,
   { token, tls }: QueryClientOptions,
@@ -25,7 +25,7 @@ export async function askServer(
   let size = 0
   for await (const chunk of response as AsyncIterable<Buffer>) {
     size += chunk.length
-    if (size > maxBytes) throw new RangeError(`the answer has more than ${maxBytes} bytes`)
+    if (size > maxBytes) throw new RangeError(`the response is larger than ${maxBytes} bytes`)
     chunks.push(chunk)
   }
   return { status: response.statusCode!, body: Buffer.concat(chunks).toString() }

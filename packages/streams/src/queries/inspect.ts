@@ -4,22 +4,22 @@ import { type DropReason, droppedNote, dropReasons } from '../drops.ts'
 import { readNotes } from '../runtime/notes.ts'
 import type { QueryClientOptions } from '../runtime/options.ts'
 import type { RestoreProgress } from '../runtime/state-reader.ts'
-import { accessTo, askServer } from './http-client.ts'
+import { accessTo, queryServer } from './http-client.ts'
 import { type ApplicationState, describeGroupOf } from './owners.ts'
 
 export interface ApplicationTask {
   readonly id: string
-  /** Records that wait in its input topics. */
+  /** Consumer lag: unprocessed records in its input topics. */
   readonly lag: number
   /** Records still to be restored before it can start. */
   readonly restoring: number
-  /** Records that it has dropped up to its last commit, by reason, over all its owners. */
+  /** Records dropped up to its last commit, by reason, across all its owners. */
   readonly dropped?: Readonly<Record<DropReason, number>>
 }
 
 export interface ApplicationDetails extends ApplicationState {
   readonly tasks: readonly ApplicationTask[]
-  /** Whether an instance answered. If not, `restoring` and the topology are unknown. */
+  /** Whether an instance responded. If not, `restoring` and the topology are unknown. */
   readonly isComplete: boolean
   readonly topology: DescribedTopology | null
 }
@@ -68,7 +68,7 @@ export async function inspectApplication(
   return { ...state, tasks, topology, isComplete: answers.some(answer => answer !== null) }
 }
 
-/** Number of waiting records, by topic and partition. Committed offsets may outlive their topic, which then has no lag. */
+/** Lag by topic and partition. Committed offsets may outlive their topic, which then has no lag. */
 async function lags(cluster: Cluster, committed: readonly PartitionOffset[]): Promise<Map<string, number>> {
   const topics = await cluster.refresh([...new Set(committed.map(({ topic }) => topic))])
   const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
@@ -102,10 +102,10 @@ async function firstOf(
   return null
 }
 
-/** Null if the instance has just ended, is unreachable, or wants another token. */
+/** Null if the instance has just exited, is unreachable, or expects a different token. */
 async function ask(address: string, path: string, access: QueryClientOptions): Promise<unknown> {
   try {
-    const { status, body } = await askServer(address, path, access, {
+    const { status, body } = await queryServer(address, path, access, {
       timeoutMs: 2_000,
       maxBytes: maxAnswerBytes,
     })

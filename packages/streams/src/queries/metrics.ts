@@ -15,12 +15,16 @@ export const instanceMetrics: readonly Metric<Instance>[] = [
         Object.entries(task.dropped).map(([reason, count]): Sample => [{ task: id, reason }, count]),
       ),
   ),
-  metric('lag_records', 'gauge', 'Records known to wait in the topics of a task.', ({ tasks }) =>
-    [...tasks.running.values()].flatMap(({ id, queues }) =>
-      queues.map(({ topic, endOffset, position }): Sample => {
-        return [{ task: id, topic }, Math.max(0, endOffset - position)]
-      }),
-    ),
+  metric(
+    'lag_records',
+    'gauge',
+    'Consumer lag: unprocessed records in the input topics of a task.',
+    ({ tasks }) =>
+      [...tasks.running.values()].flatMap(({ id, queues }) =>
+        queues.map(({ topic, endOffset, position }): Sample => {
+          return [{ task: id, topic }, Math.max(0, endOffset - position)]
+        }),
+      ),
   ),
   metric('stream_time_ms', 'gauge', 'Largest timestamp seen.', ({ tasks }) =>
     Array.from(tasks.running.values(), ({ id, task }) => [{ task: id }, task.streamTimeMs]),
@@ -32,7 +36,7 @@ export const instanceMetrics: readonly Metric<Instance>[] = [
   metric(
     'restore_remaining_records',
     'gauge',
-    'Records still to be read before a task can begin.',
+    'Records still to be restored before a task can start.',
     ({ states }) =>
       states.progress.map(({ store, partition, position, end }) => [{ store, partition }, end - position]),
   ),

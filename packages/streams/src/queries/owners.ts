@@ -1,14 +1,14 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { decodeAssignment, decodeSubscription } from '@vivarium/kafka-client/internal'
-import { assignorName, decodeWork, type MemberFacts, noWork, type Work } from '../runtime/membership.ts'
+import { assignorName, decodeWork, type MemberMetadata, noWork, type Work } from '../runtime/membership.ts'
 
 /** One running instance of an application. */
 export interface ApplicationInstance {
   readonly clientId: string
   readonly host: string
-  /** Address at which it answers queries; null if it does not. */
+  /** Address of its query server (`application.server`); null if it has none. */
   readonly address: string | null
-  /** Whether it answers them over TLS. */
+  /** Whether its query server uses TLS. */
   readonly usesTls?: boolean
   readonly active: readonly string[]
   readonly standby: readonly string[]
@@ -32,7 +32,7 @@ export async function describeApplication(cluster: Cluster, id: string): Promise
   return (await describeGroupOf(cluster, id))?.state ?? null
 }
 
-/** The same, with the input topics of each sub-topology, including those that its patterns match. */
+/** Like `describeApplication`, plus the input topics of each sub-topology, including those that its patterns match. */
 export async function describeGroupOf(
   cluster: Cluster,
   id: string,
@@ -42,7 +42,7 @@ export async function describeGroupOf(
   if (protocol !== assignorName) return null
   const works = members.map(({ assignment }) => decodeWork(decodeAssignment(assignment)))
   const instances = members.map(({ clientId, host, metadata }, i) => {
-    const facts = JSON.parse(`${decodeSubscription(metadata).userData}`) as MemberFacts
+    const facts = JSON.parse(`${decodeSubscription(metadata).userData}`) as MemberMetadata
     const { address, usesTls = false } = facts
     return { clientId, host, address, usesTls, active: works[i]!.active, standby: works[i]!.standby }
   })

@@ -18,11 +18,11 @@ export interface StoredEntry {
 }
 
 export interface ReadRange {
-  /** Leaves out windows that end before this time. */
+  /** Omits windows that end before this time. */
   fromMs?: number
-  /** Leaves out windows that start after this time. */
+  /** Omits windows that start after this time. */
   toMs?: number
-  /** Most entries to return. */
+  /** Maximum number of entries to return. */
   limit?: number
 }
 
@@ -34,7 +34,7 @@ export function readEntries(
   range: ReadRange = {},
 ): StoredEntry[] {
   const store = task.flush().find(one => one.spec.name === spec.name)
-  if (store === undefined) throw new TypeError(`there is no state called '${spec.name}' here`)
+  if (store === undefined) throw new TypeError(`this task has no store named '${spec.name}'`)
   const { fromMs = 0, toMs = Number.MAX_SAFE_INTEGER, limit = Number.POSITIVE_INFINITY } = range
   const entries: StoredEntry[] = []
   for (const entry of scan(store, spec, key)) {

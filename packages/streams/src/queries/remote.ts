@@ -11,7 +11,7 @@ import { keyOf } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Topology } from '../topology.ts'
 import { isLoopback } from './addresses.ts'
-import { askServer } from './http-client.ts'
+import { queryServer } from './http-client.ts'
 import { type PlainKey, type ReadRange, type StoredEntry, windowOf } from './reader.ts'
 
 export interface Entry<K, V> {
@@ -40,7 +40,7 @@ export interface SentEntry {
   readonly timestampMs: number
 }
 
-/** The address of the instance that has each task, and how to ask it. */
+/** The address of the instance that has each task, and the options for connecting to it. */
 export interface Routes {
   readonly owners: Readonly<Record<string, string | null>>
   readonly access: QueryClientOptions
@@ -49,7 +49,7 @@ export interface Routes {
 const timeoutMs = 10_000
 const retryBackoff = { initialMs: 50, maxMs: 500 }
 
-/** Finds the instance that has a task, and sends the query to it. Waits for tasks that are moving. */
+/** Routes each query to the instance that owns the task. Waits for tasks that are migrating. */
 export class Queries {
   readonly #cluster: Cluster
   readonly #topology: Topology
@@ -64,7 +64,7 @@ export class Queries {
   table<K, V>({ store }: Table<K, V>): RemoteTable<K, V> {
     if (store === null)
       throw new TypeError(
-        'this table is worked out from others and keeps no state; read those, or make it one with toTable',
+        'this table is not materialized, so it cannot be queried; query the tables it is derived from, or materialize it with toTable',
       )
     const entries = (key?: PlainKey<K>, range?: ReadRange) =>
       this.ask(store, key === undefined ? undefined : idOf(store.key.serialize(key)), range)
@@ -79,12 +79,12 @@ export class Queries {
     }
   }
 
-  /** Entries of one key, from the instance that has it, or of all instances. */
+  /** Entries of one key, from the instance that owns it, or the entries of all instances. */
   async ask(spec: StoreSpec, key: Id | undefined, range: ReadRange = {}): Promise<StoredEntry[]> {
     const sub = this.#topology.subTopologies.find(({ stores }) =>
       stores.some(({ name }) => name === spec.name),
     )
-    if (sub === undefined) throw new TypeError(`the application keeps no table '${spec.name}'`)
+    if (sub === undefined) throw new TypeError(`the application has no table '${spec.name}'`)
     const deadlineMs = performance.now() + timeoutMs
     for (let retries = 0; ; retries++) {
       const routes = await this.#routes()
@@ -93,9 +93,9 @@ export class Queries {
         key === undefined ? owners : owners.filter(([task]) => task === taskOf(sub.id, key, owners.length))
       try {
         if (wanted.length === 0)
-          throw new KafkaError(`no instance has the table '${spec.name}' at present`, { isRetriable: true })
+          throw new KafkaError(`no instance currently hosts the table '${spec.name}'`, { isRetriable: true })
         const answers = await Promise.all(
-          wanted.map(([task, address]) => askInstance(address, routes.access, task, spec.name, key, range)),
+          wanted.map(([task, address]) => queryInstance(address, routes.access, task, spec.name, key, range)),
         )
         return answers.flat().slice(0, range.limit)
       } catch (error) {
@@ -123,7 +123,7 @@ function taskOf(sub: number, key: Id, taskCount: number): string {
   return `${sub}_${partitionOf(bytesOf(key), taskCount)}`
 }
 
-async function askInstance(
+async function queryInstance(
   address: string | null,
   access: QueryClientOptions,
   task: string,
@@ -132,13 +132,11 @@ async function askInstance(
   range: ReadRange,
 ): Promise<StoredEntry[]> {
   if (address === null)
-    throw new KafkaError(
-      `the instance that works on task ${task} answers no queries; start it with 'queries'`,
-    )
+    throw new KafkaError(`the instance that owns task ${task} has no query server; start it with 'queries'`)
   const query = new URLSearchParams(Object.entries(range).map(([name, value]) => [name, `${value}`]))
   if (key !== undefined) query.set('key', bytesOf(key).toString('base64url'))
   const path = `/tasks/${task}/${store}?${query}`
-  const { status, body } = await askServer(address, path, access, { timeoutMs }).catch((cause: Error) => {
+  const { status, body } = await queryServer(address, path, access, { timeoutMs }).catch((cause: Error) => {
     const isTlsError = /CERT|SSL|TLS|EPROTO|UNABLE_TO/.test(`${(cause as NodeJS.ErrnoException).code}`)
     const fix = isTlsError ? '. Check queries.tls' : loopbackHint(address)
     throw new KafkaError(`cannot query ${address}: ${cause.message}${fix}`, {

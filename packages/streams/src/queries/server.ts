@@ -13,12 +13,13 @@ import { instanceMetrics } from './metrics.ts'
 import { type ReadRange, readEntries, type StoredEntry } from './reader.ts'
 import { decodeEntry, type Queries, type SentEntry } from './remote.ts'
 
-/** Limit of an answer under `/tables`. Instances get all entries from each other. */
+/** Maximum number of entries in a response under `/tables`. Queries between instances are not limited. */
 const maxEntries = 10_000
 
 /**
- * Answers queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY` and get JSON, no matter
- * which instance has the key. Instances request `/tasks/TASK/NAME` from each other. Also `/status`, `/topology` and `/metrics`.
+ * Serves interactive queries over HTTP. Users and other programs request `/tables/NAME` or `/tables/NAME/KEY` and get JSON, no
+ * matter which instance has the key. Instances request `/tasks/TASK/NAME` from each other. Also `/status`, `/topology` and
+ * `/metrics`.
  */
 export class QueryServer {
   readonly #instance: Instance
@@ -46,7 +47,7 @@ export class QueryServer {
     const bound = this.#server.address() as AddressInfo
     if (token === undefined && !isLoopback(bound.address))
       this.#instance.warn(
-        `anybody who reaches ${addressOf(bound.address, bound.port)} can read all tables; set queries.token, and queries.tls`,
+        `anyone who can reach ${addressOf(bound.address, bound.port)} can read all tables; set queries.token, and queries.tls`,
       )
     const name =
       advertisedHost ??
@@ -66,7 +67,7 @@ export class QueryServer {
     const refusal = this.#access.refusalOf(headers)
     if (refusal?.status === 401) response.setHeader('www-authenticate', 'Bearer')
     if (refusal !== null) return send(response, refusal.status, 'text/plain', refusal.message)
-    if (method !== 'GET') return send(response, 405, 'text/plain', 'only GET is served')
+    if (method !== 'GET') return send(response, 405, 'text/plain', 'only GET is supported')
     const { pathname, searchParams } = new URL(url, 'http://localhost')
     const [kind, first = '', second] = pathname.split('/').slice(1).map(decodeURIComponent)
     const range = rangeOf(searchParams, kind === 'tasks' ? Number.POSITIVE_INFINITY : maxEntries)
@@ -91,7 +92,7 @@ export class QueryServer {
           response,
           404,
           'text/plain',
-          'there are /tables/NAME, /tables/NAME/KEY, /status, /topology and /metrics',
+          'not found; the routes are /tables/NAME, /tables/NAME/KEY, /status, /topology and /metrics',
         )
     }
   }
@@ -116,7 +117,12 @@ export class QueryServer {
     const running = this.#instance.tasks.running.get(id)
     const spec = running?.sub.stores.find(store => store.name === name)
     if (running === undefined || spec === undefined)
-      return send(response, 503, 'text/plain', `task ${id} is not here, or its state is being restored`)
+      return send(
+        response,
+        503,
+        'text/plain',
+        `task ${id} is not on this instance, or its state is being restored`,
+      )
     const wanted = key === null ? undefined : idOf(Buffer.from(key, 'base64url'))
     return sendJson(response, readEntries(running.task, spec, wanted, range).map(sentEntry))
   }

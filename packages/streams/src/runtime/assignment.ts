@@ -1,4 +1,4 @@
-/** A member of the application's group, as the leader of the group sees it. */
+/** A member of the application's group, as the group leader sees it. */
 export interface Worker {
   readonly memberId: string
   /** Members of one process share a folder, where a standby replica would be useless. */
@@ -8,7 +8,7 @@ export interface Worker {
   readonly owned: readonly string[]
   /** Tasks whose state is in its folder, complete or in part. */
   readonly held: readonly string[]
-  /** Tasks whose state there is complete, or nearly so, so that it could process them at once. */
+  /** Tasks whose local state is caught up, or nearly, so that it could process them immediately. */
   readonly ready: readonly string[]
 }
 
@@ -19,12 +19,12 @@ export interface TaskAssignment {
   readonly warmup: string[]
 }
 
-/** Most warm-up replicas at a time, because they slow down the work on other tasks. */
+/** Maximum number of warm-up replicas at a time, because they slow down other tasks. */
 const maxWarmups = 2
 
 /**
- * Distributes tasks evenly, and if possible leaves each where it is, or where its state is. A task with state moves only to a
- * worker that has caught up with it, if there is one (KIP-441). Pure: the same input gives the same assignment.
+ * Assigns tasks evenly and stickily: each stays where it is, or where its state is, if possible. A stateful task moves only
+ * to a worker that has caught up with it, if there is one (KIP-441). Pure: the same input gives the same assignment.
  */
 export function assignTasks(
   tasks: readonly string[],
@@ -67,7 +67,7 @@ export function assignTasks(
   return result
 }
 
-/** Leaves tasks with workers that are ready for them, while their future workers copy the state. */
+/** Leaves tasks with workers that are ready for them, while their future owners warm up. */
 function waitForState(
   tasks: readonly string[],
   workers: readonly Worker[],

@@ -10,21 +10,21 @@ import type { Restored } from './state-reader.ts'
 export const changeKinds = ['values', 'deletions'] as const
 export type ChangeKind = (typeof changeKinds)[number]
 
-/** Writes the changes of one store to its changelog, and notices when somebody else writes there, too. */
+/** Writes the changes of one store to its changelog, and detects other writers. */
 export class ChangelogWriter {
-  /** Whether the changelog has records of others that the task has not read. */
-  isDisturbed = false
+  /** Whether the changelog has records from another writer that the task has not read. */
+  hasForeignWrites = false
   readonly #store: StateStore
   readonly #partition: number
   readonly #epoch: number | null
   readonly #headers: readonly Header[] | undefined
   #mark: Mark
-  /** End of the changelog at the last commit. */
+  /** End offset of the changelog at the last commit. */
   #end: number
   /** Number of records since then. */
   #written = 0
 
-  /** `epoch` is null in transactions, which keep former owners out. */
+  /** `epoch` is null in transactions, which fence previous owners. */
   constructor(store: StateStore, partition: number, { mark, end, outdated }: Restored, epoch: number | null) {
     this.#store = store
     this.#partition = partition
@@ -32,11 +32,14 @@ export class ChangelogWriter {
     this.#headers = epoch === null ? undefined : epochHeaders(epoch)
     this.#mark = mark
     this.#end = end
-    // Compaction keeps the last record of a key, so the right value must follow an outdated one.
+    // Compaction keeps the last record of a key, so a stale value must be followed by the correct one.
     for (const id of outdated) store.put(id, store.get(id))
   }
 
-  /** Adds the changes of one kind since the last commit. `deletedAtMs` is the time for deletions, which have none. */
+  /**
+   * Adds the changes of one kind since the last commit. `deletedAtMs` is the timestamp for tombstones, which have none of
+   * their own.
+   */
   write(producer: Producer, kind: ChangeKind, deletedAtMs: number): void {
     const { spec, pending } = this.#store
     for (const [id, stored] of pending.changes) {
@@ -48,13 +51,18 @@ export class ChangelogWriter {
     }
   }
 
-  /** Call it when the changes are committed. Returns the new mark of the store; null if it had no changes. */
+  /** Call it when the changes are committed. Returns the new checkpoint of the store; null if it had no changes. */
   committed(producer: Producer, atMs: number): Mark | null {
     if (this.#written === 0) return null
     const { changelog, offset, epoch } = this.#mark
     const end = producer.lastOffsetOf(changelog, this.#partition)! + 1
-    this.isDisturbed = this.#epoch !== null && end !== this.#end + this.#written
-    this.#mark = { changelog, offset: this.isDisturbed ? offset : end, epoch: this.#epoch ?? epoch, atMs }
+    this.hasForeignWrites = this.#epoch !== null && end !== this.#end + this.#written
+    this.#mark = {
+      changelog,
+      offset: this.hasForeignWrites ? offset : end,
+      epoch: this.#epoch ?? epoch,
+      atMs,
+    }
     this.#end = end
     this.#written = 0
     return this.#mark

@@ -1,11 +1,11 @@
-// Without transactions, brokers also take the changes of an instance that has lost its task, and those may arrive after its
-// successor's. So each owner of a task marks its changelog records with an epoch, and readers skip records that follow a higher one.
+// Without transactions, brokers still accept writes from a zombie instance that has lost its task, and those may arrive after its
+// successor's. So each owner of a task tags its changelog records with an epoch, and readers skip records that follow a higher one.
 //
-// An owner commits its epoch with the task's offsets before it uses it. The group refuses that from a former member, so no former
-// owner can write with a higher epoch than the present one.
+// An owner commits its epoch with the task's offsets before it uses it. The coordinator rejects commits from former members, so no
+// previous owner can write with a higher epoch than the current one.
 import type { Header } from '@vivarium/kafka-client'
 
-/** The name under which a task commits its epoch. The notes of steps have a space in their names. */
+/** The note (offset metadata) in which a task commits its epoch. The notes of steps have a space in their names. */
 export const epochNote = 'epoch'
 
 /** Short, because each record has it. */

@@ -4,7 +4,7 @@ import { MemoryEngine } from '../state/engine.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { Node, View } from '../topology.ts'
 
-/** Tables of which this instance holds all rows. They are read before processing starts, and then kept up to date. */
+/** The global tables of this instance. They are read before processing starts, and then kept up to date. */
 export class GlobalTables {
   readonly #cluster: Cluster
   readonly #reader: PartitionReader
@@ -30,7 +30,7 @@ export class GlobalTables {
     return this.task.view(node)
   }
 
-  /** Resolves when all present records have been read. */
+  /** Resolves when all existing records have been read. */
   async start(onError: (error: Error) => void): Promise<void> {
     const names = this.#nodes.flatMap(({ source }) => source?.topics ?? [])
     if (names.length === 0) return
@@ -86,10 +86,10 @@ function hostOf({ clock }: Cluster, warn: (message: string) => void): TaskHost {
     },
     warn: message => warn(`a global table ${message}`),
     send: () => {
-      throw new Error('a global table writes nothing')
+      throw new Error('a global table cannot write records')
     },
     globalView: () => {
-      throw new Error('a global table joins with nothing')
+      throw new Error('a global table cannot join with another table')
     },
     wake: () => {},
     retryAfter: waitForNothing,
@@ -98,5 +98,5 @@ function hostOf({ clock }: Cluster, warn: (message: string) => void): TaskHost {
 }
 
 function waitForNothing(): never {
-  throw new Error('a global table waits for nothing')
+  throw new Error('a global table cannot make asynchronous calls')
 }

@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 
-/** The facts that an instance leaves for its successor. */
+/** The data that an instance leaves for its successor. */
 export interface IdentityRecord {
-  /** The end of its transactional id. */
+  /** The suffix of its transactional id. */
   readonly id: string
   /** Its member id in the application's group; '' if it has none. */
   readonly memberId: string

@@ -9,41 +9,41 @@ import { fence } from './fencing.ts'
 import { skipEarlierRecords } from './first-start.ts'
 import { GlobalTables } from './global-tables.ts'
 import { staticId } from './identity.ts'
-import { keepTimes, prepareDeadLetters, prepareTopics } from './internal-topics.ts'
+import { ensureCreateTime, prepareDeadLetters, prepareTopics } from './internal-topics.ts'
 import {
   adoptMatches,
   assignorName,
+  assignToMembers,
   checkShape,
   decodeWork,
   departedProducers,
-  encodeFacts,
+  encodeMemberMetadata,
   noWork,
   sameAddressProblem,
   shapeOf,
-  shareOut,
   type Work,
 } from './membership.ts'
 import { clusterOptionsOf, type StartOptions, type StreamsEvent } from './options.ts'
 import { Output } from './output.ts'
-import { passingFailure, retryDelayMs } from './record-errors.ts'
+import { catchRecoverable, retryDelayMs } from './record-errors.ts'
 import type { RunningTask } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
 import { StateReader } from './state-reader.ts'
 import { taskServices } from './task-services.ts'
 import { TaskSet } from './task-set.ts'
 
-/** Most records that a task processes before the clock is read and the next task gets its turn. */
+/** Maximum number of records that a task processes before the clock is checked and the next task runs. */
 const maxBatchSize = 32
-/** Longest time that a busy task may delay sockets and timers. */
+/** Maximum time for which a busy task may block the event loop. */
 const maxTurnMs = 10
 const purgeEveryMs = 30_000
 /**
  * Time after which brokers abort an open transaction, as in Kafka Streams. After a crash, other instances wait that long for
- * its offsets, unless they can end it themselves.
+ * its offsets, unless they can abort it themselves.
  */
 const transactionTimeoutMs = 10_000
 
-/** The longest time that brokers allow by default (`transaction.max.timeout.ms`). */
+/** The longest transaction timeout that brokers allow by default (`transaction.max.timeout.ms`). */
 const maxTransactionMs = 900_000
 
 /**
@@ -61,9 +61,9 @@ export class Instance {
   isPaused = false
   readonly #options: StartOptions
   readonly #clock: Clock
-  readonly #isExact: boolean
+  readonly #isExactlyOnce: boolean
   readonly #reader: PartitionReader
-  /** The end of its transactional id, which a successor takes over. */
+  /** The suffix of its transactional id, which a successor takes over. */
   readonly #id: string
   readonly #transactionalId: string | null
   readonly #output: Output
@@ -76,26 +76,29 @@ export class Instance {
   /** Transactional ids of the members in the last assignment. */
   #producers: readonly string[]
   #membership: Membership | null = null
-  #turn: Promise<unknown> = Promise.resolve()
+  #lock: Promise<unknown> = Promise.resolve()
   #committedAtMs = 0
   #purgedAtMs = 0
   #isClosing = false
   #closing: Promise<void> | null = null
   /** Whether tasks had more work at the end of the last turn. */
   #isBusy = false
-  /** Grows while records are quick. With slow ones, a round of all tasks could outlast the session or the transaction. */
+  /**
+   * Grows while records are processed quickly. With slow records, a round of all tasks could exceed the session or
+   * transaction timeout.
+   */
   #batchSize = 1
 
   constructor(topology: Topology, options: StartOptions, folders: StateFolders) {
     this.topology = topology
     this.#options = options
-    this.#isExact = options.guarantee === 'exactly-once'
-    this.#commitEveryMs = toMs(options.commitEvery ?? (this.#isExact ? 100 : 1_000))
+    this.#isExactlyOnce = options.guarantee === 'exactly-once'
+    this.#commitEveryMs = toMs(options.commitEvery ?? (this.#isExactlyOnce ? 100 : 1_000))
     this.cluster = new Cluster({ clientId: topology.applicationId, ...clusterOptionsOf(options) })
     const { cluster } = this
     this.#clock = cluster.clock
     this.#reader = new PartitionReader(cluster, {
-      isReadCommitted: this.#isExact,
+      isReadCommitted: this.#isExactlyOnce,
       outOfRange: 'earliest',
       rackId: options.rackId,
       awaitsPartitions: topology.nodes.some(({ source }) => source?.pattern !== undefined),
@@ -106,7 +109,7 @@ export class Instance {
         ? (inherited?.id ?? cluster.random.bytes(16).toString('hex'))
         : staticId(topology.applicationId, options.instanceId)
     this.#producers = inherited?.producers ?? []
-    this.#transactionalId = this.#isExact ? `${topology.applicationId}-${this.#id}` : null
+    this.#transactionalId = this.#isExactlyOnce ? `${topology.applicationId}-${this.#id}` : null
     this.#output = new Output(
       cluster,
       this.#transactionalId === null
@@ -121,8 +124,8 @@ export class Instance {
     )
     this.#folders = folders
     const onError = (error: Error) => this.#fail(error)
-    this.#globals = new GlobalTables(cluster, topology.globalNodes, this.#isExact, this.warn)
-    this.states = new StateReader(cluster, this.#isExact, onError, this.warn)
+    this.#globals = new GlobalTables(cluster, topology.globalNodes, this.#isExactlyOnce, this.warn)
+    this.states = new StateReader(cluster, this.#isExactlyOnce, onError, this.warn)
     this.tasks = new TaskSet({
       cluster,
       topology,
@@ -132,21 +135,21 @@ export class Instance {
         ...{ cluster, topology, options, output: this.#output, globals: this.#globals },
         storeCount: () => this.tasks.running.values().reduce((sum, { sub }) => sum + sub.stores.length, 0),
         wake: () => this.#wake(),
-        tell: event => this.#tell(event),
+        emit: event => this.#emit(event),
       }),
-      onEvent: event => this.#tell(event),
+      onEvent: event => this.#emit(event),
       onReady: task => this.#read(task),
       onClosed: ({ queues }) => {
         for (const queue of queues) this.#reader.remove(queue)
       },
-      onCaughtUp: () => this.#askForReadyTasks(),
+      onCaughtUp: () => this.#rebalanceForReadyTasks(),
       onError,
-      isExact: this.#isExact,
+      isExactlyOnce: this.#isExactlyOnce,
     })
     this.#member = new GroupMember(cluster, this.#role(), {
       groupId: topology.applicationId,
       groupInstanceId: options.instanceId ?? null,
-      // A static member replaces its predecessor by its name.
+      // A static member replaces its predecessor through its `group.instance.id`.
       memberId: options.instanceId === undefined ? (inherited?.memberId ?? '') : '',
       sessionTimeoutMs: toMs(options.sessionTimeout ?? '45s'),
     })
@@ -165,7 +168,7 @@ export class Instance {
       await prepareTopics(this.cluster, this.topology, replicationFactor)
       if (typeof onError === 'object')
         await prepareDeadLetters(this.cluster, onError.deadLetters, replicationFactor, this.warn)
-      await keepTimes(this.cluster, this.topology, this.warn)
+      await ensureCreateTime(this.cluster, this.topology, this.warn)
       this.#saveIdentity()
       // Fences a predecessor. Until then, its open transaction would block the reading of offsets.
       await this.#output.start(this.topology.nodes.flatMap(({ sink }) => sink?.topic ?? []))
@@ -181,20 +184,20 @@ export class Instance {
     this.#run().catch((error: Error) => this.#fail(error))
   }
 
-  /** Returns the status page in JSON. */
+  /** Returns the body of `/status`. */
   status() {
     const { tasks, states, topology, work } = this
     const running = Array.from(tasks.running.values(), progressOf)
     return { application: topology.applicationId, running, restoring: states.progress, standby: work.standby }
   }
 
-  readonly warn = (message: string): void => this.#tell({ type: 'warning', message })
+  readonly warn = (message: string): void => this.#emit({ type: 'warning', message })
 
-  #tell(event: StreamsEvent): void {
+  #emit(event: StreamsEvent): void {
     report(this.topology.applicationId, event, this.#options)
   }
 
-  /** Commits finished work and leaves the group. Every call waits for that, also after a failure. */
+  /** Shuts down gracefully: commits finished work and leaves the group. Every call waits for that, even after a failure. */
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing
@@ -209,8 +212,10 @@ export class Instance {
         one => one.task.processed > 0 && one.uncommittedOffsets().length > 0,
       )
     )
-      this.warn('the instance closes without a last commit, so its newest records are processed again')
-    // The group now fences this transactional id, and would hit a successor that used it.
+      this.warn(
+        'the instance is closing without a final commit, so its most recent records will be processed again',
+      )
+    // The group now fences this transactional id, and would also fence a successor that used it.
     else this.#folders.identity.save(null)
     await this.#release()
     this.#done.resolve()
@@ -221,7 +226,7 @@ export class Instance {
     this.#reader.close()
     this.#globals.close()
     this.states.close()
-    // Ends all requests first, because a commit or a restore may be waiting for brokers that are gone.
+    // Aborts all requests first, because a commit or a restore may be waiting for brokers that are down.
     this.#output.stop()
     await this.cluster.close()
     await this.#exclusively(() => this.tasks.closeAll())
@@ -229,7 +234,7 @@ export class Instance {
   }
 
   #fail(error: Error): void {
-    // Closing breaks off requests to the brokers, which is no news.
+    // Closing aborts requests to the brokers, so these errors are expected.
     if (this.#isClosing)
       return error instanceof KafkaError ? undefined : this.warn(`while closing: ${error.message}`)
     this.#isClosing = true
@@ -241,8 +246,8 @@ export class Instance {
 
   /** Waits for the current operation, so that operations on tasks never overlap. */
   #exclusively<T>(act: () => Promise<T>): Promise<T> {
-    const result = this.#turn.then(act)
-    this.#turn = result.catch(() => {})
+    const result = this.#lock.then(act)
+    this.#lock = result.catch(() => {})
     return result
   }
 
@@ -255,14 +260,14 @@ export class Instance {
   async #run(): Promise<void> {
     while (!this.#isClosing) {
       const fetched = await this.#reader.poll(this.#isBusy ? 0 : Math.min(100, this.#commitEveryMs))
-      // The code below may not wait at all between two assignments. `poll` must wait here, or responses of the brokers would
+      // The code below may not await anything between two assignments, so `poll` must yield here, or broker responses would
       // never be read.
       this.#isBusy = false
-      // A task that starts again before this gets its turn reads from its last commit, and must not get these records.
-      const takers = [...this.tasks.running.values()]
+      // A task that restarts before this runs fetches from its last commit, and must not get these records.
+      const recipients = [...this.tasks.running.values()]
       await this.#exclusively(async () => {
         for (const part of fetched)
-          for (const task of takers) if (task.partition === part.partition) task.add(part)
+          for (const task of recipients) if (task.partition === part.partition) task.add(part)
         if (this.#membership !== null) await this.#attempt(() => this.#process())
       })
     }
@@ -299,22 +304,22 @@ export class Instance {
   }
 
   /**
-   * After a temporary failure, all work since the last commit is repeated, even if the brokers are down for long. Other
-   * failures end the instance.
+   * After a retriable error, all work since the last commit is repeated, even if the brokers are down for a long time.
+   * Other errors stop the instance.
    */
   async #attempt(act: () => Promise<void>): Promise<void> {
-    let error = await passingFailure(act)
+    let error = await catchRecoverable(act)
     while (error !== null && !this.#isClosing) {
-      this.#tell({ type: 'retrying', error })
+      this.#emit({ type: 'retrying', error })
       await sleep(this.#clock, retryDelayMs, this.cluster.closing)
-      error = await passingFailure(async () => {
+      error = await catchRecoverable(async () => {
         await this.#output.rollBack()
         for (const id of [...this.tasks.running.keys()]) this.tasks.restart(id)
       })
     }
   }
 
-  /** Commits all tasks but those whose calls a circuit breaker holds back. `isLast`: they may move to other instances next. */
+  /** Commits all tasks except those whose circuit breaker is open. `isLast`: they may migrate to other instances next. */
   async #commit(isLast = false): Promise<void> {
     if (this.#membership === null) return
     const all = [...this.tasks.running.values()]
@@ -323,7 +328,7 @@ export class Instance {
     const tasks = all.filter(({ isOverdue }) => !isOverdue)
     const startedMs = this.#clock.monotonicMs()
     await this.#output.commit(tasks, this.#membership)
-    for (const task of tasks) if (task.isDisturbed) this.tasks.restart(task.id)
+    for (const task of tasks) if (task.hasForeignWrites) this.tasks.restart(task.id)
     // Tasks that waited for the commit may have records in their queues, for which no fetch would wake the loop.
     this.#isBusy = true
     this.commits++
@@ -337,7 +342,7 @@ export class Instance {
     if (this.#committedAtMs - this.#purgedAtMs > purgeEveryMs) await this.#purge(tasks)
   }
 
-  /** Deletes records between two sub-topologies, which are useless once they have been committed. */
+  /** Purges the records of repartition topics that are no longer needed once their offsets are committed. */
   async #purge(committed: readonly RunningTask[]): Promise<void> {
     this.#purgedAtMs = this.#clock.monotonicMs()
     const own = new Set(this.topology.repartitionTopics.map(({ name }) => name))
@@ -349,7 +354,7 @@ export class Instance {
       if (offsets.length > 0) await new Admin(this.cluster).deleteRecords(offsets)
     } catch (error) {
       // The records only use space until the next attempt.
-      this.#tell({ type: 'retrying', error: error as Error })
+      this.#emit({ type: 'retrying', error: error as Error })
     }
   }
 
@@ -363,7 +368,7 @@ export class Instance {
       assignorName,
       subscription: async () => {
         this.#saveIdentity()
-        return encodeFacts(await this.#subscribedTopics(), {
+        return encodeMemberMetadata(await this.#subscribedTopics(), {
           processId: this.#folders.processId,
           owned: [...this.tasks.running.keys(), ...this.tasks.restoring],
           held: [...this.tasks.standbys, ...this.#folders.held()],
@@ -377,9 +382,9 @@ export class Instance {
         })
       },
       assign: async members => {
-        fence(this.cluster, departedProducers(members), error => this.#tell({ type: 'retrying', error }))
+        fence(this.cluster, departedProducers(members), error => this.#emit({ type: 'retrying', error }))
         const tasks = await prepareTopics(this.cluster, this.topology, this.#options.replicationFactor ?? -1)
-        return shareOut(this.topology, tasks, members, this.#options.standbys ?? 0)
+        return assignToMembers(this.topology, tasks, members, this.#options.standbys ?? 0)
       },
       assigned: (assignment, membership) =>
         this.#exclusively(async () => {
@@ -389,11 +394,11 @@ export class Instance {
           checkShape(this.topology, this.work)
           adoptMatches(this.topology, this.work)
           await this.tasks.assign(this.work.active, this.work.standby)
-          await this.#restartOvertaken()
+          await this.#restartSuperseded()
           this.#membership = membership
-          this.#askForReadyTasks()
+          this.#rebalanceForReadyTasks()
           this.#checkOwners()
-          this.#tell({ type: 'assigned', active: this.work.active, standby: this.work.standby })
+          this.#emit({ type: 'assigned', active: this.work.active, standby: this.work.standby })
         }),
       revoked: () =>
         this.#exclusively(async () => {
@@ -405,15 +410,15 @@ export class Instance {
           this.#membership = null
           // The member id of a predecessor has expired, and nothing is lost.
           if (this.work === noWork) return
-          const error = new Error('the group went on without this instance')
-          this.#tell({ type: 'retrying', error })
+          const error = new Error('this instance was removed from its consumer group')
+          this.#emit({ type: 'retrying', error })
           await this.tasks.assign([], [])
           await this.#attempt(() => this.#output.rollBack())
         }),
     }
   }
 
-  /** Includes the present matches of patterns: brokers delete old offsets of topics that no member of the group names. */
+  /** Includes the current matches of patterns, because brokers expire the offsets of topics that no member subscribes to. */
   async #subscribedTopics(): Promise<string[]> {
     const { topology } = this
     const existing = await this.#watch.names()
@@ -425,13 +430,13 @@ export class Instance {
   }
 
   /** Starts a rebalance if a task waits for a warm-up replica that has caught up. During a rebalance, the next assignment decides. */
-  #askForReadyTasks(): void {
+  #rebalanceForReadyTasks(): void {
     if (this.#membership !== null && this.tasks.ready.some(id => this.work.warmup.includes(id)))
       this.#member.rejoin()
   }
 
   /** Another instance may have processed a task between two assignments that both gave it to this one. */
-  async #restartOvertaken(): Promise<void> {
+  async #restartSuperseded(): Promise<void> {
     const tasks = [...this.tasks.running.values()]
     const partitions = tasks.flatMap(({ queues }) =>
       queues.map(({ topic, partition }) => ({ topic, partition })),
@@ -441,15 +446,15 @@ export class Instance {
       partitions,
       { requireStable: true },
     )
-    for (const task of tasks) if (task.isOvertaken(committed)) this.tasks.restart(task.id)
+    for (const task of tasks) if (task.isSuperseded(committed)) this.tasks.restart(task.id)
   }
 
-  /** Leaves a successor what it needs to take over after a crash. */
+  /** Saves what a successor needs to take over after a crash. */
   #saveIdentity(): void {
     this.#folders.identity.save({ id: this.#id, memberId: this.#member.memberId, producers: this.#producers })
   }
 
-  /** Checks the addresses that the group has for queries against this instance's own. */
+  /** Checks the query addresses in the group's assignment against this instance's own. */
   #checkOwners(): void {
     const { active, owners } = this.work
     // A static member that restarts gets its former assignment, with its former address.
@@ -476,12 +481,12 @@ function progressOf({ id, task, queues }: RunningTask): TaskProgress {
   }
 }
 
-/** Longest time until all calls for the records of a transaction have ended. */
+/** Upper bound on how long the calls for one transaction's records take. */
 function maxCallsMs({ nodes }: Topology): number {
   return nodes.reduce((sum, { operator }) => sum + (operator.calls ? maxDrainMs(operator.calls) : 0), 0)
 }
 
-/** Topics of other programs that an application reads, and patterns of their names. */
+/** The external topics and topic patterns that an application reads. */
 function watchedTopics({ nodes }: Topology): (string | RegExp)[] {
   return nodes.flatMap<string | RegExp>(({ source }) =>
     source === null || source.internal !== null ? [] : (source.pattern ?? [...source.topics]),

@@ -5,8 +5,8 @@ import { planPartitions, TopologyError, taskCount } from './partitions.ts'
 
 const dayMs = 86_400_000
 const timeSetting = 'message.timestamp.type'
-/** Records keep their original times, whatever the brokers' default is. */
-const ownTime = { [timeSetting]: 'CreateTime' }
+/** Records keep their original timestamps, whatever the brokers' default is. */
+const createTime = { [timeSetting]: 'CreateTime' }
 
 /** Creates the application's internal topics, with Kafka Streams' settings, and returns its tasks. */
 export async function prepareTopics(
@@ -30,7 +30,7 @@ export async function prepareTopics(
     partitions: counts.get(name)!,
     // Records are deleted once they have been processed.
     configs: {
-      ...ownTime,
+      ...createTime,
       'cleanup.policy': 'delete',
       'retention.ms': '-1',
       'segment.bytes': `${50 * 1024 * 1024}`,
@@ -47,7 +47,7 @@ export async function prepareTopics(
   for (const { name, partitions } of wanted)
     if (existing.has(name) && existing.get(name) !== partitions)
       throw new TopologyError(
-        `topic '${name}' has ${existing.get(name)} partitions and needs ${partitions}: the topics behind it have changed. Stop the application, delete '${name}' and start it again`,
+        `topic '${name}' has ${existing.get(name)} partitions and needs ${partitions}: its source topics have changed. Stop the application, delete '${name}' and start it again`,
       )
   const missing = wanted
     .filter(({ name }) => !existing.has(name))
@@ -56,7 +56,7 @@ export async function prepareTopics(
   return tasks
 }
 
-/** Creates the topic for dead letters if it is missing: without it, the first bad record would hold up all others. */
+/** Creates the dead letter queue (a topic) if it is missing; without it, the first bad record would block all others. */
 export async function prepareDeadLetters(
   cluster: Cluster,
   name: string,
@@ -69,37 +69,41 @@ export async function prepareDeadLetters(
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     warn(
-      `create the topic '${name}' for dead letters, or the first bad record waits for it: ${error.message}`,
+      `create the dead letter topic '${name}', or the first bad record will block processing: ${error.message}`,
     )
   }
 }
 
-/** Corrects internal topics that were created with timestamps of the brokers, and warns if it lacks the permission. */
-export async function keepTimes(
+/** Sets CreateTime on internal topics that were created with LogAppendTime, and warns if it lacks the permission. */
+export async function ensureCreateTime(
   cluster: Cluster,
   topology: Topology,
   warn: (message: string) => void,
 ): Promise<void> {
   const changelogs = topology.stores.flatMap(spec => (spec.isSourceTopic ? [] : [spec.changelog]))
   const names = [...topology.repartitionTopics.map(({ name }) => name), ...changelogs]
-  await Promise.all(names.map(name => keepTimesOf(cluster, name, warn)))
+  await Promise.all(names.map(name => ensureCreateTimeOf(cluster, name, warn)))
 }
 
-async function keepTimesOf(cluster: Cluster, name: string, warn: (message: string) => void): Promise<void> {
+async function ensureCreateTimeOf(
+  cluster: Cluster,
+  name: string,
+  warn: (message: string) => void,
+): Promise<void> {
   const owner = { type: 'topic', name } as const
   try {
     const settings = await new Admin(cluster).describeConfigs(owner, [timeSetting])
     if (settings.some(({ value }) => value === 'LogAppendTime'))
-      await new Admin(cluster).alterConfigs(owner, ownTime)
+      await new Admin(cluster).alterConfigs(owner, createTime)
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
     warn(
-      `cannot make sure that topic '${name}' keeps the times of records, which windows need; set ${timeSetting}=CreateTime there: ${error.message}`,
+      `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there: ${error.message}`,
     )
   }
 }
 
 function changelogConfigs({ kind, retentionMs }: StoreSpec): Record<string, string> {
-  if (kind === 'key-value') return { ...ownTime, 'cleanup.policy': 'compact' }
-  return { ...ownTime, 'cleanup.policy': 'compact,delete', 'retention.ms': `${retentionMs + dayMs}` }
+  if (kind === 'key-value') return { ...createTime, 'cleanup.policy': 'compact' }
+  return { ...createTime, 'cleanup.policy': 'compact,delete', 'retention.ms': `${retentionMs + dayMs}` }
 }

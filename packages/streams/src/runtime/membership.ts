@@ -5,15 +5,15 @@ import type { SourceTopics, Topology } from '../topology.ts'
 import { assignTasks, type Worker } from './assignment.ts'
 import { TopologyError } from './partitions.ts'
 
-/** Facts that each instance sends to the others through their consumer group. */
-export interface MemberFacts {
+/** The subscription metadata that each instance sends through its consumer group. */
+export interface MemberMetadata {
   readonly processId: string
   readonly owned: readonly string[]
   readonly held: readonly string[]
   readonly ready: readonly string[]
-  /** Address at which it answers queries; null if it does not. */
+  /** Address of its query server; null if it has none. */
   readonly address: string | null
-  /** Whether it answers them over TLS. Missing for members of earlier releases. */
+  /** Whether its query server uses TLS. Missing for members of earlier releases. */
   readonly usesTls?: boolean
   /** Topics and stores of each sub-topology. Instances must agree on it, because it defines the tasks. */
   readonly shape: readonly Part[]
@@ -41,7 +41,7 @@ export interface Work {
   readonly warmup: readonly string[]
   /** The shape of the application as the group runs it. */
   readonly shape: readonly Part[]
-  /** The address of the instance that works on each task. */
+  /** The address of the instance that owns each task. */
   readonly owners: Readonly<Record<string, string | null>>
   /** Transactional ids of all members. */
   readonly producers?: readonly string[]
@@ -58,7 +58,7 @@ export const noWork: Work = { active: [], standby: [], warmup: [], shape: [], ow
 
 export const assignorName = 'vivarium-streams'
 
-export function encodeFacts(topics: readonly string[], facts: MemberFacts): Subscription {
+export function encodeMemberMetadata(topics: readonly string[], facts: MemberMetadata): Subscription {
   return { topics, userData: Buffer.from(JSON.stringify(facts)) }
 }
 
@@ -67,27 +67,27 @@ export function encodeFacts(topics: readonly string[], facts: MemberFacts): Subs
  * transaction open, which would delay its successors.
  */
 export function departedProducers(members: ReadonlyMap<string, Subscription>): string[] {
-  const facts = [...members.values()].map(factsOf)
+  const facts = [...members.values()].map(metadataOf)
   const present = new Set(producersOf(facts))
   return [...new Set(facts.flatMap(({ producers = [] }) => producers))].filter(id => !present.has(id))
 }
 
-function producersOf(facts: readonly MemberFacts[]): string[] {
+function producersOf(facts: readonly MemberMetadata[]): string[] {
   return facts.flatMap(({ transactionalId = null }) => (transactionalId === null ? [] : [transactionalId]))
 }
 
-function factsOf({ userData }: Subscription): MemberFacts {
-  return JSON.parse(`${userData}`) as MemberFacts
+function metadataOf({ userData }: Subscription): MemberMetadata {
+  return JSON.parse(`${userData}`) as MemberMetadata
 }
 
-/** Distributes tasks over the members. Each member also gets the owners of the other tasks, to forward queries. */
-export function shareOut(
+/** Assigns tasks to the members. Each member also gets the owners of the other tasks, to forward queries. */
+export function assignToMembers(
   topology: Topology,
   tasks: readonly string[],
   members: ReadonlyMap<string, Subscription>,
   standbys: number,
 ): Map<string, Assignment> {
-  const facts = new Map([...members].map(([id, subscription]) => [id, factsOf(subscription)]))
+  const facts = new Map([...members].map(([id, subscription]) => [id, metadataOf(subscription)]))
   const producers = producersOf([...facts.values()])
   const shape = shapeOf(topology)
   const agreeing = [...facts].filter(([, fact]) => isDeepStrictEqual(fact.shape, shape))
@@ -143,7 +143,7 @@ export function checkShape(topology: Topology, { shape }: Work): void {
   const index = Array.from({ length: count }).findIndex((_, i) => !isDeepStrictEqual(own[i], shape[i]))
   if (index < 0) return
   throw new TopologyError(
-    `other instances of '${topology.applicationId}' run another topology: sub-topology ${index} ${partText(shape[index])} there, and ${partText(own[index])} here. Stop them first, or choose another id`,
+    `other instances of '${topology.applicationId}' run a different topology: sub-topology ${index} ${partText(shape[index])} there, and ${partText(own[index])} here. Stop them first, or choose a different application id`,
   )
 }
 

@@ -1,9 +1,9 @@
 import { createHash } from 'node:crypto'
 
-/** Brokers refuse longer metadata of an offset, unless `offset.metadata.max.bytes` allows it. */
+/** Brokers reject longer offset metadata, unless `offset.metadata.max.bytes` is raised. */
 const maxTextLength = 4096
 
-/** Numbers that a task commits with its offsets, by name. */
+/** Named numbers that a task commits in the metadata of its offsets. */
 export type Notes = Pick<ReadonlyMap<string, number>, 'get'>
 
 const shortNotes = /^\d+( [\w-]{7}=[0-9a-z]+)+$/

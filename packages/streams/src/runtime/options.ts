@@ -14,38 +14,38 @@ export interface StartOptions extends ClusterOptions {
    * restarts with the same folder takes over from its predecessor at once.
    */
   state?: 'memory' | { folder: string }
-  /** Memory in which the stores of an instance cache entries as objects, estimated from their stored size: 32 MiB by default. */
+  /** Size of the instance's cache of deserialized store entries, estimated from their stored size: 32 MiB by default. */
   maxCacheBytes?: number
   /**
-   * Drops records of streams whose time is further ahead of this machine's clock. Without a limit, one such record closes all windows
-   * up to its time.
+   * Drops stream records whose timestamp is further than this ahead of the local clock. Without a limit, one such record closes all
+   * windows up to its timestamp.
    */
   maxTimestampAhead?: Duration
   /** Interval at which offsets and state are committed: 1s, or 100ms with exactly once. */
   commitEvery?: Duration
-  /** Number of standby replicas of each task's state, which let other instances take over at once. */
+  /** Number of standby replicas of each task's state, which let other instances take over immediately. */
   standbys?: number
   /**
-   * This machine's rack, such as an availability zone. Standbys go to other racks, and records come from a replica in this one, if the
-   * brokers have a `replica.selector.class` (KIP-392).
+   * This machine's rack, such as an availability zone. Standbys go to other racks, and records are fetched from a replica in this rack
+   * if the brokers have a `replica.selector.class` (KIP-392).
    */
   rackId?: string
   /** Time after which other instances take over the tasks of a crashed one: 45s by default. */
   sessionTimeout?: Duration
   /**
-   * A stable name for this instance. One that restarts within the session timeout then gets its tasks back at once, but others
-   * also wait that long when it is stopped (KIP-345).
+   * Enables static membership (`group.instance.id`). An instance that restarts within the session timeout then gets its tasks
+   * back immediately, but the others also wait that long after it shuts down (KIP-345).
    */
   instanceId?: string
   /** Replication factor of the topics that the application creates; by default, the brokers' setting. */
   replicationFactor?: number
-  /** The treatment of records that cannot be read or processed, or whose results cannot be written: `stop` by default. */
+  /** How to handle records that cannot be deserialized or processed, or whose results cannot be written: `stop` by default. */
   onError?: ErrorAction | ((error: RecordError) => ErrorAction)
-  /** The server with which this instance answers queries, from other instances and over HTTP. By default, there is none. */
+  /** Starts an HTTP server for interactive queries, from other instances and from users. Off by default. */
   queries?: QueryOptions
   /**
    * Distributes the work over `count` threads. `module` is the URL of the module whose default export is the application:
-   * `import.meta.url` where it is described. A function for `onError` must be an export of it, too.
+   * `import.meta.url` in the module that defines it. A function for `onError` must be an export of it, too.
    */
   workers?: { count: number; module: string }
   /** Called with events. Without it, warnings go to `logger`. */
@@ -65,20 +65,20 @@ export interface ConnectOptions extends ClusterOptions {
 }
 
 export interface QueryOptions extends QueryClientOptions {
-  /** Address to listen on: 127.0.0.1 by default, which other machines cannot reach. `0.0.0.0` or `::` stands for all. */
+  /** Address to listen on: 127.0.0.1 by default, which other machines cannot reach. `0.0.0.0` or `::` means all interfaces. */
   host?: string
-  /** By default, any free one. */
+  /** By default, any free port. */
   port?: number
   /**
-   * Name or address under which others reach this instance. By default `host`; if that stands for all addresses, the one through which
-   * this machine reaches the brokers.
+   * Name or address at which others reach this instance. By default `host`; if that is a wildcard, the address through which this
+   * machine reaches the brokers.
    */
   advertisedHost?: string
   /** By default, the port that it listens on. */
   advertisedPort?: number
   /** Serves HTTPS. The certificate must be valid for the advertised host, or for `servername`. */
   tls?: SecureContextOptions & { servername?: string }
-  /** Web pages that may read the answers, such as `https://shop.example`, or `*` for all. By default, none. */
+  /** Origins that may read the responses (CORS), such as `https://shop.example`, or `*` for all. By default, none. */
   allowedOrigins?: readonly string[]
 }
 
@@ -106,7 +106,10 @@ const ownOptions: Record<Exclude<keyof StartOptions, keyof ClusterOptions>, true
   onEvent: true,
 }
 
-/** `deadLetters` is the name of a topic that gets the unchanged records, with the reason in headers. Unless a function returns it, the start creates it if it is missing. */
+/**
+ * `deadLetters` names a dead letter queue: a topic that receives the original records, with the error in headers. `start` creates it if
+ * it is missing, unless a function returns it.
+ */
 export type ErrorAction = 'stop' | 'skip' | { deadLetters: string }
 
 export type StreamsEvent =

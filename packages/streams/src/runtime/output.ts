@@ -86,8 +86,8 @@ export class Output {
   }
 
   /**
-   * Returns a buffer for the results of a task that may miss commits. Written at once, they would be committed with the other tasks,
-   * but without their own offsets.
+   * Returns a buffer for the results of a task that may miss commits. If written immediately, they would be committed with the other
+   * tasks, but without their own offsets.
    */
   outbox(): Outbox {
     const records: Parameters<Send>[] = []
@@ -109,11 +109,11 @@ export class Output {
     }
   }
 
-  /** Sends the records that waited for a partition count, and waits itself if too many are unacknowledged. */
+  /** Sends the records that waited for a partition count, and applies backpressure if too many are unacknowledged. */
   async settle(): Promise<void> {
     // Topics can grow. Records of a key must go to the same partition as those of other programs.
     for (const name of this.#counts.keys()) {
-      // The client renews the metadata in the background, so it is usually current.
+      // The client refreshes the metadata in the background, so it is usually current.
       const count = this.#cluster.isCurrent(name) ? this.#cluster.known(name)!.partitions.length : 0
       if (count > 0) this.#counts.set(name, count)
       else this.#counts.delete(name)
@@ -142,8 +142,8 @@ export class Output {
   }
 
   /**
-   * A crash between two steps must only repeat work. So results come before the state that counts them as written, and a merged session
-   * before the deletion of its parts.
+   * A crash between two steps must only repeat work. So results are written before the state that records them as emitted, and a merged
+   * session before the deletion of its parts.
    */
   async #commitInSteps(tasks: readonly RunningTask[], member: Membership): Promise<void> {
     const claims = tasks.flatMap(({ claim }) => claim)
@@ -165,8 +165,8 @@ export class Output {
       await this.#producer.abort()
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
-      // The end of the transaction is unknown, or another instance has ended it. The next producer with the same id resolves
-      // this.
+      // The outcome of the transaction is unknown, or another instance has aborted it. The next producer with the same id
+      // resolves this.
       this.#producer.stop()
       this.#producer = this.#newProducer()
       await this.start()

@@ -9,15 +9,15 @@ export class PartitionQueue {
   readonly partition: number
   /** The next record; its fields are those of the cursor. Null while the queue is empty. */
   head: RecordCursor | null = null
-  /** Last known end of the partition. */
+  /** Last known end offset of the partition. */
   endOffset: number
   /** Number of records that the task has taken. */
   taken = 0
   #chunks: RecordCursor[] = []
   #position: number
-  /** The newest end that the brokers have named. */
+  /** The latest end offset that the brokers have reported. */
   knownEnd: KnownEnd | null = null
-  /** An earlier end, which the task reaches even if steady input keeps the newest one ahead. */
+  /** An earlier end offset, which the task will reach even if steady input keeps the latest one out of reach. */
   #goal: KnownEnd | null = null
   #readUntilMs = 0
 
@@ -33,7 +33,7 @@ export class PartitionQueue {
     return this.head === null ? this.#position : this.head.offset
   }
 
-  /** Whether enough records wait, so that no more should be fetched. */
+  /** Whether enough records are buffered to pause fetching. */
   get isFull(): boolean {
     return this.#chunks.length > maxWaitingChunks
   }
@@ -43,7 +43,7 @@ export class PartitionQueue {
     return this.head === null && this.#position < this.endOffset
   }
 
-  /** The task has processed all records that were written before this time, by the clock. */
+  /** The task has processed all records that were written before this wall-clock time. */
   readUntilMs(): number {
     for (const end of [this.#goal, this.knownEnd]) {
       this.#goal = end

@@ -19,8 +19,8 @@ interface Evidence {
 const minSamples = 16
 
 /**
- * Samples the keys of input topics, and warns when topics that meet in a join were written with different partitioners: equal keys
- * then reach different tasks, and find no partner. Topics that share a partitioner join correctly, whichever it is.
+ * Samples the keys of input topics, and warns when joined topics were written with different partitioners: equal keys then reach
+ * different tasks and never match. Topics that share a partitioner join correctly, whichever it is.
  */
 export class PartitioningCheck {
   readonly #topology: Topology
@@ -69,15 +69,15 @@ export class PartitioningCheck {
     if (this.#reported.has(subject)) return
     this.#reported.add(subject)
     const cause = fits.has('librdkafka')
-      ? 'They fit the default partitioner of librdkafka (kcat, confluent-kafka for Python, Go and .NET): write the topic again with partitioner=murmur2_random'
-      : "Its producers use another partitioner, or partitions were added to it: write the topic again with Java's partitioner"
+      ? 'They match the default partitioner of librdkafka (kcat, confluent-kafka for Python, Go and .NET): rewrite the topic with partitioner=murmur2_random'
+      : "Its producers use a different partitioner, or partitions were added to it: rewrite the topic with Java's partitioner"
     this.#warn(
       `the keys of topic '${topic}' are not in the partitions where Java's partitioner (murmur2) puts them, so ${effect}. ${cause}, or read it with stream(topic).repartition('name'), followed by toTable('name-table') for a table`,
     )
   }
 }
 
-/** Whether a topic certainly has a known partitioner that another one has not. */
+/** Whether one topic definitely uses a known partitioner that the other does not. */
 function differs(known: Evidence | undefined, other: Evidence): boolean {
   if (known === undefined || known.fits.size === 0 || !known.fits.isDisjointFrom(other.fits)) return false
   return other.fits.size > 0 || known.samples >= minSamples

@@ -1,7 +1,7 @@
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Node, SubTopology, Topology } from '../topology.ts'
 
-/** A topology cannot run with the present topics. */
+/** A topology cannot run with the existing topics. */
 export class TopologyError extends Error {
   override name = 'TopologyError'
 }
@@ -55,13 +55,13 @@ export function taskCount({ sources }: SubTopology, counts: ReadonlyMap<string, 
   return Math.max(0, ...sources.flatMap(({ source }) => source!.topics.map(topic => counts.get(topic) ?? 0)))
 }
 
-/** Topics that need equal partitioning, because a step joins them. */
+/** Topics that must be co-partitioned because a step joins them. */
 function joinedTopics(node: Node): string[] {
   if (node.inputs.length < 2 || node.operator.type === 'merge') return []
   return [...new Set(node.inputs.flatMap(sourcesOf))]
 }
 
-/** The same for topics whose records reach steps that share a store. */
+/** Topics that must be co-partitioned because their records reach steps that share a store. */
 function sharingTopics({ nodes }: Topology, spec: StoreSpec): string[] {
   const users = nodes.filter(({ operator }) => operator.stores?.includes(spec))
   return users.length < 2 ? [] : [...new Set(users.flatMap(sourcesOf))]
@@ -81,13 +81,13 @@ function checkEqual(topics: readonly string[], counts: ReadonlyMap<string, numbe
   const odd = others.find(topic => counts.get(topic) !== counts.get(first))
   if (odd === undefined) return
   throw new TopologyError(
-    `topics '${first}' (${counts.get(first)} partitions) and '${odd}' (${counts.get(odd)}) meet in one step or store, so they need the same number of partitions; put .repartition('name') in front of one of them`,
+    `topics '${first}' (${counts.get(first)} partitions) and '${odd}' (${counts.get(odd)}) are joined or share a store, so they must be co-partitioned and need the same number of partitions; add .repartition('name') to one of them`,
   )
 }
 
 function checkExisting(name: string, planned: number | undefined, existing: number | undefined): void {
   if (existing === undefined || planned === existing) return
   throw new TopologyError(
-    `topic '${name}' has ${existing} partitions and needs ${planned}: the topics it is fed from have changed. Stop the application, delete '${name}' and start it again`,
+    `topic '${name}' has ${existing} partitions and needs ${planned}: its source topics have changed. Stop the application, delete '${name}' and start it again`,
   )
 }

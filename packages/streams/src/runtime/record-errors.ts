@@ -1,10 +1,10 @@
 import { errorCodes, type Header, KafkaError, ServerError } from '@vivarium/kafka-client'
 import type { RecordError } from '../record-error.ts'
 
-/** Delay before a retry after a temporary failure. The client has backed off already. */
+/** Backoff after a retriable error. It is short because the client has already backed off. */
 export const retryDelayMs = 100
 
-/** Errors of a member that was replaced or whose transaction timed out. It joins the group again and begins a new transaction. */
+/** Errors of a member that was fenced or whose transaction timed out. It rejoins the group and begins a new transaction. */
 const replaced: ReadonlySet<number> = new Set([
   errorCodes.ILLEGAL_GENERATION,
   errorCodes.UNKNOWN_MEMBER_ID,
@@ -16,21 +16,21 @@ const replaced: ReadonlySet<number> = new Set([
   errorCodes.TRANSACTION_ABORTABLE,
 ])
 
-/** Whether the instance can return to the last commit and try again. */
-export function canGoOn(error: unknown): boolean {
+/** Whether the instance can roll back to the last commit and retry. */
+export function isRecoverable(error: unknown): boolean {
   return (
     error instanceof KafkaError &&
     (error.isRetriable || (error instanceof ServerError && replaced.has(error.code)))
   )
 }
 
-/** Returns an error after which a retry makes sense, and throws others. */
-export async function passingFailure(act: () => Promise<void>): Promise<Error | null> {
+/** Runs `act`. Returns its error if that is retriable, and rethrows any other. */
+export async function catchRecoverable(act: () => Promise<void>): Promise<Error | null> {
   try {
     await act()
     return null
   } catch (error) {
-    if (canGoOn(error)) return error as Error
+    if (isRecoverable(error)) return error as Error
     throw error
   }
 }

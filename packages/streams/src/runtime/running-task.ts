@@ -10,7 +10,7 @@ import { type ChangeKind, ChangelogWriter } from './changelog-writer.ts'
 import { epochNote, nextEpoch } from './epochs.ts'
 import { type Notes, notesText, readNotes } from './notes.ts'
 import type { PartitionQueue } from './partition-queue.ts'
-import { canGoOn } from './record-errors.ts'
+import { isRecoverable } from './record-errors.ts'
 import type { Restored } from './state-reader.ts'
 
 export type Send = TaskHost['send']
@@ -24,18 +24,18 @@ export interface Outbox {
 /** Services of an instance for one of its tasks. */
 export interface TaskServices {
   readonly host: TaskHost
-  /** The buffer behind `host.send`; null if results are written at once. */
+  /** The buffer behind `host.send`; null if results are written immediately. */
   readonly outbox: Outbox | null
-  /** Decides about a record that cannot be read or processed. Returns true to continue with the next one. */
+  /** Handles a record that cannot be deserialized or processed. Returns true to continue with the next one. */
   onRecordError(error: RecordError): boolean
-  /** Gets some of the keys of the task's input. */
+  /** Receives a sample of the task's input keys. */
   sampleKey(topic: string, key: Uint8Array): void
 }
 
 /** The keys of this many records are sampled at the start of a task, and then one in this many. */
 const sampledKeys = 256
 
-/** A task with its waiting records and its committed offsets. */
+/** A task with its buffered records and its committed offsets. */
 export class RunningTask {
   readonly id: string
   readonly sub: SubTopology
@@ -46,8 +46,8 @@ export class RunningTask {
   /** The task's epoch with the offsets at which it began. They must be committed before it writes to a changelog. */
   claim: readonly PartitionOffset[] = []
   /**
-   * Whether the task has missed a commit, because a circuit breaker held its calls back. It then takes no records but probes, so that
-   * it can catch up.
+   * Whether the task has missed a commit, because its circuit breaker was open. It then accepts records only as probes, so that it
+   * can catch up.
    */
   isOverdue = false
   readonly #host: TaskHost
@@ -66,7 +66,7 @@ export class RunningTask {
       queues: readonly PartitionQueue[]
       /** By store, for those with a changelog of their own. */
       restored: ReadonlyMap<string, Restored>
-      isExact: boolean
+      isExactlyOnce: boolean
     },
     committed: readonly PartitionOffset[],
     services: TaskServices,
@@ -82,8 +82,8 @@ export class RunningTask {
     this.task = new Task(options.sub.nodes, options.partition, options.engine, host, notesOf(committed))
     this.#noteProgress()
     for (const entry of committed) this.#committed.set(entry.topic, offsetText(entry))
-    const { restored, isExact } = options
-    const epoch = isExact || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
+    const { restored, isExactlyOnce } = options
+    const epoch = isExactlyOnce || restored.size === 0 ? null : this.#takeEpoch([...restored.values()])
     for (const spec of this.sub.stores) {
       if (spec.isSourceTopic) this.#sampleTable(spec)
       const state = restored.get(spec.name)
@@ -108,9 +108,9 @@ export class RunningTask {
     return note.value
   }
 
-  /** Whether a former owner has written to a changelog. The task must then start again, to read that and to correct it. */
-  get isDisturbed(): boolean {
-    return this.#changelogs.values().some(({ isDisturbed }) => isDisturbed)
+  /** Whether a previous owner has written to a changelog. The task must then restart, to read those records and correct them. */
+  get hasForeignWrites(): boolean {
+    return this.#changelogs.values().some(({ hasForeignWrites }) => hasForeignWrites)
   }
 
   add(fetched: Fetched): void {
@@ -119,9 +119,9 @@ export class RunningTask {
 
   /** Processes up to `maxRecords`, the oldest of all partitions first. Returns their number. */
   run(maxRecords: number): number {
-    this.#takeAnswers()
+    this.#handleResponses()
     for (let count = 0; count < maxRecords; count++) {
-      if (this.task.isHeldUp || (this.isOverdue && !this.task.wantsProbe)) return count
+      if (this.task.isBlocked || (this.isOverdue && !this.task.wantsProbe)) return count
       const queue = this.#next()
       if (queue === null) {
         if (!this.queues.some(({ isBehind }) => isBehind)) this.task.noInput()
@@ -141,31 +141,31 @@ export class RunningTask {
     return maxRecords
   }
 
-  /** Runs the timers that are due by the clock. */
+  /** Runs the wall-clock timers that are due. */
   tick(): void {
     if (this.isOverdue) return
     if (!this.task.isWaiting) this.#noteProgress()
     this.#attempt(() => this.task.tick())
   }
 
-  /** Waits for the answers to all accepted records, unless a circuit breaker holds them back. */
+  /** Waits for all pending calls, unless a circuit breaker is open. */
   async finishCalls(): Promise<void> {
-    this.#takeAnswers()
+    this.#handleResponses()
     while (this.task.isWaiting) {
       if (this.task.isPaused) return
-      await this.task.nextAnswer()
-      this.#takeAnswers()
+      await this.task.nextCallResult()
+      this.#handleResponses()
     }
     this.#noteProgress()
   }
 
-  /** Call it only while no record waits for an answer. */
+  /** Call it only while no calls are pending. */
   #noteProgress(): void {
     this.task.readUntilMs = Math.min(this.#host.wallClockMs, ...this.queues.map(queue => queue.readUntilMs()))
   }
 
-  #takeAnswers(): void {
-    while (this.task.hasAnswers) this.#attempt(() => this.task.takeAnswer())
+  #handleResponses(): void {
+    while (this.task.hasCallResults) this.#attempt(() => this.task.forwardCallResult())
   }
 
   #attempt(act: () => void): void {
@@ -178,7 +178,7 @@ export class RunningTask {
     if (this.task.failures.length === 0) return
     for (const error of this.task.failures.splice(0)) {
       // The brokers or the disk caused the error, not the record.
-      if (canGoOn(error.cause) || error.cause instanceof StorageError) throw error.cause
+      if (isRecoverable(error.cause) || error.cause instanceof StorageError) throw error.cause
       if (!this.#services.onRecordError(error)) throw error
     }
   }
@@ -204,7 +204,7 @@ export class RunningTask {
     this.#services.outbox?.release()
   }
 
-  /** Adds the changes of state since the last commit to their changelogs. The task must be flushed before. */
+  /** Adds the state changes since the last commit to their changelogs. The task must be flushed first. */
   writeChangelogs(producer: Producer, kind: ChangeKind): void {
     for (const changelog of this.#changelogs.values())
       changelog.write(producer, kind, Math.max(0, this.task.streamTimeMs))
@@ -247,7 +247,7 @@ export class RunningTask {
   }
 
   /** Whether another instance has processed this task since then, so that the local state is outdated. */
-  isOvertaken(committed: readonly PartitionOffset[]): boolean {
+  isSuperseded(committed: readonly PartitionOffset[]): boolean {
     return committed.some(
       entry =>
         entry.partition === this.partition &&

@@ -12,7 +12,7 @@ export interface StateFolders {
   open(task: string, warn: (message: string) => void): Promise<Engine>
 }
 
-/** Keeps states until the process ends, so that a task that returns does not start without state. */
+/** Keeps state until the process exits, so that a task that comes back need not be restored from scratch. */
 export class StateInMemory implements StateFolders {
   readonly processId = randomUUID()
   readonly identity = transientIdentity

@@ -7,7 +7,7 @@ import type { Id } from '../state/ids.ts'
 import { timestamped } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { epochIn } from './epochs.ts'
-import type { Term } from './term.ts'
+import type { Lease } from './lease.ts'
 
 /** Progress of restoring a store from its changelog. */
 export interface RestoreProgress {
@@ -20,9 +20,9 @@ export interface RestoreProgress {
 /** A store that is up to date with its changelog. */
 export interface Restored {
   readonly mark: Mark
-  /** End of the changelog. */
+  /** End offset of the changelog. */
   readonly end: number
-  /** Entries whose last record comes from a former owner, and was skipped. */
+  /** Entries whose last record comes from a previous owner and was skipped. */
   readonly outdated: readonly Id[]
 }
 
@@ -40,14 +40,14 @@ interface Reading extends TopicPartition {
   isCaughtUp: boolean
 }
 
-/** A standby replica that lacks at most this many records has caught up: reading them takes less than a second. */
+/** A standby replica with at most this lag counts as caught up: reading them takes less than a second. */
 const acceptableLag = 10_000
-/** Compaction removes the records of deletions after this time, unless `delete.retention.ms` says otherwise. */
-const deletionsKeptMs = 86_400_000
+/** Compaction removes tombstones after this time, unless `delete.retention.ms` says otherwise. */
+const tombstoneRetentionMs = 86_400_000
 
 /**
- * Reads state from changelogs, in parallel with the processing of other tasks: complete stores that a task needs before it can
- * start, and standby replicas. Continues from the end of the local state.
+ * Restores state from changelogs, in parallel with the processing of other tasks: complete stores that a task needs before it
+ * can start, and standby replicas. Continues from the end of the local state.
  */
 export class StateReader {
   readonly #cluster: Cluster
@@ -82,7 +82,7 @@ export class StateReader {
   }
 
   /**
-   * Brings a task's stores up to date, unless the term ends before. `inputs`: committed offsets of the task's input topics; tables
+   * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's input topics; tables
    * that are read from these topics are restored up to there. Describes the other stores, by name.
    */
   async restore(
@@ -90,13 +90,13 @@ export class StateReader {
     partition: number,
     engine: Engine,
     inputs: ReadonlyMap<string, number>,
-    term: Term,
+    lease: Lease,
   ): Promise<Map<string, Restored>> {
     const ends = await this.#prepare(stores, partition, engine, inputs)
-    if (term.isOver) return new Map()
+    if (lease.isOver) return new Map()
     const readings = stores.map(spec => newReading(spec, partition, engine, ends.get(spec.changelog) ?? 0))
     const complete = readings.filter(({ position, end }) => position < end!).map(one => this.#begin(one))
-    await Promise.race([Promise.all(complete), term.ended])
+    await Promise.race([Promise.all(complete), lease.ended])
     this.#stop(stores, partition)
     const own = readings.filter(({ spec }) => !spec.isSourceTopic)
     return new Map(
@@ -107,16 +107,16 @@ export class StateReader {
     )
   }
 
-  /** Keeps a standby replica up to date until the term ends. Calls `onCaughtUp` as soon as it could replace the original. */
+  /** Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as it could replace the active task. */
   async follow(
     stores: readonly StoreSpec[],
     partition: number,
     engine: Engine,
-    term: Term,
+    lease: Lease,
     onCaughtUp: () => void,
   ): Promise<void> {
     const ends = await this.#prepare(stores, partition, engine, new Map())
-    if (term.isOver) return
+    if (lease.isOver) return
     const near = stores.map(spec => {
       if (spec.isSourceTopic) return undefined
       const reading = newReading(spec, partition, engine, null)
@@ -124,15 +124,15 @@ export class StateReader {
       const caughtUp = this.#begin(reading)
       return reading.isCaughtUp ? undefined : caughtUp
     })
-    await Promise.race([Promise.all(near), term.ended])
-    if (!term.isOver) onCaughtUp()
-    await term.ended
+    await Promise.race([Promise.all(near), lease.ended])
+    if (!lease.isOver) onCaughtUp()
+    await lease.ended
     this.#stop(stores, partition)
   }
 
   /**
-   * Returns the ends of the changelogs. Empties each store that does not come from its changelog: the cluster is another one, or the
-   * topic was created again. Also empties those that may have missed deletions.
+   * Returns the end offsets of the changelogs. Clears each store that does not come from its changelog, because the cluster is a
+   * different one or the topic was recreated, and each that may have missed tombstones.
    */
   async #prepare(
     stores: readonly StoreSpec[],
@@ -145,13 +145,13 @@ export class StateReader {
       this.#endsOf(stores, partition),
     ])
     const ends = new Map([...inputs, ...ownEnds])
-    const oldestMs = this.#cluster.clock.wallMs() - deletionsKeptMs
+    const oldestMs = this.#cluster.clock.wallMs() - tombstoneRetentionMs
     for (const [i, { name, changelog }] of stores.entries()) {
       const { offset, atMs } = engine.markOf(changelog)
       const origin = `${this.#cluster.clusterId} ${topics[i]!.topicId}`
       // Earlier releases stored no origin, and brokers before Kafka 2.8 have no topic ids.
       const isAhead = offset > (ownEnds.get(changelog) ?? Number.POSITIVE_INFINITY)
-      // The last offset may be that of a transaction's marker. Compaction leaves it alone in any case.
+      // The last offset may be that of a transaction marker. Compaction leaves it alone in any case.
       const isBehind = offset < (ends.get(changelog) ?? 0) - 1
       const stored = engine.originOf(changelog)
       const isForeign = isAhead || (stored ?? origin) !== origin
@@ -166,8 +166,8 @@ export class StateReader {
   }
 
   /**
-   * The ends lie after open transactions, so that reading waits until those have ended. The last owner's commit may not have reached
-   * the changelog yet, and committed records may follow the transaction of an instance that has crashed.
+   * These end offsets are past any open transactions, so that restoring waits until they complete. The last owner's commit may not
+   * have reached the changelog yet, and committed records may follow the transaction of an instance that has crashed.
    */
   async #endsOf(stores: readonly StoreSpec[], partition: number): Promise<Map<string, number>> {
     const own = stores.filter(spec => !spec.isSourceTopic).map(spec => ({ topic: spec.changelog, partition }))
@@ -175,17 +175,17 @@ export class StateReader {
     return new Map(ends.map(({ topic, offset }) => [topic, offset]))
   }
 
-  /** Ends the reading of these stores. What has been read stays, so that a task that comes back continues there. */
+  /** Stops restoring these stores. What has been read stays, so that a task that comes back continues there. */
   #stop(stores: readonly StoreSpec[], partition: number): void {
     for (const { changelog } of stores) {
       if (this.#readings.delete(`${changelog} ${partition}`))
         this.#reader.remove({ topic: changelog, partition })
     }
-    this.#takeTurns()
+    this.#scheduleRestores()
   }
 
-  /** One store after the other, so that the first tasks can begin soon. Standby replicas are read in parallel. */
-  #takeTurns(): void {
+  /** Restores one store at a time, so that the first tasks can start early. Standby replicas are read in parallel. */
+  #scheduleRestores(): void {
     const restoring = [...this.#readings.values()].filter(({ end }) => end !== null)
     for (const [i, reading] of restoring.entries()) this.#reader.pause(reading, i > 0)
   }
@@ -199,7 +199,7 @@ export class StateReader {
   #begin(reading: Reading): Promise<void> {
     this.#readings.set(`${reading.topic} ${reading.partition}`, reading)
     this.#reader.add(reading, reading.position)
-    this.#takeTurns()
+    this.#scheduleRestores()
     if (!this.#isRunning) {
       this.#isRunning = true
       this.#run().catch(this.#onError)
@@ -214,9 +214,9 @@ export class StateReader {
       for (const fetched of all) {
         const name = `${fetched.topic} ${fetched.partition}`
         const reading = this.#readings.get(name)
-        // A reading that has begun since then starts at another offset.
+        // A restore that has started since then reads from a different offset.
         if (reading !== undefined && reading === before.get(name)) this.#take(reading, fetched)
-        // Lets the other tasks run in between.
+        // Yields to the other tasks.
         await new Promise<void>(resolve => this.#cluster.clock.soon(resolve))
       }
     }
@@ -251,7 +251,7 @@ export class StateReader {
     changes: Changes,
     isBulk: boolean,
   ): void {
-    // The mark stays before a skipped record, so that the next owner finds it again and corrects it.
+    // The checkpoint stays before a skipped record, so that the next owner finds it again and corrects it.
     const offset = outdated.values().reduce((a, b) => Math.min(a, b), position)
     const mark = { changelog: topic, offset, epoch, atMs: this.#cluster.clock.wallMs() }
     engine.commit({ ...commitOf(spec.name, changes, mark), isBulk })
@@ -269,7 +269,7 @@ function newReading(spec: StoreSpec, partition: number, engine: Engine, end: num
   }
 }
 
-/** Notes the epoch of a record. Returns whether a later owner of the task has written before it. */
+/** Records the epoch of a record. Returns whether a later owner of the task has written before it. */
 function isOutdated(reading: Reading, id: Id, { headers, offset }: RecordCursor): boolean {
   const epoch = epochIn(headers) ?? reading.epoch
   if (epoch < reading.epoch) {

@@ -21,23 +21,23 @@ interface Parts {
   /** Number of stores in the tasks that the instance runs. */
   storeCount(): number
   wake(): void
-  tell(event: StreamsEvent): void
+  emit(event: StreamsEvent): void
 }
 
 /** Returns a function that connects a task to its instance. */
 export function taskServices(parts: Parts): (id: string) => TaskServices {
-  const { cluster, topology, options, output, globals, tell } = parts
+  const { cluster, topology, options, output, globals, emit } = parts
   const { clock } = cluster
   const { maxTimestampAhead, maxCacheBytes = 32 * 1024 * 1024, onError = 'stop' } = options
   if (!(maxCacheBytes >= 0)) throw new RangeError(`maxCacheBytes must be 0 or more, not ${maxCacheBytes}`)
   const maxAheadMs = maxTimestampAhead === undefined ? Number.POSITIVE_INFINITY : toMs(maxTimestampAhead)
-  const warn = (message: string) => tell({ type: 'warning', message })
+  const warn = (message: string) => emit({ type: 'warning', message })
   const check = new PartitioningCheck(topology, options.queries !== undefined, warn)
 
   const onRecordError = (error: RecordError, send: Send) => {
     const action = typeof onError === 'function' ? onError(error) : onError
     if (action === 'stop') return false
-    tell({ type: 'record-failed', error })
+    emit({ type: 'record-failed', error })
     if (action === 'skip') return true
     const { key, value, timestampMs } = error.record
     send(action.deadLetters, key, key, value, timestampMs, deadLetterHeaders(error))
@@ -65,7 +65,7 @@ export function taskServices(parts: Parts): (id: string) => TaskServices {
       retryAfter: (ms, task) => clock.after(ms, task),
       timeoutAfter: (ms, task) => clock.after(ms, task),
     }
-    // The partition of a windowed key follows from a part of it.
+    // The partition of a windowed key is computed from only a part of it.
     const sampled = new Set(
       sources.flatMap(({ source }) => (source!.internal || source!.key.placedBy ? [] : source!.topics)),
     )

@@ -3,17 +3,17 @@ import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import type { Engine } from '../state/engine.ts'
 import type { SubTopology, Topology } from '../topology.ts'
+import { Lease, type Role } from './lease.ts'
 import { partitionOfTask, subOf } from './membership.ts'
 import type { StreamsEvent } from './options.ts'
 import { PartitionQueue } from './partition-queue.ts'
-import { passingFailure, retryDelayMs } from './record-errors.ts'
+import { catchRecoverable, retryDelayMs } from './record-errors.ts'
 import { RunningTask, type TaskServices } from './running-task.ts'
 import type { StateFolders } from './state-folders.ts'
 import type { StateReader } from './state-reader.ts'
-import { type Role, Term } from './term.ts'
 
 /** Dependencies for opening a task. */
-export interface World {
+export interface TaskSetContext {
   cluster: Cluster
   topology: Topology
   folders: StateFolders
@@ -26,22 +26,22 @@ export interface World {
   onCaughtUp: () => void
   onError: (error: Error) => void
   /** Whether the guarantee is exactly once. */
-  isExact: boolean
+  isExactlyOnce: boolean
 }
 
 /**
- * The tasks of one instance: those that it processes, those whose state is being restored, and standby replicas. The
- * terms of a task follow one another: each opens the state only when the one before has closed it.
+ * The tasks of one instance: those that it processes, those whose state is being restored, and standby replicas. The leases
+ * on a task never overlap: each opens the state only after the previous one has closed it.
  */
 export class TaskSet {
   readonly running = new Map<string, RunningTask>()
-  readonly #terms = new Map<string, Term>()
-  /** Resolves when the last term of a task has closed its state. */
+  readonly #leases = new Map<string, Lease>()
+  /** Resolves when the last lease on a task has closed its state. */
   readonly #closed = new Map<string, Promise<void>>()
-  readonly #world: World
+  readonly #context: TaskSetContext
 
-  constructor(world: World) {
-    this.#world = world
+  constructor(context: TaskSetContext) {
+    this.#context = context
   }
 
   get restoring(): string[] {
@@ -53,27 +53,27 @@ export class TaskSet {
   }
 
   /**
-   * Tasks that this instance processes, or could at once. One that reads the last records of its changelog counts, too: otherwise
-   * the group would move it back to the instance that it came from.
+   * Tasks that this instance processes, or could immediately. A task that is still reading the last records of its changelog
+   * counts, too: otherwise the group would move it back to the instance that it came from.
    */
   get ready(): string[] {
-    return [...this.#terms].flatMap(([id, { hasCaughtUp }]) => (hasCaughtUp ? [id] : []))
+    return [...this.#leases].flatMap(([id, { hasCaughtUp }]) => (hasCaughtUp ? [id] : []))
   }
 
   #idsOf(wanted: Role): string[] {
-    return [...this.#terms].flatMap(([id, { role }]) => (role === wanted ? [id] : []))
+    return [...this.#leases].flatMap(([id, { role }]) => (role === wanted ? [id] : []))
   }
 
-  /** Applies an assignment. Tasks that stay continue at once; new ones start when their state is complete. */
+  /** Applies an assignment. Tasks that stay continue immediately; new ones start when their state is complete. */
   async assign(active: readonly string[], standby: readonly string[]): Promise<void> {
     const roles = new Map<string, Role>()
     for (const id of standby) roles.set(id, 'standby')
     for (const id of active) roles.set(id, 'active')
-    for (const [id, term] of [...this.#terms]) {
-      if (roles.get(id) === term.role) term.isStale = true
+    for (const [id, lease] of [...this.#leases]) {
+      if (roles.get(id) === lease.role) lease.isStale = true
       else if (!roles.has(id)) this.#end(id)
     }
-    for (const [id, role] of roles) if (this.#terms.get(id)?.role !== role) this.#begin(id, role)
+    for (const [id, role] of roles) if (this.#leases.get(id)?.role !== role) this.#begin(id, role)
     for (const task of [...this.running.values()]) if (await this.#hasOtherInputs(task)) this.restart(task.id)
   }
 
@@ -83,39 +83,39 @@ export class TaskSet {
   }
 
   async closeAll(): Promise<void> {
-    for (const id of [...this.#terms.keys()]) this.#end(id)
+    for (const id of [...this.#leases.keys()]) this.#end(id)
     await Promise.all(this.#closed.values())
   }
 
   #begin(id: string, role: Role): void {
-    const term = new Term(role, this.#terms.get(id)?.hasCaughtUp ?? false)
+    const lease = new Lease(role, this.#leases.get(id)?.hasCaughtUp ?? false)
     this.#end(id)
-    this.#terms.set(id, term)
+    this.#leases.set(id, lease)
     const before = this.#closed.get(id) ?? Promise.resolve()
-    this.#closed.set(id, before.then(() => this.#serve(id, term)).catch(this.#world.onError))
+    this.#closed.set(id, before.then(() => this.#serve(id, lease)).catch(this.#context.onError))
   }
 
   #end(id: string): void {
-    this.#terms.get(id)?.end()
-    this.#terms.delete(id)
+    this.#leases.get(id)?.end()
+    this.#leases.delete(id)
     const task = this.running.get(id)
     if (task === undefined) return
     this.running.delete(id)
-    this.#world.onClosed(task)
+    this.#context.onClosed(task)
     task.task.stop()
   }
 
-  /** Holds the state open until the term ends, and tries again while the brokers are down. */
-  async #serve(id: string, term: Term): Promise<void> {
-    if (term.isOver) return
-    const { cluster, folders, onEvent } = this.#world
+  /** Holds the state open until the lease ends, and retries while the brokers are down. */
+  async #serve(id: string, lease: Lease): Promise<void> {
+    if (lease.isOver) return
+    const { cluster, folders, onEvent } = this.#context
     const engine = await folders.open(id, message => onEvent({ type: 'warning', message }))
     try {
-      while (!term.isOver) {
-        const error = await passingFailure(() =>
-          term.role === 'active' ? this.#run(id, engine, term) : this.#follow(id, engine, term),
+      while (!lease.isOver) {
+        const error = await catchRecoverable(() =>
+          lease.role === 'active' ? this.#run(id, engine, lease) : this.#follow(id, engine, lease),
         )
-        if (error === null || term.isOver) break
+        if (error === null || lease.isOver) break
         onEvent({ type: 'retrying', error })
         await sleep(cluster.clock, retryDelayMs, cluster.closing)
       }
@@ -124,49 +124,49 @@ export class TaskSet {
     }
   }
 
-  async #run(id: string, engine: Engine, term: Term): Promise<void> {
-    const { cluster, states, servicesFor, onReady, onEvent, isExact } = this.#world
+  async #run(id: string, engine: Engine, lease: Lease): Promise<void> {
+    const { cluster, states, servicesFor, onReady, onEvent, isExactlyOnce } = this.#context
     const startedMs = cluster.clock.monotonicMs()
     const before = states.restoredRecords
     const [sub, partition] = [this.#subOf(id), partitionOfTask(id)]
-    while (!term.isOver) {
-      term.isStale = false
+    while (!lease.isOver) {
+      lease.isStale = false
       const { committed, queues } = await this.#startOf(id)
       const reached = new Map(queues.map(({ topic, position }) => [topic, position]))
-      const restored = await states.restore(sub.stores, partition, engine, reached, term)
-      if (term.isOver || term.isStale) continue
+      const restored = await states.restore(sub.stores, partition, engine, reached, lease)
+      if (lease.isOver || lease.isStale) continue
       const task = new RunningTask(
-        { id, sub, partition, engine, queues, restored, isExact },
+        { id, sub, partition, engine, queues, restored, isExactlyOnce },
         committed,
         servicesFor(id),
       )
       this.running.set(id, task)
-      term.hasCaughtUp = true
+      lease.hasCaughtUp = true
       onReady(task)
       const ms = Math.round(cluster.clock.monotonicMs() - startedMs)
       onEvent({ type: 'restored', task: id, records: states.restoredRecords - before, ms })
-      await term.ended
+      await lease.ended
     }
   }
 
-  #follow(id: string, engine: Engine, term: Term): Promise<void> {
-    const { states, onCaughtUp } = this.#world
-    return states.follow(this.#subOf(id).stores, partitionOfTask(id), engine, term, () => {
-      term.hasCaughtUp = true
+  #follow(id: string, engine: Engine, lease: Lease): Promise<void> {
+    const { states, onCaughtUp } = this.#context
+    return states.follow(this.#subOf(id).stores, partitionOfTask(id), engine, lease, () => {
+      lease.hasCaughtUp = true
       onCaughtUp()
     })
   }
 
   /** The committed offsets of a task, and a queue for each input that begins there. */
   async #startOf(id: string): Promise<{ committed: PartitionOffset[]; queues: PartitionQueue[] }> {
-    const { cluster, topology, isExact } = this.#world
+    const { cluster, topology, isExactlyOnce } = this.#context
     const inputs = await this.#inputsOf(id)
     const committed = await new Admin(cluster).listConsumerGroupOffsets(topology.applicationId, inputs, {
       requireStable: true,
     })
     const fresh = inputs.filter(({ topic }) => !committed.some(start => start.topic === topic))
     const offsets = [...committed, ...(await offsetsOf(cluster, fresh, 'earliest'))]
-    const ends = await offsetsOf(cluster, inputs, 'latest', isExact)
+    const ends = await offsetsOf(cluster, inputs, 'latest', isExactlyOnce)
     const queues = offsets.map(start => new PartitionQueue(start, start.offset, offsetOf(ends, start)))
     return { committed, queues }
   }
@@ -182,7 +182,7 @@ export class TaskSet {
 
   async #inputsOf(id: string): Promise<TopicPartition[]> {
     const names = this.#subOf(id).sources.flatMap(({ source }) => source!.topics)
-    const topics = await Promise.all(names.map(name => this.#world.cluster.topic(name)))
+    const topics = await Promise.all(names.map(name => this.#context.cluster.topic(name)))
     const partition = partitionOfTask(id)
     return topics.flatMap(({ name, partitions }) =>
       partition < partitions.length ? [{ topic: name, partition }] : [],
@@ -190,7 +190,7 @@ export class TaskSet {
   }
 
   #subOf(id: string): SubTopology {
-    return this.#world.topology.subTopologies[subOf(id)]!
+    return this.#context.topology.subTopologies[subOf(id)]!
   }
 }
 

@@ -11,18 +11,18 @@ export interface TaskStatus {
 /** A running application. */
 export interface Running extends AsyncDisposable {
   /**
-   * Resolves when the application was closed; rejects if it cannot continue, which ends the process unless the rejection is
-   * handled.
+   * Resolves when the application was closed; rejects if it cannot continue, which crashes the process unless the rejection
+   * is handled.
    */
   readonly done: Promise<void>
   readonly status: TaskStatus
-  /** Address at which this process answers queries; null without `queries`. */
+  /** Address of this process's query server; null without `queries`. */
   readonly address: string | null
   /** Reads a table of the application from all instances. All must have been started with `queries`. */
   table<K, V>(table: Table<K, V>): RemoteTable<K, V>
   /** Stops processing in this process until `resume` is called. It keeps its tasks and their state. */
   pause(): void
   resume(): void
-  /** Commits finished work, and lets other instances take over. */
+  /** Shuts down gracefully: commits finished work and lets other instances take over. */
   close(): Promise<void>
 }

@@ -1,4 +1,4 @@
-// Options reach a worker thread by structured cloning, which copies no functions. Those whose result may arrive later stay in the
+// Options reach a worker thread by structured cloning, which copies no functions. Functions that may be asynchronous stay in the
 // main thread, and the worker calls them through a port.
 import { MessageChannel, type MessagePort } from 'node:worker_threads'
 import type { StartOptions } from '../runtime/options.ts'
@@ -60,7 +60,7 @@ function checkCloneable(name: string, value: unknown): void {
     structuredClone(value)
   } catch (cause) {
     throw new TypeError(
-      `the option '${name}' contains a function or a native object, which cannot be passed to the threads of 'workers'; leave it out, or run several processes instead`,
+      `the option '${name}' contains a function or a native object, which cannot be passed to the threads of 'workers'; remove it, or run several processes instead`,
       { cause },
     )
   }

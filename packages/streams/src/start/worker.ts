@@ -16,7 +16,7 @@ const { default: application, onError = options.onError ?? 'stop' } = (await imp
   onError?: StartOptions['onError']
 }
 if (typeof application?.start !== 'function')
-  throw new TypeError(`${module} has no application as its default export, which 'workers' needs`)
+  throw new TypeError(`${module} must have the application as its default export to be used with 'workers'`)
 diagnostics.commit.subscribe(report => tell({ type: 'commit', report: report as CommitReport }))
 const running = await application.start({
   ...options,

@@ -17,7 +17,7 @@ import { packOptions, type ThreadOptions } from './thread-options.ts'
 export interface WorkerStart {
   readonly module: string
   readonly options: ThreadOptions
-  /** Whether the main thread takes the lines that the client logs. */
+  /** Whether the client's log lines go to the main thread. */
   readonly hasLogger: boolean
 }
 
@@ -49,7 +49,7 @@ export class Workers implements Running {
     const exits = threads.map(async thread => {
       const [code] = await once(thread, 'exit')
       if (code !== 0 && !this.#isClosing)
-        throw new Error(`a thread of '${applicationId}' ended with code ${code}`)
+        throw new Error(`a thread of '${applicationId}' exited with code ${code}`)
     })
     const ended = Promise.all(exits)
     // If one thread fails, the others are stopped, too.
@@ -70,10 +70,12 @@ export class Workers implements Running {
     if (!isMainThread)
       throw new TypeError(`${module} starts the application; 'workers' needs a module that only describes it`)
     if (typeof others.onError === 'function')
-      throw new TypeError(`threads cannot be given functions; export 'onError' from ${module} instead`)
+      throw new TypeError(
+        `functions cannot be passed to worker threads; export 'onError' from ${module} instead`,
+      )
     const threads = Array.from({ length: count }, (_unused, i) => {
       const queries = i === 0 ? others.queries : others.queries && onAnyPort(others.queries)
-      // A member that joins under the name of another one replaces it.
+      // A member that joins with the instance id of another would fence it.
       const instanceId = i === 0 ? others.instanceId : others.instanceId && `${others.instanceId}.thread-${i}`
       const own = { ...(queries && { queries }), ...(instanceId && { instanceId }) }
       const workerData: WorkerStart = {
@@ -85,13 +87,13 @@ export class Workers implements Running {
     })
     const running = new Workers(topology, options, threads)
     const started = threads.map(async thread => {
-      // Events of the start may arrive first.
+      // Startup events may arrive first.
       for await (const [message] of on(thread, 'message') as AsyncIterable<[WorkerMessage]>)
         if (message.type === 'started') return message.address
       return null
     })
     try {
-      // A thread that fails during the start ends without a message.
+      // A thread that fails during startup exits without a message.
       const addresses = await Promise.race([Promise.all(started), running.done.then(() => [null])])
       running.address = addresses[0] ?? null
     } catch (error) {

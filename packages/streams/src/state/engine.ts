@@ -4,14 +4,14 @@ import { SortedIds } from './sorted-ids.ts'
 /** Entries of a store that changed since the last commit; null deletes. */
 export type Changes = ReadonlyMap<Id, Buffer | null>
 
-/** The position in its changelog that a store has reached. */
+/** A checkpoint: the position in its changelog that a store has reached. */
 export interface Mark {
   readonly changelog: string
   /** The store contains all records before this offset. */
   readonly offset: number
   /** The highest epoch of its records; 0 if they have none. */
   readonly epoch: number
-  /** Time of the last commit, by the clock; 0 if that is not known. */
+  /** Wall-clock time of the last commit; 0 if unknown. */
   readonly atMs: number
 }
 
@@ -26,7 +26,7 @@ export interface Commit {
   readonly isBulk?: boolean
 }
 
-/** The origin of a store that is being cleared. It matches no topic, so that a clearing that a crash interrupts is repeated. */
+/** The origin of a store that is being cleared. It matches no topic, so that clearing starts over if a crash interrupts it. */
 export const clearedOrigin = 'cleared'
 
 /** State cannot be read or written. No record is to blame, so the instance stops, whatever `onError` says. */
@@ -39,14 +39,17 @@ export interface Engine {
   get(store: string, id: Id): Buffer | null
   /** Entries from `from` up to `to`, exclusive. */
   range(store: string, from: Id, to: Id): Iterable<readonly [Id, Buffer]>
-  /** Writes changes that are in their changelogs. After a crash, some may be there without their marks, and are read again. */
+  /**
+   * Writes changes that are in their changelogs. After a crash, some may be there without their checkpoints, and are read
+   * again.
+   */
   commit(commit: Commit): void
   /** All numbers are 0 for a changelog of which the state contains nothing. */
   markOf(changelog: string): Mark
   /** Identifies the cluster and the topic that the offset belongs to; null if that is not known. */
   originOf(changelog: string): string | null
   setOrigin(changelog: string, origin: string): void
-  /** Removes all entries of a store and its mark, and sets `clearedOrigin`. */
+  /** Removes all entries of a store and its checkpoint, and sets `clearedOrigin`. */
   clear(store: string, changelog: string): Promise<void>
   close(): Promise<void>
 }

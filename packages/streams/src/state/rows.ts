@@ -46,7 +46,7 @@ export class Rows {
   #cached = 0
   #wasEmpty: boolean
 
-  /** With `isStrict`, a value that cannot be stored is refused at once, and not only at the next commit. */
+  /** With `isStrict`, a value that cannot be stored is rejected immediately instead of at the next commit. */
   constructor(store: StateStore, isStrict: boolean) {
     this.#isStrict = isStrict
     this.#store = store
@@ -85,7 +85,7 @@ export class Rows {
     this.#dirty.push({ id: bucket.prefix + id, entry })
   }
 
-  /** Writes changed rows to the state, and drops rows from the cache if it is large. */
+  /** Writes changed rows to the state, and evicts rows from the cache if it is large. */
   flush(): void {
     for (const { id, entry } of this.#dirty) {
       entry.isDirty = false
@@ -134,7 +134,7 @@ export class Rows {
       return timestamped(this.#value.serialize(value), timestampMs)
     } catch (cause) {
       const problem = `a value of '${this.#store.spec.name}' cannot be stored: ${(cause as Error).message}`
-      // Other errors keep their kind, which says whether another attempt makes sense.
+      // Other errors keep their class, which says whether they are retriable.
       throw cause instanceof TypeError || cause instanceof RangeError
         ? new TypeError(problem, { cause })
         : cause

@@ -3,11 +3,11 @@ import { type Id, timeId, timeOf } from './ids.ts'
 import { readTime, timestamped } from './rows.ts'
 import type { StateStore } from './state-store.ts'
 
-/** Something that belongs to a key and a time: a window, a session, or a record that waits for a partner. */
+/** Something that belongs to a key and a time: a window, a session, or a record buffered for a join. */
 export interface Item {
   /** A window's start, a session's end, a record's time. */
   readonly timeMs: number
-  /** Distinguishes items with the same time: a session's start, a record's number. */
+  /** Distinguishes items with the same time: a session's start, a record's sequence number. */
   readonly tail: number
   value: unknown
   timestampMs: number
@@ -33,7 +33,7 @@ export class SeriesStore {
   readonly #dirty = new Map<Item, Id>()
   #removed: Id[] = []
   #cached = 0
-  /** Number of items that stayed when the cache was last emptied. */
+  /** Number of items left after the last cache eviction. */
   #kept = 0
   #isAwaited: (item: Item) => boolean = () => false
   #isComplete: boolean
@@ -114,10 +114,10 @@ export class SeriesStore {
     this.#dirty.clear()
     const bucket = this.#bucketOf(oldestMs)
     if (bucket > 0) this.#store.expireBefore(timeId(bucket))
-    // Awaited items cannot be dropped, so the limit grows with them.
+    // Awaited items cannot be evicted, so the limit grows with them.
     const isFull = () => this.#cached > 2 * this.#kept && this.#store.exceedsCache(this.#cached)
     if (isFull() || oldestMs - this.#sweptMs > this.#retentionMs) this.#sweep(oldestMs)
-    // Reading keys again from the state is slow, so keys are dropped only when memory is short.
+    // Reloading keys from the store is slow, so they are evicted only when memory is short.
     if (isFull()) this.#forget()
   }
 
@@ -131,7 +131,7 @@ export class SeriesStore {
     this.#isComplete = false
   }
 
-  /** Drops expired items of keys that are no longer used. */
+  /** Evicts expired items of keys that are no longer used. */
   #sweep(oldestMs: number): void {
     this.#sweptMs = oldestMs
     for (const [key, { items }] of this.#series) {

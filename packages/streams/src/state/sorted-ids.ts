@@ -3,7 +3,7 @@ import type { Id } from './ids.ts'
 /** Up to this many new ids are inserted one by one. For more, sorting all is quicker. */
 const maxInserted = 32
 
-/** A set of ids that is put in order when somebody reads it, not at every change. */
+/** A set of ids that is sorted lazily, on read. */
 export class SortedIds {
   #sorted: Id[] = []
   #added: Id[] = []
@@ -17,7 +17,7 @@ export class SortedIds {
   /** The set must have this id. */
   remove(id: Id): void {
     this.#removed.add(id)
-    // Also without readers, removed ids must not fill the memory.
+    // Even without readers, removed ids must not accumulate.
     if (this.#removed.size > (this.#sorted.length + this.#added.length) / 2) this.#purge()
   }
 

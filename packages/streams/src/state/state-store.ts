@@ -7,8 +7,8 @@ import type { StoreSpec } from './store-spec.ts'
 const cachedEntryBytes = 100
 
 /**
- * One named state of a task: the committed entries, overlaid with later changes. Changes reach the engine only with the commit,
- * so state and offsets advance together, and a crash loses exactly the uncommitted changes.
+ * A task's state store: the committed entries, overlaid with later changes. Changes reach the engine only with the commit, so
+ * state and offsets advance together, and a crash loses exactly the uncommitted changes.
  */
 export class StateStore {
   readonly spec: StoreSpec

@@ -48,13 +48,13 @@ test('a function decides what happens to records that cannot be read, processed 
   await stopped
   assert.deepEqual(failures, [
     'process 13: mixed-0 offset 1 cannot be processed: an unlucky number',
-    "write 14: mixed-0 offset 2 cannot be written to 'whole': partitionOf gives 1 for 'whole', which has the partitions 0 to 0",
+    "write 14: mixed-0 offset 2 cannot be written to 'whole': partitionOf returned 1 for 'whole', which has partitions 0 to 0",
     "write 1.5: mixed-0 offset 3 cannot be written to 'whole': 1.5 does not fit an int64 of 53 bits",
     'process 13: mixed-0 offset 4 cannot be processed: an unlucky number',
   ])
 })
 
-test('a record that cannot be read or processed becomes a dead letter, with the reason beside it', async () => {
+test('a record that cannot be read or processed becomes a dead letter, with the reason in its headers', async () => {
   await createTopics(cluster, [{ name: 'numbers', partitions: 1 }])
   const halving = app('halving')
   const halves = topic('halves', { value: json<number>() })
@@ -86,7 +86,7 @@ test('a record that cannot be read or processed becomes a dead letter, with the 
   assert.equal(running.status.running.length, 1)
 })
 
-test('with exactly once, answers that are awaited count once, also when instances stop and calls fail', async t => {
+test('with exactly once, the results of asynchronous calls count once, even when instances stop and calls fail', async t => {
   await createTopics(cluster, [
     { name: 'questions', partitions: 2 },
     { name: 'answered', partitions: 1 },
@@ -152,7 +152,7 @@ test('with exactly once, answers that are awaited count once, also when instance
   assert.deepEqual(await valuesOf('unanswered'), ['7 77'])
 })
 
-test('a record that cannot be processed stops the application with its place and the reason, unless told otherwise', async () => {
+test('a record that cannot be processed stops the application by default, with its offset and the reason', async () => {
   await createTopics(cluster, [{ name: 'words', partitions: 1 }])
   const strict = app('strict')
   strict.stream(topic('words', { value: text })).peek(word => assert.notEqual(word, 'bad', 'a bad word'))

@@ -66,7 +66,7 @@ async function latestCounts(): Promise<Map<string, number>> {
   return found
 }
 
-test('counts go on after restarts, with the state on disk, and from the changelog when the disk is lost', async () => {
+test('counts continue after restarts, with the state on disk, and from the changelog when the disk is lost', async () => {
   const options: StartOptions = {
     bootstrapServers: servers.bootstrap,
     state: { folder },
@@ -147,7 +147,7 @@ test('each call of close waits until the work is committed', async () => {
   assert.equal((await committedOffsets(cluster, 'leaving', null))[0]?.offset, 1)
 })
 
-test('a partition is fetched by the instance that works on it, and by no other', async t => {
+test('a partition is fetched by the instance that owns it, and by no other', async t => {
   const readers: PartitionReader[][] = [[], []]
   const { take } = PartitionReader.prototype
   t.mock.method(PartitionReader.prototype, 'take', function (this: PartitionReader) {
@@ -183,7 +183,7 @@ test('a partition is fetched by the instance that works on it, and by no other',
   )
 })
 
-test('an instance that pauses keeps its tasks and goes on where it stopped', async () => {
+test('an instance that pauses keeps its tasks and resumes where it stopped', async () => {
   await createTopics(cluster, [
     { name: 'steps', partitions: 1 },
     { name: 'taken', partitions: 1 },
@@ -226,7 +226,7 @@ test('an instance that pauses keeps its tasks and goes on where it stopped', asy
   await reading.return?.(undefined)
 })
 
-test('an application that takes the id of another one is told what differs, and the other one goes on', async () => {
+test('an application that uses the id of another one is told what differs, and the other one keeps running', async () => {
   await createTopics(cluster, [{ name: 'lines', partitions: 1 }])
   const options: StartOptions = { bootstrapServers: servers.bootstrap, state: 'memory' }
   const lines = app('twins')
@@ -244,7 +244,7 @@ test('an application that takes the id of another one is told what differs, and 
   const second = await other.start(options)
   await assert.rejects(
     second.done,
-    /'twins' run another topology: sub-topology 0 reads lines there, and reads orders and keeps n here/,
+    /'twins' run a different topology: sub-topology 0 reads lines there, and reads orders and keeps n here/,
   )
   await until(
     () => first.status.running.length === 1,
@@ -252,7 +252,7 @@ test('an application that takes the id of another one is told what differs, and 
   )
 })
 
-test('another instance keeps a copy of the state and takes over at once', async () => {
+test('another instance keeps a standby replica and takes over immediately', async () => {
   const events: StreamsEvent[] = []
   const options = (name: string): StartOptions => ({
     bootstrapServers: servers.bootstrap,

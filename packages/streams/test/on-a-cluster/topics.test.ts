@@ -30,7 +30,7 @@ after(async () => {
   await servers?.[Symbol.asyncDispose]()
 })
 
-test('records keep their times, also in topics of the application that were created with those of the brokers', async () => {
+test('records keep their timestamps, even in internal topics that were created with LogAppendTime', async () => {
   const monthly = app('monthly')
   const perDay = topic('per-day', { key: windowed(text, 86_400_000), value: int64 })
   monthly

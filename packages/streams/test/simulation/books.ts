@@ -27,7 +27,7 @@ export class Books {
     return this.#placed.length
   }
 
-  /** Writes the input in the order of time. Before it stops, it orders once more for each customer, which closes the windows. */
+  /** Writes the input in time order. Before it stops, it orders once more for each customer, which closes the windows. */
   readonly writing: Program = async process => {
     const { world } = process.site
     const { chance } = world
@@ -79,16 +79,18 @@ export class Books {
         this.#results.get(topic)!.push({ key: `${key}`, value: Number(`${value}`) })
   }
 
-  /** Describes the results that do not meet the demand. */
+  /** Describes the results that violate the guarantee. */
   mistakes(demand: Demand): string[] {
-    const isExact = demand === 'exact'
+    const isExactlyOnce = demand === 'exact'
     const placed = this.#placed
     const closed = placed.filter(({ timeMs }) => timeMs < this.#lastWindowMs)
     const windows = tally(closed.map(({ customer, timeMs }) => `${customer} ${windowOf(timeMs)}`))
     const compare = (what: string, expected: Tally, found: Tally) =>
       [...new Set([...expected.keys(), ...found.keys()])].flatMap(key => {
         const [right, is] = [expected.get(key) ?? 0, found.get(key) ?? 0]
-        return is < right || (isExact && is > right) ? [`${what} ${key}: ${is} instead of ${right}`] : []
+        return is < right || (isExactlyOnce && is > right)
+          ? [`${what} ${key}: ${is} instead of ${right}`]
+          : []
       })
     const values = (name: OutputName) => tally(this.#results.get(name)!.map(({ value }) => `${value}`))
     const latest = (name: OutputName) =>
@@ -101,7 +103,7 @@ export class Books {
           .map(({ key, value }) => [key, value]),
       )
     // Without transactions, an instance that was cut off may write an old result after the latest one.
-    const final = isExact ? latest : highest
+    const final = isExactlyOnce ? latest : highest
     const visited = new Map<string, number>()
     for (const [window, count] of final('visits')) {
       const customer = window.split(' ')[0]!
@@ -129,7 +131,7 @@ export class Books {
         tally(this.#results.get('busy')!.map(({ key }) => key)),
       ),
       // A change that is processed twice is also subtracted twice.
-      ...(isExact ? compare('inhabitants of', tally(this.#homes.values()), latest('inhabitants')) : []),
+      ...(isExactlyOnce ? compare('inhabitants of', tally(this.#homes.values()), latest('inhabitants')) : []),
     ]
   }
 }

@@ -14,7 +14,7 @@ export interface Variant extends Pick<StartOptions, 'guarantee' | 'standbys' | '
   /** Whether the calls have a circuit breaker, so that their service may have an outage. */
   readonly hasBreaker: boolean
   readonly isStatic: boolean
-  /** Longest time to open or close the state of a task. */
+  /** Maximum time to open or close the state of a task. */
   readonly diskMs: number
 }
 

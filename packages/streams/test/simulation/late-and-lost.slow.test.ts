@@ -1,4 +1,4 @@
-// State stays right when its writes come late, come alone, or are no longer in their topic.
+// State stays correct when its changelog writes arrive late, arrive without their results, or are no longer in their topic.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createTopics } from '@vivarium/kafka-client'
@@ -115,14 +115,14 @@ test('a task does not wait for records of one input that expired before it read 
   assert.equal(await resultOf('jam'), 'jam')
 })
 
-test('a result that was held back is written after a crash that only its state has survived', async () => {
+test('a suppressed result is written after a crash that only its state has survived', async () => {
   const out = topic('out', { value: text })
   const { world, site, admin, run, send, recordsOf } = await setUp(application =>
     application.table(words).suppress('calm', '1s').toStream().to(out),
   )
   const keeper = site.cluster.brokers[0]!
-  const lonely = { name: out.name, partitions: 1, replicas: [[keeper.id]] }
-  await during(world, 'the topic is there', createTopics(admin, [lonely]))
+  const unmatched = { name: out.name, partitions: 1, replicas: [[keeper.id]] }
+  await during(world, 'the topic is there', createTopics(admin, [unmatched]))
   await run(first)
   await send({ topic: words.name, key: 'tea', value: 'green', timestampMs: 1_000 })
   await world.pass(3_000)
@@ -140,7 +140,7 @@ test('a result that was held back is written after a crash that only its state h
   )
 })
 
-test('local state is discarded if it has missed changes for longer than compaction keeps deletions', async () => {
+test('local state is discarded if it has missed changes for longer than compaction keeps tombstones', async () => {
   const { run, send, resultOf, expire, world } = await setUp((application, report) =>
     application
       .stream(words)

@@ -1,4 +1,4 @@
-// An asynchronous step calls a service that is down, or refuses some records. In virtual time.
+// An asynchronous step calls a service that is down, or rejects some records. In virtual time.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin } from '@vivarium/kafka-client'
@@ -116,7 +116,7 @@ test('nothing but bad records costs one maxPause, and the next outage is waited 
   assert.deepEqual(await stage.committed(), ['good 1', 'good 2'])
 })
 
-test('errors that are no outage fail their records without a pause', async () => {
+test('errors that are not an outage fail their records without a pause', async () => {
   const stage = await calling({ circuitBreaker: { isOutage: error => !(error instanceof Refusal) } })
   await stage.write(valuesOf(50, () => true))
   await stage.untilDone(50, 600)
@@ -140,7 +140,7 @@ test('while one task is paused, the others commit, and its own offsets and resul
   assert.deepEqual((await committed()).sort(), ['before', 'elsewhere', 'stuck'])
 })
 
-test('with exactly once, calls are under way for most of the time', async () => {
+test('with exactly once, calls are in flight for most of the time', async () => {
   const { write, untilDone } = await calling({})
   await write(valuesOf(5_000))
   // Without any commit, 50 rounds of 100 calls take a second.

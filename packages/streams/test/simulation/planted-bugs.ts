@@ -9,12 +9,12 @@ const runtime = 'streams/src/runtime'
 const mistakes: Readonly<Record<string, Mistake>> = {
   'reads records of aborted transactions': {
     file: `${runtime}/instance.ts`,
-    right: 'isReadCommitted: this.#isExact,\n      outOfRange',
+    right: 'isReadCommitted: this.#isExactlyOnce,\n      outOfRange',
     wrong: 'isReadCommitted: false,\n      outOfRange',
   },
   'restores changes of aborted transactions': {
     file: `${runtime}/instance.ts`,
-    right: 'new StateReader(cluster, this.#isExact,',
+    right: 'new StateReader(cluster, this.#isExactlyOnce,',
     wrong: 'new StateReader(cluster, false,',
   },
   'keeps uncommitted state after a failed commit': {
@@ -82,7 +82,7 @@ export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntr
   Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
 )
 
-/** Bugs whose code has changed since they were written down. */
+/** Bugs that no longer apply, because the code that they replace has changed. */
 export function misplacedMistakes(): string[] {
   return misplaced(mistakes)
 }

@@ -1,4 +1,4 @@
-// Assignments and stops can come at any moment, also while a task is half open.
+// Assignments and shutdowns can come at any moment, even while a task is half open.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { World } from '@vivarium/simulator'
@@ -28,7 +28,7 @@ async function shopIn(world: World) {
   return { site, writer, events, instanceOn }
 }
 
-test('a task that changes its role again and again has its state open once, and ends in its last role', async () => {
+test('a task that changes its role repeatedly has its state open once, and ends in its last role', async () => {
   const world = new World(1)
   const { site, writer, instanceOn } = await shopIn(world)
   const first = instanceOn('10.0.5.11')
@@ -55,7 +55,7 @@ for (const [moment, isThere] of Object.entries({
   restores: ({ tasks }: Instance) => tasks.restoring.length > 0,
   processes: ({ commits }: Instance) => commits > 5,
 }))
-  test(`an instance that loses its brokers while it ${moment} closes within the 30 seconds of a container`, async () => {
+  test(`an instance that loses its brokers while it ${moment} closes within a container's 30-second grace period`, async () => {
     const world = new World(1)
     const { site, instanceOn } = await shopIn(world)
     const instance = instanceOn('10.0.5.11')
@@ -79,5 +79,5 @@ test('an instance that cannot commit when it closes says so', async () => {
   for (const broker of site.cluster.brokers) broker.kill()
   await during(world, 'it closes', instance.close())
   const warnings = events.flatMap(event => (event.type === 'warning' ? [event.message] : []))
-  assert.match(warnings.join('\n'), /closes without a last commit/)
+  assert.match(warnings.join('\n'), /closing without a final commit/)
 })

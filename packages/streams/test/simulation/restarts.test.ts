@@ -7,7 +7,7 @@ import { StorageError } from '../../src/state/engine.ts'
 import { Disk } from './disk.ts'
 import { first, others, second, setUp, words } from './stage.ts'
 
-/** Counts words after an asynchronous step, which makes the timeout of transactions longer than a minute. */
+/** Counts words after an asynchronous step, which makes the transaction timeout longer than a minute. */
 function counting(partitions = 1) {
   return setUp(
     (application, report) =>
@@ -59,7 +59,7 @@ for (const [kind, own, keepsDisk] of [
     assert.deepEqual(site.problems, [])
   })
 
-test('an instance that restarts alone after all have crashed ends the transactions of the others, too', async () => {
+test('an instance that restarts alone after all have crashed aborts the transactions of the others, too', async () => {
   const { world, run, send, results, recordsOf } = await counting(2)
   const disk = new Disk()
   const quick = { ...options, sessionTimeout: '2s' } as const

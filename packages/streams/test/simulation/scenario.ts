@@ -17,7 +17,7 @@ export interface Outcome {
   acknowledged: number
 }
 
-/** A group that has not rebalanced for this long has come to rest. */
+/** A group that has not rebalanced for this long is stable. */
 const settledMs = 2_000
 
 /**
@@ -95,7 +95,7 @@ async function begin(site: Site, variant: Variant, disks: readonly Disk[]): Prom
   return { site, instances, service, assigned }
 }
 
-/** Waits for the right results and for a group at rest, stops the instances, and checks that nothing was added to them meanwhile. */
+/** Waits for the correct results and a stable group, stops the instances, and checks that nothing was added to them meanwhile. */
 async function finish({ site, instances, assigned }: Scene, books: Books, demand: Demand): Promise<void> {
   const { world } = site
   const hosts = instances.map(({ host }) => host)

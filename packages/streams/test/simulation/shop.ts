@@ -1,4 +1,4 @@
-// The simulated application. It has one step of each kind of state, and its right results do not depend on the order of partitions.
+// The simulated application. It has one step of each kind of state, and its correct results do not depend on the order of partitions.
 import { type App, app, json, session, text, topic, tumbling, within } from '../../src/index.ts'
 
 export interface Order {

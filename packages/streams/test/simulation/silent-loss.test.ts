@@ -57,9 +57,9 @@ test('a join with a table that librdkafka has written warns once, also when the 
   assert.deepEqual(warnings, [warnings[0], warnings[0]])
 })
 
-test('a stream with a partitioner of its own warns, too', async () => {
+test('a stream with a custom partitioner warns, too', async () => {
   const { warnings } = await joining('java', 'custom')
-  assert.match(warnings.join(), /^the keys of topic 'words' .* another partitioner/)
+  assert.match(warnings.join(), /^the keys of topic 'words' .* a different partitioner/)
 })
 
 for (const [table, stream, isRepartitioned] of [
@@ -127,6 +127,6 @@ test('maxTimestampAhead drops the record from the future, and all others count',
   await world.pass(6_000)
   assert.equal(results.at(-1), '61')
   assert.equal(warnings.length, 1)
-  assert.match(warnings[0]!, /beyond maxTimestampAhead, such as words-0 offset 1, dated 2099/)
+  assert.match(warnings[0]!, /later than maxTimestampAhead allows, such as words-0 offset 1, dated 2099/)
   assert.deepEqual(await dropped(), { late: 0, future: 1, 'no-key': 0, 'no-value': 0 })
 })

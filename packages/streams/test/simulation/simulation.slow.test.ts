@@ -22,6 +22,6 @@ test('the same seed always gives the same history', async () => {
   assert.deepEqual(await live(4), await live(4))
 })
 
-test('every planted bug still has its place in the code', () => {
+test('every planted bug still applies to the code', () => {
   assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
 })
