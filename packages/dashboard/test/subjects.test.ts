@@ -40,7 +40,7 @@ test('a new version is checked against all consumers, whatever the level allows'
   assert.match(refused.conflicts[0]!.newReader[0]!, /the field total of Order is missing/)
   await assert.rejects(
     subjects.check('orders-value', { ...order(), text: '{' }),
-    /This is no valid schema: it is not JSON/,
+    /This is no valid schema: it is not valid JSON/,
   )
 })
 

@@ -1,4 +1,4 @@
-/** A request that the registry refuses, with the code that clients of Confluent's registry know. */
+/** A rejected request, with the error code that clients of Confluent's registry expect. */
 export class RegistryError extends Error {
   override name = 'RegistryError'
   readonly code: number
@@ -68,13 +68,13 @@ export const errors = {
   isReferenced: (subject: string, version: number) =>
     new RegistryError(42206, `One or more references exist to version ${version} of '${subject}'`),
   invalidSubject: (subject: string) => new RegistryError(42208, `The subject '${subject}' is not valid`),
-  tooLarge: () => new RegistryError(42209, 'The schema is larger than the topic of the registry allows'),
+  tooLarge: () =>
+    new RegistryError(42209, "The schema exceeds the maximum record size of the registry's topic"),
   invalidRuleSet: (reason: string) => new RegistryError(42210, `Invalid rule set: ${reason}`),
   contextNotEmpty: (context: string) => new RegistryError(42211, `The context '${context}' is not empty`),
-  store: (reason: string) =>
-    new RegistryError(50001, `The topic of the registry cannot be written: ${reason}`),
+  store: (reason: string) => new RegistryError(50001, `Cannot write to the registry's topic: ${reason}`),
   timeout: (reason: string) => new RegistryError(50002, reason),
   forwarding: (reason: string) =>
-    new RegistryError(50003, `The writing instance could not be asked: ${reason}`),
-  noWriter: () => new RegistryError(50004, 'No instance of the registry may write at the moment. Try again'),
+    new RegistryError(50003, `Cannot forward the request to the leader: ${reason}`),
+  noWriter: () => new RegistryError(50004, 'The registry has no leader at the moment. Try again'),
 } as const

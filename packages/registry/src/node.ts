@@ -2,8 +2,8 @@ import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { background, type Log } from '@vivarium/platform'
 import { errors } from './errors.ts'
 import type { Change } from './operations/change.ts'
-import type { Facts } from './operations/facts.ts'
 import { ParsedSchemas } from './operations/parsed-schemas.ts'
+import type { SchemaEnv } from './operations/schema-env.ts'
 import type { Level, SchemaRecord } from './store/records.ts'
 import { SchemaState } from './store/state.ts'
 import { Election, type ElectionOptions, type Identity } from './topic/election.ts'
@@ -20,15 +20,15 @@ export interface NodeOptions extends ElectionOptions {
   readonly timeoutMs: number
 }
 
-/** The answer to a request, and the offset from which on every instance knows of the change. */
-export interface Written<T> {
+/** The result of a write, and the offset that an instance must reach to see it. */
+export interface WriteResult<T> {
   readonly answer: T
   readonly offset: number
 }
 
-/** One instance of the registry, without its HTTP side: it follows the topic, and writes to it if it has been elected. */
+/** One instance of the registry, without its HTTP layer: it consumes the topic, and writes to it if it is the leader. */
 export class RegistryNode {
-  readonly facts: Facts
+  readonly env: SchemaEnv
   readonly #cluster: Cluster
   readonly #options: NodeOptions
   readonly #log: Log
@@ -36,18 +36,18 @@ export class RegistryNode {
   readonly #writer: SchemaWriter
   #election: Election | null = null
   #electing: Promise<void> | null = null
-  /** The instance that writes; null during an election. */
+  /** The leader; null during an election. */
   #elected: Identity | null = null
-  #isWriter = false
+  #isLeader = false
   #isClaimed = false
   #last: Promise<unknown> = Promise.resolve()
-  /** Records of the change that is being written, while the state lacks them. */
+  /** Records of the write in progress that are not yet applied to the state. */
   #unread: readonly SchemaRecord[] = []
   readonly #waiting = new Set<() => void>()
 
   constructor(cluster: Cluster, options: NodeOptions, log: Log) {
     const state = new SchemaState()
-    this.facts = {
+    this.env = {
       state,
       parsed: new ParsedSchemas(state),
       defaultLevel: options.defaultLevel,
@@ -65,10 +65,10 @@ export class RegistryNode {
     this.#writer = new SchemaWriter(cluster, options.topic, options.groupId)
   }
 
-  /** Resolves when all schemas of the topic are known. Waits for brokers that are still starting. */
+  /** Resolves when the whole topic has been read. Waits for brokers that are still starting. */
   async start(): Promise<void> {
     while (!(await this.#create())) if (this.#cluster.isClosed) return
-    background(this.#schemas.follow(), error => this.#log.error('The schemas are no longer read', error))
+    background(this.#schemas.follow(), error => this.#log.error('Stopped reading the schemas topic', error))
     const end = await this.#schemas.end()
     while (!(await this.#schemas.reached(end, this.#options.timeoutMs)))
       this.#log.info(`Reading ${this.#options.topic}: ${this.#schemas.nextOffset} of ${end}`)
@@ -85,23 +85,23 @@ export class RegistryNode {
     }
   }
 
-  /** Takes part in elections from now on. `identity` is the address of this instance for the others. */
+  /** Starts taking part in leader elections. `identity` is the address at which the others reach this instance. */
   join(identity: Identity): void {
     const events = {
       elected: (writer: Identity | null, isOwn: boolean) => {
         this.#elected = writer
-        this.#isWriter = isOwn
+        this.#isLeader = isOwn
         this.#isClaimed = false
         this.#log.info(
           isOwn
-            ? 'This instance writes schemas'
-            : `${writer === null ? 'No instance' : `${writer.host}:${writer.port}`} writes schemas`,
+            ? 'This instance is now the leader'
+            : `${writer === null ? 'No instance' : `${writer.host}:${writer.port}`} is the leader`,
         )
         for (const wake of this.#waiting) wake()
       },
       revoked: async () => {
         this.#elected = null
-        this.#isWriter = false
+        this.#isLeader = false
         await this.#last.catch(() => {})
       },
     }
@@ -109,10 +109,10 @@ export class RegistryNode {
     this.#electing = this.#election.run()
   }
 
-  /** Returns the instance that writes: its address, or `self`. Waits for the end of an election; null if that takes too long. */
+  /** Returns the leader: its address, or `self`. Waits for an election to finish; returns null on timeout. */
   async writer(timeoutMs: number): Promise<Identity | 'self' | null> {
     if (this.#elected === null) await this.#untilElected(timeoutMs)
-    return this.#isWriter ? 'self' : this.#elected
+    return this.#isLeader ? 'self' : this.#elected
   }
 
   #untilElected(timeoutMs: number): Promise<void> {
@@ -127,8 +127,11 @@ export class RegistryNode {
     })
   }
 
-  /** Decides about a change with all earlier ones in view, and writes it. Rejects with a RegistryError. Only the writer can do it. */
-  write<T>(decide: (facts: Facts) => Change<T>): Promise<Written<T>> {
+  /**
+   * Decides on a change against the state with all earlier changes applied, and writes it. Only the leader may call it. Rejects
+   * with a RegistryError.
+   */
+  write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
     const done = this.#last.then(
       () => this.#write(decide),
       () => this.#write(decide),
@@ -137,14 +140,14 @@ export class RegistryNode {
     return done
   }
 
-  async #write<T>(decide: (facts: Facts) => Change<T>): Promise<Written<T>> {
-    if (!this.#isWriter) throw errors.noWriter()
+  async #write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
+    if (!this.#isLeader) throw errors.noWriter()
     try {
       if (!this.#isClaimed) {
         await this.#untilRead(await this.#writer.claim(this.#options.timeoutMs))
         this.#isClaimed = true
       }
-      const { records, answer } = decide(this.facts)
+      const { records, answer } = decide(this.env)
       this.#unread = records
       const offset =
         records.length === 0
@@ -155,7 +158,7 @@ export class RegistryNode {
     } catch (error) {
       if (!(error instanceof ClaimLostError)) throw error
       this.#isClaimed = false
-      // Another instance may have been elected without the knowledge of this one.
+      // Another instance may have been elected without this one noticing.
       this.#election?.restart()
       throw errors.store(error.message)
     } finally {
@@ -164,31 +167,32 @@ export class RegistryNode {
   }
 
   /**
-   * Decides about a change at once, and writes it afterwards. Only for tests: if the brokers then refuse the record, this instance knows a
-   * schema that others do not.
+   * Applies a change immediately, and writes it in the background. Only for tests: if the brokers then reject the record, this instance
+   * knows a schema that others do not.
    */
-  writeLater<T>(decide: (facts: Facts) => Change<T>): T {
-    const { state } = this.facts
+  writeLater<T>(decide: (env: SchemaEnv) => Change<T>): T {
+    const { state } = this.env
     for (const record of this.#unread) state.apply(record)
-    const change = decide(this.facts)
+    const change = decide(this.env)
     for (const record of change.records) state.apply(record)
     background(
       this.write(() => change),
-      error => this.#log.error('A schema was not written', error),
+      error => this.#log.error('Failed to write a schema', error),
     )
     return change.answer
   }
 
   async #untilRead(offset: number): Promise<void> {
-    if (!(await this.knows(offset))) throw errors.timeout('The change was written, but cannot be read yet')
+    if (!(await this.waitForOffset(offset)))
+      throw errors.timeout('The change was written, but cannot be read yet')
   }
 
-  /** Waits until this instance knows all changes before an offset. */
-  knows(offset: number): Promise<boolean> {
+  /** Waits until this instance has applied all changes before an offset. */
+  waitForOffset(offset: number): Promise<boolean> {
     return this.#schemas.reached(offset, this.#options.timeoutMs)
   }
 
-  /** Lets another instance write. Does not wait long for brokers that are down. */
+  /** Gives up leadership. Does not wait long for brokers that are down. */
   async stop(): Promise<void> {
     this.#election?.close()
     await Promise.race([this.#electing, this.#cluster.pause(stopTimeoutMs)])

@@ -5,9 +5,9 @@ import { Cluster } from '@vivarium/kafka-client'
 import { type Clock, ConfigError, type Log, type Network, type Random } from '@vivarium/platform'
 import { secureHttp } from '@vivarium/platform/https'
 import { createApp } from './http/app.ts'
+import { BasicAuth } from './http/basic-auth.ts'
 import { answerDirectly } from './http/direct.ts'
 import { isLoopback } from './http/guard.ts'
-import { Login } from './http/login.ts'
 import { RegistryNode } from './node.ts'
 import { addressOf, type ListenerSettings, type RegistrySettings } from './settings.ts'
 
@@ -18,16 +18,16 @@ export interface RegistryWorld {
   readonly log: Log
 }
 
-/** Time beyond a session for which requests wait for the next writing instance. */
+/** How long requests wait for a new leader, beyond the session timeout. */
 const extraTimeoutMs = 10_000
 
-/** An instance of the schema registry: answers clients, and keeps the schemas in a topic. */
+/** An instance of the schema registry: serves clients, and stores the schemas in a topic. */
 export class SchemaRegistryServer implements AsyncDisposable {
   readonly #settings: RegistrySettings
   readonly #log: Log
   readonly #cluster: Cluster
   readonly #node: RegistryNode
-  readonly #login: Login | null
+  readonly #login: BasicAuth | null
   readonly #servers: { http: HttpServer; listener: Server }[] = []
 
   constructor(settings: RegistrySettings, { clock, network, random, log }: RegistryWorld) {
@@ -37,11 +37,11 @@ export class SchemaRegistryServer implements AsyncDisposable {
     this.#cluster = new Cluster(options)
     this.#node = new RegistryNode(this.#cluster, settings, this.#log)
     this.#login = settings.asksForLogin
-      ? new Login({ ...options, clientId: 'vivarium-registry-login' })
+      ? new BasicAuth({ ...options, clientId: 'vivarium-registry-login' })
       : null
   }
 
-  /** Reads all schemas, then answers clients. Returns the addresses. */
+  /** Reads all schemas, then starts serving clients. Returns the listeners' URLs. */
   async start(): Promise<string[]> {
     const { listeners, groupId, hostName, mayWrite, sessionTimeoutMs, timeoutMs } = this.#settings
     await this.#node.start()
@@ -69,12 +69,12 @@ export class SchemaRegistryServer implements AsyncDisposable {
     return addresses
   }
 
-  /** Resolves when changes are possible. */
+  /** Resolves when there is a leader, so that writes are possible. */
   async untilWritable(): Promise<void> {
     await this.#node.writer(this.#settings.sessionTimeoutMs + extraTimeoutMs)
   }
 
-  /** Answers a serializer in the same thread, which cannot wait for an answer over HTTP. Only for tests. */
+  /** Serves a serializer in the same thread, which cannot wait for an HTTP response. Only for tests. */
   answerDirectly(request: { method: string; path: string; body: string }): { status: number; body: string } {
     return answerDirectly(this.#node, request)
   }
@@ -85,7 +85,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
   ): Promise<number> {
     const http = createAdaptorServer({ fetch, createServer }) as HttpServer
     const onRefused = (client: string, problem: string) =>
-      this.#log.debug(`Refused the connection of ${client}: ${problem}`)
+      this.#log.debug(`Refused a connection from ${client}: ${problem}`)
     const listener = tls === null ? http : secureHttp(http, { ...tls, onRefused })
     this.#servers.push({ http, listener })
     return new Promise((resolve, reject) => {
@@ -96,7 +96,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
             ? new ConfigError({
                 key: 'listeners',
                 value: `${host}:${port}`,
-                problem: 'is taken by another program',
+                problem: 'is already in use',
                 fix,
               })
             : error,
@@ -109,7 +109,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
     })
   }
 
-  /** Hands the writing over to another instance, and closes all connections. */
+  /** Shuts down gracefully: hands over leadership and closes all connections. */
   async stop(): Promise<void> {
     await this.#node.stop()
     this.#close()
@@ -117,7 +117,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
     await this.#cluster.close()
   }
 
-  /** Exits like a killed process: the others notice it only after the session timeout. */
+  /** Stops as if killed: the others notice only after the session timeout. */
   async kill(): Promise<void> {
     this.#close()
     await this.#cluster.close()

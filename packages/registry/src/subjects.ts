@@ -1,4 +1,4 @@
-/** Name of the context of all subjects that name none. */
+/** Name of the context for subjects that specify none. */
 export const defaultContext = '.'
 
 /** A subject in its context. `:.staging:orders` is the subject `orders` in the context `.staging`. */
@@ -14,7 +14,7 @@ export function qualifiedSubjectOf(name: string): QualifiedSubject {
   return context === undefined ? { context: defaultContext, subject: name } : { context, subject }
 }
 
-/** Returns the only name that is stored for a subject: without a prefix in the default context. */
+/** Returns the canonical stored name of a subject, which has no prefix in the default context. */
 export function nameOf({ context, subject }: QualifiedSubject): string {
   return context === defaultContext ? subject : `:${context}:${subject}`
 }
@@ -41,5 +41,5 @@ export function isValidOwner(name: string): boolean {
   )
 }
 
-/** Settings of this context hold for all others that have none. */
+/** Settings of this context apply to all others that have none. */
 export const globalContext = '.__GLOBAL'

@@ -5,7 +5,7 @@ import type { SchemaType } from '../src/schemas/schema.ts'
 
 type Example = readonly [writer: unknown, reader: unknown, problem?: string]
 
-/** Checks that a reader understands the writer's data, or which rule says that it does not. */
+/** Checks that a reader can read the writer's data, or which rule says that it does not. */
 function check(type: SchemaType, examples: Readonly<Record<string, Example>>): void {
   for (const [title, [writer, reader, problem]] of Object.entries(examples)) {
     const [before, after] = [writer, reader].map(schema =>
@@ -118,7 +118,7 @@ test('JSON Schema: a new schema must allow whatever the old one allows', () => {
 
 const message = (fields: string, head = '') => `syntax = "proto3"; ${head} message M { ${fields} }`
 
-test('Protocol Buffers: numbers of fields keep their meaning', () => {
+test('Protocol Buffers: field numbers keep their meaning', () => {
   check('PROTOBUF', {
     'fields come and go': [message('string a = 1;'), message('string b = 2;')],
     'names may change': [message('string a = 1;'), message('string b = 1;')],
@@ -150,7 +150,7 @@ test('Protocol Buffers: numbers of fields keep their meaning', () => {
   })
 })
 
-test('a file of Protocol Buffers means the same as text and as a descriptor', () => {
+test('a .proto file means the same as text and as a descriptor', () => {
   const text = `syntax = "proto3"; package shop; import "google/protobuf/timestamp.proto"; // a comment
     message Parcel { reserved 9; message Item { string name = 1; } enum State { NEW = 0; } State state = 2;
     repeated Item items = 4; google.protobuf.Timestamp at = 5; map<string, Item> by_name = 6;
@@ -162,7 +162,7 @@ test('a file of Protocol Buffers means the same as text and as a descriptor', ()
   assert.match(described.text, /map<string, Item> by_name = 6;|map<string, Parcel.Item> by_name = 6;/)
 })
 
-test('schemas that are made to take long are given up, not compared for ever', () => {
+test('the comparison of pathological schemas is aborted, instead of running forever', () => {
   const nested = (depth: number): object =>
     depth === 0
       ? text

@@ -14,7 +14,7 @@ const member = (host: string, more: Partial<Identity> = {}) => {
   return { memberId: `id of ${host}`, identity }
 }
 
-test('the writer stays; without one, the eligible instance with the lowest address writes', () => {
+test('the leader stays; without one, the eligible instance with the lowest address is elected', () => {
   assert.equal(elect([member('b'), member('a')]).master, 'id of a')
   assert.equal(elect([member('b', { leader: true }), member('a')]).master, 'id of b')
   assert.equal(elect([member('b'), member('a', { master_eligibility: false })]).master, 'id of b')

@@ -8,12 +8,12 @@ import { ask, startRegistry } from './registries.ts'
 /** A schema that no other subject has. */
 const schemaOf = (name: string) => JSON.stringify({ type: 'record', name, fields: [] })
 
-test('the writer dies during a thousand registrations: no id is given twice, and none is lost', async () => {
+test('the leader crashes during a thousand registrations: no id is assigned twice, and none is lost', async () => {
   await using cluster = await startCluster()
   const options = { sessionTimeoutMs: 1_500 }
   const instances = await Promise.all([1, 2, 3].map(() => startRegistry(cluster, options)))
   const urls = new Set(instances.map(({ url }) => url))
-  // The first registration tells which instance writes: it alone answers a forwarded request.
+  // The first registration reveals the leader: only it serves a forwarded request.
   await ask(instances[0]!.url, 'POST', '/subjects/first/versions', { schema: schemaOf('First') })
   const asked = { schema: schemaOf('Second') }
   const answers = await Promise.all(
@@ -50,7 +50,7 @@ test('the writer dies during a thousand registrations: no id is given twice, and
   for (const { server } of [...instances, late]) if (server !== writer.server) await server.stop()
 })
 
-test('a writer that has been replaced without noticing cannot write', async () => {
+test('a leader that has been replaced without noticing cannot write', async () => {
   await using cluster = await startCluster()
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   await createTopics(client, [{ name: '_schemas', partitions: 1 }])
@@ -66,7 +66,7 @@ test('a writer that has been replaced without noticing cannot write', async () =
   assert.equal(await second.append(change, 5_000), 4)
 })
 
-test('an instance without brokers still answers what it knows, and stops', async () => {
+test('an instance without brokers still serves the schemas that it knows, and shuts down', async () => {
   await using cluster = await startCluster()
   const { server, url } = await startRegistry(cluster)
   await ask(url, 'POST', '/subjects/known/versions', { schema: schemaOf('Known') })

@@ -6,7 +6,7 @@ import { startCluster } from '@vivarium/testing'
 
 const schema = '"string"'
 
-test('users have the rights that they have for the topics', async () => {
+test('users have the same permissions for schemas as for their topics', async () => {
   await using cluster = await startCluster({ schemaRegistry: true, secure: true })
   const { username, password, ca } = cluster.access!
   const sasl = { mechanism: 'PLAIN', username, password } as const

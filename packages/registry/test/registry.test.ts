@@ -47,7 +47,7 @@ test('a schema gets an id, by which everybody finds it', async () => {
   assert.deepEqual((await request('POST', '/subjects/orders-value', { schema })).body.version, 1)
 })
 
-test('a change that breaks readers is refused, and the level decides what breaks', async () => {
+test('a change that breaks readers is rejected, and the level decides what breaks', async () => {
   const post = (schema: string) => request('POST', '/subjects/levels-value/versions', { schema })
   await post(record('Order', id))
   const refused = await post(record('Order', id, total))
@@ -69,7 +69,7 @@ test('a change that breaks readers is refused, and the level decides what breaks
   assert.match((await request('PUT', '/config', { aliasForDeks: 'a' })).body.message, /aliasForDeks/)
 })
 
-test('deleted schemas stay readable by id until they are deleted for good', async () => {
+test('soft-deleted schemas stay readable by id until they are deleted permanently', async () => {
   const schema = record('Passing', id)
   const { body } = await request('POST', '/subjects/passing/versions', { schema })
   assert.equal(await code('DELETE', '/subjects/passing?permanent=true'), 40405)
@@ -86,7 +86,7 @@ test('deleted schemas stay readable by id until they are deleted for good', asyn
   assert.equal(await code('GET', `/schemas/ids/${body.id}`), 40403)
 })
 
-test('a schema that others use cannot be deleted', async () => {
+test('a schema that others reference cannot be deleted', async () => {
   const money = JSON.stringify({
     type: 'record',
     name: 'Money',
@@ -130,7 +130,7 @@ test('modes protect schemas, and IMPORT takes those of another registry with the
   assert.equal(await code('PUT', '/mode', { mode: 'SLEEPY' }), 42204)
 })
 
-test('wrong requests get the codes that clients know', async () => {
+test('invalid requests get the error codes that clients expect', async () => {
   assert.equal(await code('GET', '/schemas/ids/9999'), 40403)
   assert.equal(await code('GET', '/subjects/nothing/versions/1'), 40401)
   assert.equal(await code('GET', '/subjects/orders-value/versions/77'), 40402)
@@ -145,7 +145,7 @@ test('wrong requests get the codes that clients know', async () => {
   )
 })
 
-test('another site cannot use the browser of somebody on this machine', async () => {
+test('cross-site requests from a browser are rejected', async () => {
   const body = { schema: record('Foreign') }
   const from = (headers: Record<string, string>, method = 'POST') =>
     ask(registry.url, method, '/subjects/foreign/versions', method === 'POST' ? body : undefined, headers)

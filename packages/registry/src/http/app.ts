@@ -3,15 +3,15 @@ import { bodyLimit } from 'hono/body-limit'
 import { errors, RegistryError } from '../errors.ts'
 import type { RegistryNode } from '../node.ts'
 import { candidateOf } from '../operations/candidate.ts'
-import type { Facts } from '../operations/facts.ts'
 import { alreadyRegistered } from '../operations/register.ts'
+import type { SchemaEnv } from '../operations/schema-env.ts'
 import type { Identity } from '../topic/election.ts'
-import { answer, answerError, registered, viewIn } from './answers.ts'
+import type { BasicAuth } from './basic-auth.ts'
 import { type Forwarding, forward, forwardHeader, UnreachableError } from './forward.ts'
 import { guard } from './guard.ts'
-import type { Login } from './login.ts'
 import { reads } from './reads.ts'
 import { schemaIn, subjectIn } from './requests.ts'
+import { answer, answerError, registered, viewIn } from './responses.ts'
 import { canonicalPath } from './rewrite.ts'
 import { offsetHeader, writes } from './writes.ts'
 
@@ -20,18 +20,18 @@ const retryBackoffMs = 200
 
 export interface AppOptions extends Forwarding {
   readonly node: RegistryNode
-  /** Checks credentials and permissions; null: everybody may do everything. */
-  readonly login: Login | null
+  /** Checks credentials and permissions; null if authentication is off. */
+  readonly login: BasicAuth | null
   /** Whether only this machine can reach the registry. */
   readonly isLocal: boolean
   /** Identifies the registry: its Kafka cluster and its group. */
   clusterId(): { 'kafka-cluster': string; 'schema-registry-cluster': string }
-  /** Time for which a request waits for an instance that may write. */
+  /** How long a request waits for a leader to be elected. */
   readonly electionTimeoutMs: number
   pause(ms: number): Promise<void>
 }
 
-/** The HTTP interface of Confluent's registry. */
+/** The REST API of Confluent's registry. */
 export function createApp(options: AppOptions): { fetch(request: Request): Response | Promise<Response> } {
   const { node, login } = options
   const own = new Hono().onError(answerError).route(
@@ -45,20 +45,20 @@ export function createApp(options: AppOptions): { fetch(request: Request): Respo
   app.use(guard(options.isLocal))
   if (login !== null) app.use((c, next) => login.check(c, next))
   app
-    // Producers register their schema at each start. If it is known, that needs no writer.
+    // Producers register their schema at every start. If it is already known, no leader is needed.
     .post('/subjects/:subject/versions', async (c, next) => {
-      const known = await knownAnswer(node.facts, c)
+      const known = await responseIfRegistered(node.env, c)
       return known === null ? next() : answer(c, known)
     })
     .use(async (c, next) => (isWrite(c) ? change(c, { ...options, own }) : next()))
-    .route('/', reads(node.facts))
+    .route('/', reads(node.env))
     .get('/v1/metadata/id', c => answer(c, { scope: { path: [], clusters: options.clusterId() } }))
     .get('/v1/metadata/version', c => answer(c, { version: 'vivarium', commitId: '' }))
   return {
     fetch: request => {
       const url = new URL(request.url)
       // Permissions are checked after this, so they apply to the subject that an alias stands for.
-      const path = canonicalPath(url, request.headers.has(forwardHeader) ? null : node.facts.state)
+      const path = canonicalPath(url, request.headers.has(forwardHeader) ? null : node.env.state)
       return app.fetch(
         path === `${url.pathname}${url.search}` ? request : new Request(`${url.origin}${path}`, request),
       )
@@ -75,27 +75,25 @@ function isWrite(c: Context): boolean {
   )
 }
 
-/** Returns the answer to a registration whose schema the subject has already; null otherwise. */
-async function knownAnswer(facts: Facts, c: Context): Promise<object | null> {
+/** Returns the response to a registration if the subject already has the schema; otherwise null. */
+async function responseIfRegistered(env: SchemaEnv, c: Context): Promise<object | null> {
   try {
     const given = await schemaIn(c)
-    // Only the writer is sure to know the newest version.
+    // Only the leader is guaranteed to know the latest version.
     const needsNewest =
       given.version !== undefined ||
       given.schema.trim() === '' ||
       given.references?.some(one => one.version === -1)
-    const known = needsNewest
-      ? null
-      : alreadyRegistered(facts, candidateOf(facts, subjectIn(c), given), given)
-    return known && registered(facts, known, given, viewIn(c))
+    const known = needsNewest ? null : alreadyRegistered(env, candidateOf(env, subjectIn(c), given), given)
+    return known && registered(env, known, given, viewIn(c))
   } catch (error) {
-    // Only the writer is sure to know all schemas that this one uses.
+    // Only the leader is guaranteed to know all schemas that this one references.
     if (error instanceof RegistryError) return null
     throw error
   }
 }
 
-/** Carries a change out, here or on the instance that writes. During an election, waits for its end. */
+/** Performs a write, locally or by forwarding it to the leader. Waits for an election to finish. */
 async function change(c: Context, options: AppOptions & { own: Hono }): Promise<Response> {
   const { node, own, electionTimeoutMs, pause } = options
   const { method } = c.req
@@ -107,8 +105,8 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
     const headers = Object.fromEntries([...c.req.raw.headers].filter(([name]) => passed.has(name)))
     const response = await forward(writer, { method, path: `${pathname}${search}`, headers, body }, options)
     const offset = response.headers.get(offsetHeader)
-    // Clients that ask this instance next must find the change.
-    if (offset !== null) await node.knows(Number(offset))
+    // Read-your-writes: the client's next request to this instance must see the change.
+    if (offset !== null) await node.waitForOffset(Number(offset))
     return response
   }
   const isForwarded = c.req.header(forwardHeader) !== undefined
@@ -128,14 +126,14 @@ async function change(c: Context, options: AppOptions & { own: Hono }): Promise<
   }
 }
 
-/** Whether the writer could not carry out a request, but the next one may. */
+/** Whether the leader failed to perform a request that the next leader may be able to. */
 async function shouldRetry(method: string, response: Response): Promise<boolean> {
   if (response.status < 500) return false
   const { error_code: code } = (await response.clone().json()) as { error_code?: number }
   return code === errors.noWriter().code || (method !== 'DELETE' && code !== 500)
 }
 
-/** Headers that the writing instance needs, too. */
+/** Headers that are forwarded to the leader. */
 const passed: ReadonlySet<string> = new Set([
   'authorization',
   'content-type',

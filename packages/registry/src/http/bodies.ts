@@ -1,4 +1,4 @@
-// Validates the bodies of requests.
+// Validates request bodies.
 import { z } from 'zod'
 import { errors, RegistryError } from '../errors.ts'
 import type { GivenSchema } from '../operations/candidate.ts'
@@ -57,7 +57,7 @@ export function givenSchema(body: unknown): GivenSchema {
     references: references ?? [],
     metadata: metadata ?? undefined,
     ruleSet: ruleSet ?? undefined,
-    // Clients send the id −1 and the version 0 for "choose one".
+    // Clients send id −1 and version 0 to let the registry choose.
     id: id != null && id >= 0 ? id : undefined,
     version: version === -1 ? 'latest' : version != null && version > 0 ? version : undefined,
   }
@@ -65,7 +65,7 @@ export function givenSchema(body: unknown): GivenSchema {
 
 const configBody = z.strictObject({
   compatibility: z.string().nullish(),
-  /** Name that answers to GET have. */
+  /** The name of this field in GET responses. */
   compatibilityLevel: z.string().nullish(),
   compatibilityPolicy: z
     .string()
@@ -84,7 +84,7 @@ const configBody = z.strictObject({
   overrideRuleSet: ruleSet.nullish(),
 })
 
-/** Refuses the settings of Confluent's registry that this one lacks, rather than ignoring them. */
+/** Rejects the settings of Confluent's registry that this one lacks, rather than ignoring them. */
 export function configChange(body: unknown): ConfigChange {
   const given = Object.entries(body ?? {}).filter(
     ([key, value]) => value !== null || Object.hasOwn(configBody.shape, key),

@@ -2,10 +2,10 @@ import { request as httpRequest } from 'node:http'
 import { request as httpsRequest } from 'node:https'
 import { type Identity, urlOf } from '../topic/election.ts'
 
-/** A request that another instance carries out. */
+/** A request that is forwarded to the leader. */
 export interface Forwarded {
   readonly method: string
-  /** Path with the query. */
+  /** The path, including the query string. */
   readonly path: string
   readonly headers: Readonly<Record<string, string>>
   readonly body: string
@@ -13,11 +13,11 @@ export interface Forwarded {
 
 export interface Forwarding {
   readonly timeoutMs: number
-  /** Authorities that may sign the certificates of other instances; null: those that the system trusts. */
+  /** CA certificates for verifying other instances; null for the system's trust store. */
   readonly trusted: readonly string[] | null
 }
 
-/** Marks requests that come from another instance, as Confluent's registry does. These are not sent further. */
+/** Marks requests that come from another instance, as Confluent's registry does. These are not forwarded again. */
 export const forwardHeader = 'x-forward'
 
 /** The other instance was not reached, so that the request had no effect. */
@@ -25,7 +25,10 @@ export class UnreachableError extends Error {
   override name = 'UnreachableError'
 }
 
-/** Sends a request to the instance that writes. Rejects with an UnreachableError, or with another error if the answer is missing. */
+/**
+ * Forwards a request to the leader. Rejects with an UnreachableError if it was not sent, or with another error if no response
+ * arrives.
+ */
 export function forward(
   to: Identity,
   asked: Forwarded,
@@ -58,7 +61,7 @@ export function forward(
         resolve(new Response(status === 204 ? null : Buffer.concat(chunks), { status, headers: answered }))
       })
     })
-    request.on('timeout', () => request.destroy(new Error(`no answer within ${timeoutMs / 1000} s`)))
+    request.on('timeout', () => request.destroy(new Error(`no response within ${timeoutMs / 1000} s`)))
     request.on('error', (error: NodeJS.ErrnoException) =>
       reject(error.code === 'ECONNREFUSED' ? new UnreachableError(error.message) : error),
     )
@@ -66,7 +69,7 @@ export function forward(
   })
 }
 
-/** Headers that concern one connection only. */
+/** Hop-by-hop headers. */
 const hopHeaders: ReadonlySet<string> = new Set([
   'connection',
   'keep-alive',

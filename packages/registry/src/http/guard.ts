@@ -2,14 +2,14 @@ import type { Context, MiddlewareHandler } from 'hono'
 import { RegistryError } from '../errors.ts'
 
 /**
- * Refuses requests that a foreign site makes the user's browser send. Other programs are not affected. `isLocal`: the registry serves this
- * machine only, so a browser that calls it by another name was misled (DNS rebinding).
+ * Rejects cross-site requests from browsers (CSRF). Other clients are not affected. `isLocal`: the registry serves only this machine, so
+ * a browser that uses another host name is a victim of DNS rebinding.
  */
 export function guard(isLocal: boolean): MiddlewareHandler {
   return async (c, next) => {
     const isRead = c.req.method === 'GET' || c.req.method === 'HEAD'
     if ((!isRead && isFromOtherSite(c)) || (isLocal && isBrowser(c) && !isLoopback(hostOf(c))))
-      throw new RegistryError(403, 'Another site sent this request. Nothing was changed')
+      throw new RegistryError(403, 'Cross-site request rejected. Nothing was changed')
     return next()
   }
 }

@@ -1,29 +1,29 @@
 import { type Context, Hono } from 'hono'
 import { errors, RegistryError } from '../errors.ts'
 import { candidateOf, checkValid, withInherited } from '../operations/candidate.ts'
-import { reasonsAgainst } from '../operations/compatibility.ts'
-import type { Facts } from '../operations/facts.ts'
+import { incompatibilitiesOf } from '../operations/compatibility.ts'
 import { checkExists, findId, findSchema, findVersion } from '../operations/find.ts'
+import type { SchemaEnv } from '../operations/schema-env.ts'
 import { schemaTypes } from '../schemas/schema.ts'
 import { propertyOf, rulesOf } from '../store/contracts.ts'
 import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
 import { globalContext, qualifiedSubjectOf } from '../subjects.ts'
-import { answer, contentOf, versionOf, viewIn } from './answers.ts'
 import { flag, idIn, ownerIn, paged, schemaIn, subjectIn, versionIn } from './requests.ts'
+import { answer, contentOf, versionOf, viewIn } from './responses.ts'
 
-/** The requests that every instance answers by itself. */
-export function reads(facts: Facts): Hono {
+/** The read routes, which every instance serves locally. */
+export function reads(env: SchemaEnv): Hono {
   return new Hono()
     .on(['GET', 'POST'], '/', c => answer(c, {}))
-    .route('/subjects', subjectReads(facts))
-    .route('/schemas', schemaReads(facts))
-    .route('/compatibility/subjects', checks(facts))
-    .route('/', settingReads(facts))
+    .route('/subjects', subjectReads(env))
+    .route('/schemas', schemaReads(env))
+    .route('/compatibility/subjects', checks(env))
+    .route('/', settingReads(env))
 }
 
-function subjectReads(facts: Facts): Hono {
-  const { state } = facts
+function subjectReads(env: SchemaEnv): Hono {
+  const { state } = env
   const version = (c: Context, withDeleted = flag(c, 'deleted')) =>
     findVersion(state, subjectIn(c), versionIn(c), withDeleted)
   return new Hono()
@@ -36,8 +36,8 @@ function subjectReads(facts: Facts): Hono {
       )
     })
     .post('/:subject', async c => {
-      const found = findSchema(facts, subjectIn(c), await schemaIn(c), flag(c, 'deleted'))
-      return answer(c, versionOf(facts, found, viewIn(c)))
+      const found = findSchema(env, subjectIn(c), await schemaIn(c), flag(c, 'deleted'))
+      return answer(c, versionOf(env, found, viewIn(c)))
     })
     .get('/:subject/versions', c => {
       checkExists(state, subjectIn(c), flag(c, 'deleted') || flag(c, 'deletedOnly'))
@@ -60,14 +60,14 @@ function subjectReads(facts: Facts): Hono {
       checkExists(state, subjectIn(c), flag(c, 'deleted'))
       const found = state.versions(subjectIn(c)).filter(visibleTo(c)).findLast(matches)
       if (found === undefined) throw errors.schemaNotFound()
-      return answer(c, versionOf(facts, found, viewIn(c)))
+      return answer(c, versionOf(env, found, viewIn(c)))
     })
-    .get('/:subject/versions/:version', c => answer(c, versionOf(facts, version(c), viewIn(c))))
-    .get('/:subject/versions/:version/schema', c => c.text(contentOf(facts, version(c), viewIn(c)).schema))
+    .get('/:subject/versions/:version', c => answer(c, versionOf(env, version(c), viewIn(c))))
+    .get('/:subject/versions/:version/schema', c => c.text(contentOf(env, version(c), viewIn(c)).schema))
     .get('/:subject/versions/:version/referencedby', c => {
       const used = version(c, true)
       const ids = state
-        .usersOf(used.subject, used.version)
+        .referencedBy(used.subject, used.version)
         .filter(visibleTo(c))
         .map(({ id }) => id)
       return page(
@@ -77,8 +77,8 @@ function subjectReads(facts: Facts): Hono {
     })
 }
 
-function schemaReads(facts: Facts): Hono {
-  const { state } = facts
+function schemaReads(env: SchemaEnv): Hono {
+  const { state } = env
   const byId = (c: Context) => findId(state, idIn(c), c.req.query('subject'))
   const usesOfId = (c: Context) =>
     state.withId(qualifiedSubjectOf(byId(c).subject).context, idIn(c)).filter(visibleTo(c))
@@ -103,7 +103,7 @@ function schemaReads(facts: Facts): Hono {
       return answer(
         c,
         paged(c, versions).map(one => ({
-          ...versionOf(facts, one, view),
+          ...versionOf(env, one, view),
           aliases: aliases.get(one.subject),
         })),
       )
@@ -114,9 +114,9 @@ function schemaReads(facts: Facts): Hono {
       const maxId = flag(c, 'fetchMaxId')
         ? state.nextId(qualifiedSubjectOf(found.subject).context) - 1
         : undefined
-      return answer(c, { ...contentOf(facts, found, viewIn(c)), maxId })
+      return answer(c, { ...contentOf(env, found, viewIn(c)), maxId })
     })
-    .get('/ids/:id/schema', c => c.text(contentOf(facts, byId(c), viewIn(c)).schema))
+    .get('/ids/:id/schema', c => c.text(contentOf(env, byId(c), viewIn(c)).schema))
     .get('/ids/:id/subjects', c => page(c, [...new Set(usesOfId(c).map(({ subject }) => subject))]))
     .get('/ids/:id/versions', c =>
       page(
@@ -128,7 +128,7 @@ function schemaReads(facts: Facts): Hono {
       const [found] = byGuid(c)
       if (found === undefined) throw errors.schemaNotFound(c.req.param('guid'))
       // A guid belongs to no subject, so the references must name their context.
-      const { subject, version, ...content } = contentOf(facts, found, {
+      const { subject, version, ...content } = contentOf(env, found, {
         ...viewIn(c),
         qualifiesReferences: true,
       })
@@ -142,15 +142,15 @@ function schemaReads(facts: Facts): Hono {
     )
 }
 
-/** Says whether a schema could be registered. */
-function checks(facts: Facts): Hono {
-  const { state } = facts
+/** The compatibility routes, which check whether a schema could be registered. */
+function checks(env: SchemaEnv): Hono {
+  const { state } = env
   const check = async (c: Context, earlier: readonly StoredSchema[]) => {
     let messages: string[]
     try {
-      const candidate = withInherited(facts, candidateOf(facts, subjectIn(c), await schemaIn(c)))
-      checkValid(facts, candidate)
-      messages = reasonsAgainst(facts, candidate, earlier)
+      const candidate = withInherited(env, candidateOf(env, subjectIn(c), await schemaIn(c)))
+      checkValid(env, candidate)
+      messages = incompatibilitiesOf(env, candidate, earlier)
     } catch (error) {
       const isInvalid = error instanceof RegistryError && error.code === errors.invalidSchema('').code
       if (!isInvalid || !flag(c, 'verbose')) throw error
@@ -168,8 +168,8 @@ function checks(facts: Facts): Hono {
     })
 }
 
-function settingReads({ state, defaultLevel }: Facts): Hono {
-  /** Whether the request asks for a subject's or context's own setting, and not for the one that applies. */
+function settingReads({ state, defaultLevel }: SchemaEnv): Hono {
+  /** Whether the request asks for a subject's or context's own setting, rather than the effective one. */
   const needsOwn = (c: Context, owner: string | null): owner is string =>
     owner !== null && qualifiedSubjectOf(owner).context !== globalContext && !flag(c, 'defaultToGlobal')
   return new Hono()
@@ -198,13 +198,13 @@ function page(c: Context, list: readonly unknown[]): Response {
   return answer(c, paged(c, list))
 }
 
-/** Whether an answer contains deleted versions, too, or only these. */
+/** Whether a response includes deleted versions, or only those. */
 function visibleTo(c: Context): (schema: { readonly deleted: boolean }) => boolean {
   const [withDeleted, onlyDeleted] = [flag(c, 'deleted'), flag(c, 'deletedOnly')]
   return ({ deleted }) => (onlyDeleted ? deleted : withDeleted || !deleted)
 }
 
-/** Whether a subject begins like this. `:*:` stands for all contexts. */
+/** Matches subjects by prefix. `:*:` stands for all contexts. */
 function subjectFilter(prefix: string): (name: string) => boolean {
   const wanted = qualifiedSubjectOf(prefix)
   return name => {

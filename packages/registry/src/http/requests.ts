@@ -6,7 +6,7 @@ import { givenSchema } from './bodies.ts'
 
 const highestVersion = 2 ** 31 - 1
 
-/** Reads a request that brings a schema. */
+/** Reads the schema from a request's body. */
 export async function schemaIn(c: Context): Promise<GivenSchema> {
   return { ...givenSchema(await bodyOf(c)), normalize: flag(c, 'normalize'), force: flag(c, 'force') }
 }
@@ -24,7 +24,7 @@ export function subjectIn(c: Context): string {
   return nameOf(qualifiedSubjectOf(c.req.param('subject')!))
 }
 
-/** The same for settings, which may belong to the whole registry: null. */
+/** Like `subjectIn`, for settings; null for the global ones. */
 export function ownerIn(c: Context): string | null {
   const name = c.req.param('subject')
   return name === undefined ? null : nameOf(qualifiedSubjectOf(name)) || null

@@ -1,7 +1,7 @@
 import type { SchemaState } from '../store/state.ts'
 
 /**
- * Returns the one address that the routes know for a request: without empty segments, with the context in the subject's name
+ * Returns the canonical path of a request: without empty segments, with the context in the subject's name
  * (`/contexts/.staging/subjects/orders` is `/subjects/:.staging:orders`), and with aliases replaced unless `state` is null.
  */
 export function canonicalPath(url: URL, state: SchemaState | null): string {
@@ -38,7 +38,7 @@ function outOfContext([, given, ...segments]: readonly string[], query: URLSearc
   return segments
 }
 
-/** Returns a text with a wrong escape as it is. No subject has such a name. */
+/** Leaves text with an invalid percent escape unchanged. No subject has such a name. */
 function decoded(text: string): string {
   try {
     return decodeURIComponent(text)

@@ -1,22 +1,22 @@
 import { type Context, Hono } from 'hono'
-import type { Written } from '../node.ts'
+import type { WriteResult } from '../node.ts'
 import type { Change } from '../operations/change.ts'
 import { deleteContext, deleteSubject, deleteVersion } from '../operations/delete.ts'
-import type { Facts } from '../operations/facts.ts'
 import { register } from '../operations/register.ts'
+import type { SchemaEnv } from '../operations/schema-env.ts'
 import { changeConfig, changeMode, removeConfig, removeMode } from '../operations/settings.ts'
-import { answer, registered, viewIn } from './answers.ts'
 import { configChange, modeChange } from './bodies.ts'
 import { bodyOf, flag, ownerIn, schemaIn, subjectIn, versionIn } from './requests.ts'
+import { answer, registered, viewIn } from './responses.ts'
 
-/** Names the offset of a change, so that the instance that forwarded the request can wait for it. */
+/** Carries the offset of a change, so that the instance that forwarded the request can wait for it. */
 export const offsetHeader = 'x-vivarium-offset'
 
-/** The requests that change something. Only the writing instance carries them out. */
-export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promise<Written<T>>): Hono {
+/** The write routes. Only the leader serves them. */
+export function writes(write: <T>(decide: (env: SchemaEnv) => Change<T>) => Promise<WriteResult<T>>): Hono {
   const change = async <T>(
     c: Context,
-    decide: (facts: Facts) => Change<T>,
+    decide: (env: SchemaEnv) => Change<T>,
     shown: (done: T) => unknown = done => done,
   ) => {
     const { answer: done, offset } = await write(decide)
@@ -26,9 +26,9 @@ export function writes(write: <T>(decide: (facts: Facts) => Change<T>) => Promis
   return new Hono()
     .post('/subjects/:subject/versions', async c => {
       const [given, view] = [await schemaIn(c), viewIn(c)]
-      return change(c, facts => {
-        const { records, answer: stored } = register(facts, subjectIn(c), given)
-        return { records, answer: registered(facts, stored, given, view) }
+      return change(c, env => {
+        const { records, answer: stored } = register(env, subjectIn(c), given)
+        return { records, answer: registered(env, stored, given, view) }
       })
     })
     .delete('/subjects/:subject', c =>

@@ -4,15 +4,15 @@ import { hasVersion, isSameContract, merged, withVersion } from '../store/contra
 import type { StoredSchema } from '../store/records.ts'
 import type { SchemaContent } from '../store/state.ts'
 import { referredFrom } from '../subjects.ts'
-import { type Facts, parseStored, sizeOfStored } from './facts.ts'
+import { parseStored, type SchemaEnv, sizeOfStored } from './schema-env.ts'
 
 /** A schema that a client sends. */
 export interface GivenSchema extends SchemaContent {
-  /** Only for copies from another registry, in the mode IMPORT. */
+  /** Only for schemas imported from another registry, in IMPORT mode. */
   readonly id?: number | undefined
   /** `latest`: the schema must become the newest version, even if an older one has it. */
   readonly version?: number | 'latest' | undefined
-  /** Whether schemas that mean the same count as one. */
+  /** Whether semantically equal schemas count as the same. */
   readonly normalize?: boolean | undefined
   /** Whether to skip the compatibility check. */
   readonly force?: boolean | undefined
@@ -27,7 +27,7 @@ export interface Candidate {
 }
 
 export function candidateOf(
-  { state, parsed, defaultLevel }: Facts,
+  { state, parsed, defaultLevel }: SchemaEnv,
   subject: string,
   given: GivenSchema,
 ): Candidate {
@@ -38,7 +38,7 @@ export function candidateOf(
     const used = state.version(referredFrom(subject, reference.subject), reference.version)
     if (used === null)
       throw errors.invalidSchema(
-        `the reference ${reference.name} leads to version ${reference.version} of ${reference.subject}, which does not exist`,
+        `the reference ${reference.name} points to version ${reference.version} of ${reference.subject}, which does not exist`,
       )
     // Version -1 is pinned now, so that the schema keeps its meaning when the other subject changes.
     return { ...reference, version: used.version }
@@ -60,8 +60,8 @@ export function candidateOf(
   return { subject, content, schema, isNormalized }
 }
 
-/** Adds the metadata and rules that a new version takes over from the previous one and from the subject's configuration. */
-export function withInherited({ state, defaultLevel }: Facts, candidate: Candidate): Candidate {
+/** Adds the metadata and rules that a new version inherits from the previous one and from the subject's configuration. */
+export function withInherited({ state, defaultLevel }: SchemaEnv, candidate: Candidate): Candidate {
   const { subject, content } = candidate
   const config = state.configFor(subject, defaultLevel)
   const previous = state.latest(subject)
@@ -81,7 +81,7 @@ export function numbered(content: SchemaContent, given: GivenSchema, version: nu
 
 /** Returns the newest of these versions that has the candidate's schema, references, metadata and rules. */
 export function findAmong(
-  facts: Facts,
+  env: SchemaEnv,
   candidate: Candidate,
   versions: readonly StoredSchema[],
 ): StoredSchema | null {
@@ -97,11 +97,11 @@ export function findAmong(
   const { size } = schema
   const isEquivalent = (one: StoredSchema) => {
     const hasSameReferences = referencesOf(one) === references
-    // An Avro client may spell out the types that the stored schema refers to.
+    // An Avro client may inline the types that the stored schema refers to.
     const mayBeResolved = schema.type === 'AVRO' && content.references === undefined && !hasSameReferences
     if (!mayBeResolved && !(hasSameReferences && (isNormalized || schema.type === 'PROTOBUF'))) return false
-    if (!mayBeResolved && sizeOfStored(facts, one) !== size) return false
-    const stored = parseStored(facts, one)
+    if (!mayBeResolved && sizeOfStored(env, one) !== size) return false
+    const stored = parseStored(env, one)
     if (stored instanceof RegistryError) return false
     if (mayBeResolved) return stored.formatted('resolved') === schema.text
     return isNormalized ? stored.meaning === content.schema : stored.isIdentical(schema)
@@ -110,19 +110,19 @@ export function findAmong(
 }
 
 /** Throws if a new schema has a defect that the subject's newest version does not have as well. */
-export function checkValid(facts: Facts, { subject, content, schema }: Candidate): void {
-  const { state, defaultLevel } = facts
+export function checkValid(env: SchemaEnv, { subject, content, schema }: Candidate): void {
+  const { state, defaultLevel } = env
   if (state.configFor(subject, defaultLevel).validateNewSchemas === false) return
   const deleted = content.references?.find(
     one => state.version(referredFrom(subject, one.subject), one.version)?.deleted,
   )
   if (deleted !== undefined)
     throw errors.invalidSchema(
-      `the reference ${deleted.name} leads to version ${deleted.version} of ${deleted.subject}, which is deleted`,
+      `the reference ${deleted.name} points to version ${deleted.version} of ${deleted.subject}, which is deleted`,
     )
   if (schema.defects.length === 0) return
   const latest = state.latest(subject)
-  const previous = latest === null ? null : parseStored(facts, latest)
+  const previous = latest === null ? null : parseStored(env, latest)
   const tolerated = new Set(previous === null || previous instanceof RegistryError ? [] : previous.defects)
   const defect = schema.defects.find(one => !tolerated.has(one))
   if (defect !== undefined) throw errors.invalidSchema(defect)

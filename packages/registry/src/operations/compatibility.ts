@@ -3,19 +3,19 @@ import type { Incompatibility, Schema } from '../schemas/schema.ts'
 import { type Contract, propertyOf } from '../store/contracts.ts'
 import type { Level, StoredSchema } from '../store/records.ts'
 import type { Candidate } from './candidate.ts'
-import { type Facts, parseStored } from './facts.ts'
+import { parseStored, type SchemaEnv } from './schema-env.ts'
 
 /**
- * Compares a new schema with earlier versions, the oldest first, as the subject's configuration demands. Returns the reasons against
- * it in the format of Confluent's registry; empty if there are none.
+ * Compares a new schema with earlier versions, oldest first, as the subject's compatibility level requires. Returns the
+ * incompatibilities in the format of Confluent's registry; empty if there are none.
  */
-export function reasonsAgainst(
-  facts: Facts,
+export function incompatibilitiesOf(
+  env: SchemaEnv,
   candidate: Candidate,
   earlier: readonly StoredSchema[],
 ): string[] {
   const { subject, content, schema } = candidate
-  const config = facts.state.configFor(subject, facts.defaultLevel)
+  const config = env.state.configFor(subject, env.defaultLevel)
   const { compatibilityLevel: level, compatibilityGroup: group } = config
   const misused = config.validateFields ? reservedFieldReasons(candidate, earlier.at(-1)) : []
   if (misused.length > 0 || level === 'NONE') return misused
@@ -23,10 +23,10 @@ export function reasonsAgainst(
     one => group === undefined || propertyOf(one, group) === propertyOf(content, group),
   )
   for (const stored of related.toReversed()) {
-    const previous = parseStored(facts, stored)
+    const previous = parseStored(env, stored)
     if (previous instanceof RegistryError) {
-      facts.warn(
-        `Version ${stored.version} of ${subject} is left out of the compatibility check: ${previous.message}`,
+      env.warn(
+        `Version ${stored.version} of ${subject} is excluded from the compatibility check: ${previous.message}`,
       )
       continue
     }
@@ -55,7 +55,7 @@ function differences(
     return [
       asText(
         'SCHEMA_TYPE_CHANGED',
-        `version ${version} is of the type ${previous.type}, the new schema of ${schema.type}`,
+        `version ${version} has type ${previous.type}, but the new schema has type ${schema.type}`,
       ),
     ]
   const check = (direction: string, reader: Schema, writer: Schema, head: string) =>
@@ -65,8 +65,8 @@ function differences(
         )
       : []
   return [
-    ...check('BACKWARD', schema, previous, `the new schema cannot read data of version ${version}`),
-    ...check('FORWARD', previous, schema, `version ${version} cannot read data of the new schema`),
+    ...check('BACKWARD', schema, previous, `the new schema cannot read data written with version ${version}`),
+    ...check('FORWARD', previous, schema, `version ${version} cannot read data written with the new schema`),
   ]
 }
 

@@ -1,11 +1,11 @@
-// Finds stored versions. As in Confluent's registry, a subject that names no context is also looked for in the other contexts.
+// Finds stored versions. As in Confluent's registry, a subject that names no context is also looked up in the other contexts.
 import { errors, RegistryError } from '../errors.ts'
 import type { StoredSchema } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
 import { defaultContext, nameOf, qualifiedSubjectOf } from '../subjects.ts'
 import type { GivenSchema } from './candidate.ts'
-import type { Facts } from './facts.ts'
 import { lookUp } from './register.ts'
+import type { SchemaEnv } from './schema-env.ts'
 
 export function findVersion(
   state: SchemaState,
@@ -13,7 +13,7 @@ export function findVersion(
   version: number | 'latest',
   withDeleted: boolean,
 ): StoredSchema {
-  const found = namesakes(state, subject)
+  const found = sameNameInOtherContexts(state, subject)
     .map(name => (version === 'latest' ? state.latest(name) : state.version(name, version)))
     .find(one => one !== null && (withDeleted || !one.deleted))
   if (found != null) return found
@@ -23,20 +23,20 @@ export function findVersion(
 
 /** Finds the version that has a schema. */
 export function findSchema(
-  facts: Facts,
+  env: SchemaEnv,
   subject: string,
   given: GivenSchema,
   withDeleted: boolean,
 ): StoredSchema {
-  for (const name of namesakes(facts.state, subject))
+  for (const name of sameNameInOtherContexts(env.state, subject))
     try {
-      const found = facts.state.versions(name).length === 0 ? null : lookUp(facts, name, given, withDeleted)
+      const found = env.state.versions(name).length === 0 ? null : lookUp(env, name, given, withDeleted)
       if (found !== null) return found
     } catch (error) {
       // Another context may lack the schema's references.
       if (name === subject || !(error instanceof RegistryError)) throw error
     }
-  checkExists(facts.state, subject, withDeleted)
+  checkExists(env.state, subject, withDeleted)
   throw errors.schemaNotFound()
 }
 
@@ -45,7 +45,7 @@ export function findId(state: SchemaState, id: number, subject = ''): StoredSche
   const { context, subject: name } = qualifiedSubjectOf(subject)
   const best = (versions: readonly StoredSchema[]) =>
     versions.findLast(({ deleted }) => !deleted) ?? versions.at(-1)
-  const inSubject = (name === '' ? [] : namesakes(state, nameOf({ context, subject: name })))
+  const inSubject = (name === '' ? [] : sameNameInOtherContexts(state, nameOf({ context, subject: name })))
     .map(one =>
       best(state.withId(qualifiedSubjectOf(one).context, id).filter(stored => stored.subject === one)),
     )
@@ -61,7 +61,7 @@ export function checkExists(state: SchemaState, subject: string, withDeleted: bo
     throw errors.subjectNotFound(subject)
 }
 
-function namesakes(state: SchemaState, name: string): string[] {
+function sameNameInOtherContexts(state: SchemaState, name: string): string[] {
   const { context, subject } = qualifiedSubjectOf(name)
   return context === defaultContext
     ? [name, ...state.contexts.map(other => nameOf({ context: other, subject }))]

@@ -4,12 +4,12 @@ import { InvalidSchemaError, type Reference, type Schema } from '../schemas/sche
 import type { SchemaContent, SchemaState } from '../store/state.ts'
 import { referredFrom } from '../subjects.ts'
 
-/** Limits of the cache. A parsed schema takes many times the memory of its text. */
+/** Limits of the cache. A parsed schema takes many times more memory than its text. */
 const [maxCached, maxCachedCharacters] = [2_000, 8_000_000]
-/** Most schemas that one schema may use, directly or not. */
+/** Maximum number of schemas that one schema may reference, directly or transitively. */
 const maxReferences = 500
 
-/** Parses schemas together with those that they use, and caches the results. */
+/** Parses schemas together with their references, and caches the results. */
 export class ParsedSchemas {
   readonly #state: SchemaState
   readonly #cache = new Map<string, Schema>()
@@ -45,16 +45,16 @@ export class ParsedSchemas {
     this.#cache.set(key, schema)
   }
 
-  /** The texts of all schemas that are used and exist, by name. Each follows those that it needs. */
+  /** The texts of all referenced schemas that exist, by name, in dependency order. */
   #textsOf(subject: string, references: readonly Reference[]): Map<string, string> {
     const texts = new Map<string, string>()
     const seen = new Set<string>()
     const add = (user: string, list: readonly Reference[], isDirect: boolean) => {
       for (const { name, subject: target, version } of list) {
-        // A schema's own reference wins over one of the same name in a schema that it uses.
+        // A schema's own reference wins over one of the same name in a schema that it references.
         if (seen.has(name) && !isDirect) continue
         if (seen.add(name).size > maxReferences)
-          throw errors.invalidSchema(`it uses more than ${maxReferences} other schemas`)
+          throw errors.invalidSchema(`it references more than ${maxReferences} other schemas`)
         const used = this.#state.version(referredFrom(user, target), version)
         if (used === null) continue
         add(used.subject, used.references ?? [], false)

@@ -12,17 +12,20 @@ import {
   withInherited,
 } from './candidate.ts'
 import { type Change, unchanged } from './change.ts'
-import { reasonsAgainst } from './compatibility.ts'
+import { incompatibilitiesOf } from './compatibility.ts'
 import { checkWritable } from './delete.ts'
-import type { Facts } from './facts.ts'
+import type { SchemaEnv } from './schema-env.ts'
 
-/** Decides about a new version of a subject. A schema that the subject has already stays as it is, even in read-only mode. */
-export function register(facts: Facts, subject: string, given: GivenSchema): Change<StoredSchema> {
-  const { state } = facts
+/**
+ * Decides on a new version of a subject. Registering a schema that the subject already has changes nothing, and succeeds
+ * even in read-only mode.
+ */
+export function register(env: SchemaEnv, subject: string, given: GivenSchema): Change<StoredSchema> {
+  const { state } = env
   if (!isValidSubject(subject)) throw errors.invalidSubject(subject)
-  const sent = candidateOrStored(facts, subject, given, state.activeVersions(subject))
+  const sent = candidateOrStored(env, subject, given, state.activeVersions(subject))
   if ('id' in sent) return unchanged(sent)
-  const existing = alreadyRegistered(facts, sent, given)
+  const existing = alreadyRegistered(env, sent, given)
   if (existing !== null) return unchanged(existing)
   checkWritable(state, subject)
   const next = (state.versions(subject).at(-1)?.version ?? 0) + 1
@@ -32,9 +35,9 @@ export function register(facts: Facts, subject: string, given: GivenSchema): Cha
     return added(state, subject, version, sent.content, given.id)
   }
   if (given.id !== undefined) throw errors.notPermitted(`Subject ${subject} is not in import mode`)
-  const candidate = withInherited(facts, sent)
-  checkValid(facts, candidate)
-  const reasons = given.force ? [] : reasonsAgainst(facts, candidate, state.activeVersions(subject))
+  const candidate = withInherited(env, sent)
+  checkValid(env, candidate)
+  const reasons = given.force ? [] : incompatibilitiesOf(env, candidate, state.activeVersions(subject))
   if (reasons.length > 0) throw errors.incompatible(subject, reasons)
   if (version !== next) throw errors.invalidSchema(`its version must be ${next}, the one after the newest`)
   return added(state, subject, version, numbered(candidate.content, given, version))
@@ -42,17 +45,17 @@ export function register(facts: Facts, subject: string, given: GivenSchema): Cha
 
 /** Returns the version that makes a registration unnecessary; null if there is none. */
 export function alreadyRegistered(
-  facts: Facts,
+  env: SchemaEnv,
   sent: Candidate,
   { id, version }: GivenSchema,
 ): StoredSchema | null {
-  const { state, defaultLevel } = facts
+  const { state, defaultLevel } = env
   const active = state.activeVersions(sent.subject).filter(one => id === undefined || one.id === id)
   if (typeof version === 'number')
     return id === undefined
       ? null
       : findAmong(
-          facts,
+          env,
           sent,
           active.filter(one => one.version === version),
         )
@@ -61,33 +64,33 @@ export function alreadyRegistered(
   const isAmended =
     config.defaultMetadata ?? config.overrideMetadata ?? config.defaultRuleSet ?? config.overrideRuleSet
   return (
-    (isAmended && id === undefined ? null : findAmong(facts, sent, versions)) ??
-    findInherited(facts, sent, versions)
+    (isAmended && id === undefined ? null : findAmong(env, sent, versions)) ??
+    findInherited(env, sent, versions)
   )
 }
 
 /** Finds the version of a subject that has a schema; null if there is none. */
 export function lookUp(
-  facts: Facts,
+  env: SchemaEnv,
   subject: string,
   given: GivenSchema,
   withDeleted: boolean,
 ): StoredSchema | null {
-  const versions = withDeleted ? facts.state.versions(subject) : facts.state.activeVersions(subject)
-  const sent = candidateOrStored(facts, subject, given, versions)
+  const versions = withDeleted ? env.state.versions(subject) : env.state.activeVersions(subject)
+  const sent = candidateOrStored(env, subject, given, versions)
   if ('id' in sent) return sent
-  return findAmong(facts, sent, versions) ?? findInherited(facts, sent, versions)
+  return findAmong(env, sent, versions) ?? findInherited(env, sent, versions)
 }
 
 /** A stored schema that cannot be parsed is still found by its text, so that its producers keep working. */
 function candidateOrStored(
-  facts: Facts,
+  env: SchemaEnv,
   subject: string,
   given: GivenSchema,
   versions: readonly StoredSchema[],
 ): Candidate | StoredSchema {
   try {
-    return candidateOf(facts, subject, given)
+    return candidateOf(env, subject, given)
   } catch (error) {
     const stored = versions.findLast(one => isSameContent(one, given) && (given.id ?? one.id) === one.id)
     if (stored === undefined) throw error
@@ -96,13 +99,13 @@ function candidateOrStored(
 }
 
 function findInherited(
-  facts: Facts,
+  env: SchemaEnv,
   sent: Candidate,
   versions: readonly StoredSchema[],
 ): StoredSchema | null {
-  const candidate = withInherited(facts, sent)
+  const candidate = withInherited(env, sent)
   const { metadata, ruleSet } = candidate.content
-  return metadata === undefined && ruleSet === undefined ? null : findAmong(facts, candidate, versions)
+  return metadata === undefined && ruleSet === undefined ? null : findAmong(env, candidate, versions)
 }
 
 function added(

@@ -5,10 +5,10 @@ import { isValidOwner, qualifiedSubjectOf } from '../subjects.ts'
 import type { Change } from './change.ts'
 import { checkWritable } from './delete.ts'
 
-/** Settings that are not given stay; null removes one. */
+/** Omitted settings keep their value; null removes one. */
 export type ConfigChange = { readonly [Key in keyof StoredConfig]?: StoredConfig[Key] | null | undefined }
 
-/** Changes the configuration of a subject or a context; null: of the default context. Returns the whole configuration. */
+/** Changes the configuration of a subject or a context; null means the default context. Returns the whole configuration. */
 export function changeConfig(
   state: SchemaState,
   subject: string | null,
@@ -54,7 +54,7 @@ export function changeMode(
     .flatMap(name => state.versions(name))
     .map(({ subject: name, version, deleted }): SchemaRecord => {
       if (!deleted) throw errors.notPermitted('Cannot import since found existing subjects')
-      if (state.usersOf(name, version).some(user => !cleared.has(user.subject)))
+      if (state.referencedBy(name, version).some(user => !cleared.has(user.subject)))
         throw errors.isReferenced(name, version)
       return { key: { keytype: 'SCHEMA', subject: name, version }, value: null }
     })

@@ -6,17 +6,17 @@ const { rawJSON, isRawJSON } = JSON as unknown as {
 
 export type JsonObject = Readonly<Record<string, unknown>>
 
-/** Matches wherever a number may be written otherwise than JavaScript would. */
+/** Matches wherever a number may be written differently from how JavaScript prints it. */
 const unusualNumber = /\d[.eE]|\d{16}|-0/
 
-/** Parses JSON so that `JSON.stringify` writes each number as it was: 1.0 and integers beyond 2⁵³ stay. */
+/** Parses JSON so that `JSON.stringify` writes each number unchanged, including 1.0 and integers beyond 2⁵³. */
 export function parseLossless(text: string): unknown {
   const value = parsed(text)
   checkDepth(value, 0)
   return value
 }
 
-/** Deepest nesting of JSON. Recursive code can rely on it. */
+/** Maximum nesting depth of JSON. Recursive code can rely on it. */
 const maxDepth = 1_000
 
 function checkDepth(value: unknown, depth: number): void {

@@ -4,8 +4,8 @@ import { ProtobufSchema } from './protobuf/protobuf.ts'
 import { InvalidSchemaError, type ParsedSchema, type Schema, type SchemaType } from './schema.ts'
 
 /**
- * Parses a schema. `references` are the texts of the schemas that it uses, by the names that it uses, each after those that it needs.
- * Throws an InvalidSchemaError.
+ * Parses a schema. `references` are the texts of the schemas that it references, by reference name and in dependency order. Throws an
+ * InvalidSchemaError.
  */
 export function parseSchema(
   type: SchemaType,
@@ -29,7 +29,7 @@ export function parseLeniently(
     if (type === 'AVRO') return parseAvro(source, [...others.values()])
     return type === 'JSON' ? new JsonSchema(source, others) : new ProtobufSchema(source, others)
   } catch (error) {
-    // Either a limit of depth is exceeded, or the call stack overflowed.
+    // Either a depth limit is exceeded, or the call stack overflowed.
     if (error instanceof RangeError) throw new InvalidSchemaError('it is nested too deeply')
     throw error
   }

@@ -1,4 +1,4 @@
-/** A schema of another subject that a schema uses, and the name by which it refers to it. */
+/** A reference to a schema of another subject, with the name that the referring schema uses for it. */
 export interface Reference {
   readonly name: string
   readonly subject: string
@@ -8,14 +8,14 @@ export interface Reference {
 export const schemaTypes = ['AVRO', 'JSON', 'PROTOBUF'] as const
 export type SchemaType = (typeof schemaTypes)[number]
 
-/** A reason why data of one schema cannot be read with another. */
+/** A reason why data written with one schema cannot be read with another. */
 export interface Incompatibility {
   /** Identifier of the rule, as in Confluent's registry. */
   readonly type: string
   readonly description: string
 }
 
-/** Most reasons that a comparison reports. */
+/** Maximum number of reasons that a comparison reports. */
 export const maxReasons = 50
 
 /** A parsed schema. */
@@ -23,7 +23,7 @@ export interface ParsedSchema {
   readonly type: SchemaType
   /** The text to store. */
   readonly text: string
-  /** The same for all texts that mean the same. */
+  /** A canonical form that is equal for semantically equal schemas. */
   readonly meaning: string
   /** Returns the text in another format that clients can ask for. An unknown format means `text`. */
   formatted(format: string): string
@@ -35,7 +35,7 @@ export interface ParsedSchema {
 export interface Schema extends ParsedSchema {
   /** Why it cannot be registered, although it can be compared: an invalid default, an undefined type. Stored schemas may have defects. */
   readonly defects: readonly string[]
-  /** A number that is cheap to compute, and equal for schemas that mean the same. */
+  /** A number that is cheap to compute, and equal for semantically equal schemas. */
   readonly size: number
   /** The text to store for a client that asks for normalization. */
   readonly normalizedForClient: string

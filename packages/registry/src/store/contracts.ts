@@ -66,7 +66,7 @@ export function withVersion<T extends Contract>(contract: T, version: number): T
   return { ...contract, metadata: { ...contract.metadata, properties } }
 }
 
-/** Returns a contract in one form, whichever defaults and order its client has spelt out. */
+/** Returns a contract in canonical form, regardless of its order and of the defaults that its client has spelled out. */
 export function canonicalContract({ metadata, ruleSet }: Contract): Contract {
   const sorted = (list: unknown) => [...new Set(listIn(list))].sort()
   const tags = Object.entries(objectIn(metadata?.tags)).map(([path, names]) => [path, sorted(names)])

@@ -12,9 +12,9 @@ export interface StoredSchema extends Contract {
   readonly references?: readonly Reference[]
   readonly schema: string
   readonly deleted: boolean
-  /** When it was registered, in milliseconds since 1970. */
+  /** When it was registered, in milliseconds since the epoch. */
   readonly ts?: number | undefined
-  /** The guid, if Confluent's registry has encrypted the metadata from which it follows. */
+  /** The guid, if Confluent's registry has encrypted the metadata from which it is computed. */
   readonly md5?: string
 }
 
@@ -32,7 +32,7 @@ export type Level = (typeof levels)[number]
 /** Settings of a subject, a context or the whole registry. */
 export interface StoredConfig {
   readonly compatibilityLevel?: Level
-  /** Whether schemas that mean the same get the same text. */
+  /** Whether schemas are normalized, so that semantically equal ones get the same text. */
   readonly normalize?: boolean
   /** `LENIENT` lets JSON Schemas add properties to open objects and remove them from closed ones. */
   readonly compatibilityPolicy?: string
@@ -53,7 +53,7 @@ export interface StoredConfig {
 export const modes = ['READWRITE', 'READONLY', 'READONLY_OVERRIDE', 'IMPORT'] as const
 export type Mode = (typeof modes)[number]
 
-/** The key of a record, in Confluent's format. A setting without `subject` holds for the whole registry. */
+/** The key of a record, in Confluent's format. A setting without `subject` applies to the whole registry. */
 export type RecordKey =
   | { readonly keytype: 'SCHEMA'; readonly subject: string; readonly version: number }
   | { readonly keytype: 'CONFIG' | 'MODE'; readonly subject?: string | null }
@@ -61,13 +61,13 @@ export type RecordKey =
   | { readonly keytype: 'CONTEXT'; readonly tenant: string; readonly context: string }
   | { readonly keytype: 'NOOP' }
 
-/** A change of the registry's state. The value null removes what the key names. */
+/** A change of the registry's state. A null value (tombstone) removes what the key names. */
 export interface SchemaRecord {
   readonly key: RecordKey
   readonly value: object | null
 }
 
-/** Number that Confluent's registry writes into each key of a kind. */
+/** The magic byte that Confluent's registry writes for each key type. */
 const magicOf: Readonly<Record<RecordKey['keytype'], number>> = {
   SCHEMA: 1,
   CONFIG: 0,

@@ -23,7 +23,7 @@ export class SchemaState {
   readonly #subjects = new Map<string, Map<number, StoredSchema>>()
   readonly #contexts = new Map<string, Context>()
   readonly #named = new Set<string>()
-  /** The schemas that use a version, as `subject version`. */
+  /** The schemas that reference a version, as `subject version`. */
   readonly #users = new Map<string, Map<string, StoredSchema>>()
   readonly #configs = new Map<string, StoredConfig>()
   readonly #modes = new Map<string, Mode>()
@@ -118,7 +118,7 @@ export class SchemaState {
     )
   }
 
-  /** Names of the contexts that clients have made. */
+  /** Names of the contexts that clients have created. */
   get contexts(): readonly string[] {
     return [...this.#named].sort()
   }
@@ -169,7 +169,7 @@ export class SchemaState {
   }
 
   /** The schemas that refer to a version. */
-  usersOf(subject: string, version: number): readonly StoredSchema[] {
+  referencedBy(subject: string, version: number): readonly StoredSchema[] {
     return [...(this.#users.get(`${subject} ${version}`)?.values() ?? [])]
   }
 
@@ -199,7 +199,7 @@ export class SchemaState {
     return alias ? referredFrom(name, alias) : null
   }
 
-  /** The settings that hold for a subject: its own, else those of its context, else those of all contexts. */
+  /** The effective configuration of a subject: its own, else that of its context, else the global one. */
   configFor(name: string | null, defaultLevel: Level): StoredConfig & { readonly compatibilityLevel: Level } {
     const [own, ...outer] = settingNames(name).map(one => this.config(one))
     const { alias, ...inherited } = Object.assign({}, ...outer.reverse())
@@ -215,7 +215,7 @@ export class SchemaState {
   }
 }
 
-/** Names under which the settings for a subject may be, the closest first. The name of the default context is empty. */
+/** The names under which a subject's settings may be stored, most specific first. The name of the default context is empty. */
 function settingNames(name: string | null): string[] {
   const qualified = qualifiedSubjectOf(name ?? '')
   return [...new Set([nameOf(qualified), nameOf({ ...qualified, subject: '' }), `:${globalContext}:`])]

@@ -2,19 +2,19 @@ import { type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
 import { errorCode, heartbeat, joinGroup, leaveGroup, syncGroup } from '@vivarium/kafka-protocol'
 import type { Log } from '@vivarium/platform'
 
-/** An instance as others reach it, in the format of Confluent's registry. */
+/** An instance's advertised address, in the format of Confluent's registry. */
 export interface Identity {
   readonly version: number
   readonly host: string
   readonly port: number
-  /** Whether it may write. */
+  /** Whether it may be elected leader. */
   readonly master_eligibility: boolean
   readonly scheme: 'http' | 'https'
-  /** Whether it wrote before this election. */
+  /** Whether it was the leader before this election. */
   readonly leader?: boolean
 }
 
-/** The outcome of an election: the member that may write, and why there is none. */
+/** The outcome of an election: the leader, or the reason why there is none. */
 interface Outcome {
   readonly version: number
   readonly error: number
@@ -24,17 +24,14 @@ interface Outcome {
 
 const protocolType = 'sr'
 const protocolName = 'v0'
-const sameAddressTwice = 1
-const retryMs = 200
+const duplicateAddress = 1
+const retryBackoffMs = 200
 
 export function urlOf({ scheme, host, port }: Identity): string {
   return `${scheme}://${host.includes(':') ? `[${host}]` : host}:${port}`
 }
 
-/**
- * Chooses the instance that may write: the one that did so before, else that with the lowest address. Pure, because any member may have
- * to decide.
- */
+/** Elects the leader: the previous one, else the instance with the lowest address. Pure, because any member may have to decide. */
 export function elect(members: readonly { memberId: string; identity: Identity }[]): Outcome {
   const urls = new Set(members.map(({ identity }) => urlOf(identity)))
   const eligible = members
@@ -44,7 +41,7 @@ export function elect(members: readonly { memberId: string; identity: Identity }
   const chosen = before.length === 1 ? before[0] : eligible[0]
   return {
     version: 1,
-    error: urls.size < members.length ? sameAddressTwice : 0,
+    error: urls.size < members.length ? duplicateAddress : 0,
     master: chosen?.memberId ?? null,
     master_identity: chosen?.identity ?? null,
   }
@@ -56,17 +53,15 @@ export interface ElectionOptions {
   readonly heartbeatMs: number
 }
 
-/** Called with each change of the writer. */
+/** Called on every change of leadership. */
 export interface ElectionEvents {
-  /** `isOwn`: this instance may write. `writer` is null if none may. */
+  /** `isOwn`: this instance is the leader. `writer` is the leader, or null if there is none. */
   elected(writer: Identity | null, isOwn: boolean): void
   /** An election begins. Resolves when this instance has stopped writing. */
   revoked(): Promise<void>
 }
 
-/**
- * Lets the instances of a registry agree on the one that writes, in a consumer group with the protocol of Confluent's registry.
- */
+/** Elects the leader (the one instance that writes) in a consumer group, with the protocol of Confluent's registry. */
 export class Election {
   readonly #cluster: Cluster
   readonly #options: ElectionOptions
@@ -100,28 +95,28 @@ export class Election {
       try {
         const outcome = await this.#join()
         if (outcome === null) continue
-        if (outcome.error === sameAddressTwice)
+        if (outcome.error === duplicateAddress)
           this.#log.error(
-            `Two instances have the address ${urlOf(this.#identity)}. Fix: set host.name to another name for each`,
+            `Two instances have the address ${urlOf(this.#identity)}. Fix: give each a different host.name`,
           )
         const writer = outcome.error === 0 ? (outcome.master_identity ?? null) : null
         const isOwn = writer !== null && outcome.master === this.#memberId
         this.#identity = { ...this.#identity, leader: isOwn }
         this.#events.elected(writer, isOwn)
         try {
-          await this.#stayUntilNext()
+          await this.#heartbeatUntilRebalance()
         } finally {
           await this.#events.revoked()
         }
       } catch (error) {
         if (this.#isClosed || this.#cluster.isClosed) break
-        this.#log.warn(`The writing instance cannot be elected, trying again: ${(error as Error).message}`)
-        await this.#pause(retryMs)
+        this.#log.warn(`Leader election failed, retrying: ${(error as Error).message}`)
+        await this.#pause(retryBackoffMs)
       }
     await this.#leave()
   }
 
-  /** Joins the group again, so that the members elect anew. */
+  /** Rejoins the group to trigger a new election. */
   restart(): void {
     this.#isInterrupted = true
     this.#endPause?.()
@@ -129,7 +124,7 @@ export class Election {
 
   async #join(): Promise<Outcome | null> {
     const { groupId, sessionTimeoutMs } = this.#options
-    const patience = { lane: this.#lane, timeoutMs: sessionTimeoutMs + this.#cluster.requestTimeoutMs }
+    const requestOptions = { lane: this.#lane, timeoutMs: sessionTimeoutMs + this.#cluster.requestTimeoutMs }
     const joined = await this.#cluster.coordinator(
       'group',
       groupId,
@@ -143,7 +138,7 @@ export class Election {
         protocols: [{ name: protocolName, metadata: Buffer.from(JSON.stringify(this.#identity)) }],
       },
       answer => answer.errorCode,
-      patience,
+      requestOptions,
     )
     if (joined.errorCode === errorCode.MEMBER_ID_REQUIRED) this.#memberId = joined.memberId
     if (!this.#isPartOf(joined.errorCode)) return null
@@ -161,13 +156,13 @@ export class Election {
       syncGroup,
       { ...this.#membership(), protocolType, protocolName, assignments },
       answer => answer.errorCode,
-      patience,
+      requestOptions,
     )
     return this.#isPartOf(synced.errorCode) ? parse<Outcome>(synced.assignment) : null
   }
 
   /** Sends heartbeats until the next election, or until the group has removed this member. */
-  async #stayUntilNext(): Promise<void> {
+  async #heartbeatUntilRebalance(): Promise<void> {
     const { sessionTimeoutMs, heartbeatMs } = this.#options
     this.#isInterrupted = false
     for (;;) {
@@ -184,13 +179,14 @@ export class Election {
         )
         if (!this.#isPartOf(answer.errorCode)) return
       } catch (error) {
-        // While nobody can elect another writer, this one goes on. If others have elected one, the brokers refuse its records.
+        // While the group is unreachable, the leader stays in office. If the others have elected a new one, the brokers fence
+        // this one.
         if (!(error instanceof KafkaError && error.isRetriable)) throw error
       }
     }
   }
 
-  /** Whether this member belongs to the current generation. Throws a ServerError for codes that a new attempt does not solve. */
+  /** Whether this member belongs to the current generation. Throws a ServerError for codes that are not retriable. */
   #isPartOf(code: number): boolean {
     if (code === errorCode.NONE) return true
     if (code === errorCode.UNKNOWN_MEMBER_ID) this.#memberId = ''
@@ -219,7 +215,7 @@ export class Election {
     })
   }
 
-  /** Leaves the group, so that another instance may write at once. */
+  /** Leaves the group, so that another instance can take over immediately. */
   close(): void {
     this.#isClosed = true
     this.#endPause?.()

@@ -13,7 +13,7 @@ const partition = 0
 const pollMs = 1_000
 const retryBackoffMs = 500
 
-/** Reads the topic of the registry from its beginning, and goes on as others write. */
+/** Reads the registry's topic from the beginning, and keeps following it. */
 export class SchemaLog {
   readonly #cluster: Cluster
   readonly #topic: string
@@ -60,7 +60,7 @@ export class SchemaLog {
     return this.#nextOffset
   }
 
-  /** Reads until the client is closed. `reached` waits for a part of it. */
+  /** Reads until the client is closed. `reached` waits until a given offset has been read. */
   async follow(): Promise<void> {
     const reader = new PartitionReader(this.#cluster, { outOfRange: 'earliest' })
     const topicPartition = { topic: this.#topic, partition }
@@ -77,7 +77,7 @@ export class SchemaLog {
           }
         } catch (error) {
           if (this.#cluster.isClosed) return
-          this.#log.warn(`${this.#topic} cannot be read, trying again: ${(error as Error).message}`)
+          this.#log.warn(`${this.#topic} cannot be read, retrying: ${(error as Error).message}`)
           reader.add(
             topicPartition,
             error instanceof DamagedRecordsError ? error.nextOffset : this.#nextOffset,
@@ -111,7 +111,7 @@ export class SchemaLog {
     return this.#nextOffset >= offset
   }
 
-  /** Returns the offset after the newest record. */
+  /** Returns the end offset of the topic. */
   async end(): Promise<number> {
     const [latest] = await offsetsOf(this.#cluster, [{ topic: this.#topic, partition }], 'latest')
     return latest!.offset

@@ -6,15 +6,15 @@ import { encodeRecord, type SchemaRecord } from '../store/records.ts'
 const partition = 0
 const transactionTimeoutMs = 60_000
 
-/** Another instance writes now, or it is unknown whether the last records were written. Only `claim` helps. */
+/** Another instance is the leader now, or it is unknown whether the last records were written. Call `claim` to recover. */
 export class ClaimLostError extends Error {
   override name = 'ClaimLostError'
 }
 
 /**
- * Writes to the topic of the registry. Each claim gets a higher epoch for the same producer. As soon as its first record is written,
- * the brokers refuse whatever an earlier claim still sends. So no two instances can give away the same id, even if one of them does
- * not know yet that it has been replaced.
+ * Writes to the registry's topic. Each claim bumps the epoch of the same producer. As soon as its first record is written, the
+ * brokers fence all earlier claims. So no two instances can assign the same id, even if one of them does not know yet that it has
+ * been replaced.
  */
 export class SchemaWriter {
   readonly #cluster: Cluster
@@ -29,7 +29,7 @@ export class SchemaWriter {
     this.#transactionalId = `${groupId}-writer`
   }
 
-  /** Takes the topic over. All records of others lie before the offset that this returns. */
+  /** Claims the topic, fencing earlier leaders. All their records precede the offset that this returns. */
   async claim(timeoutMs: number): Promise<number> {
     const transactionalId = this.#transactionalId
     const answer = await this.#cluster.coordinator(
@@ -41,13 +41,15 @@ export class SchemaWriter {
       { retryForMs: timeoutMs },
     )
     if (answer.errorCode !== errorCode.NONE)
-      throw new ServerError(answer.errorCode, `the right to write as ${transactionalId}`)
+      throw new ServerError(answer.errorCode, `permission to write as ${transactionalId}`)
     this.#producer = { producerId: answer.producerId, producerEpoch: answer.producerEpoch }
     this.#nextSequence = 0
     return this.append([{ key: { keytype: 'NOOP' }, value: null }], timeoutMs)
   }
 
-  /** Writes records together. Returns the offset after them. Rejects with a ClaimLostError if the claim is no longer valid. */
+  /**
+   * Writes records in one batch. Returns the offset after them. Rejects with a ClaimLostError if the claim is no longer valid.
+   */
   async append(changes: readonly SchemaRecord[], timeoutMs: number): Promise<number> {
     const timestampMs = this.#cluster.clock.wallMs()
     const records = buildBatch({
@@ -60,7 +62,7 @@ export class SchemaWriter {
     return baseOffset + changes.length
   }
 
-  /** Retries a batch until its fate is known. The brokers recognize a retry by its sequence number. */
+  /** Retries a batch until its outcome is known. The brokers deduplicate retries by its sequence number. */
   async #deliver(records: Buffer, timeoutMs: number): Promise<number> {
     try {
       return await this.#cluster.retry(async () => {

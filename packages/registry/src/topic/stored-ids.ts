@@ -2,7 +2,7 @@ import { type Cluster, readTopics } from '@vivarium/kafka-client'
 import { decodeRecord, type StoredSchema } from '../store/records.ts'
 import { SchemaState } from '../store/state.ts'
 
-/** The ids that a registry has given to schemas, in all contexts. */
+/** The ids that a registry has assigned to schemas, in all contexts. */
 export interface StoredIds {
   readonly ids: ReadonlySet<number>
   readonly highest: number
@@ -19,7 +19,7 @@ export async function readStoredIds(cluster: Cluster, topic = '_schemas'): Promi
       const record = decodeRecord(key, value)
       if (record === null) continue
       state.apply(record)
-      // Also those that were deleted permanently later.
+      // Includes those that were later deleted permanently.
       if (record.key.keytype === 'SCHEMA')
         highest = Math.max(highest, (record.value as StoredSchema | null)?.id ?? 0)
     }

@@ -39,7 +39,7 @@ test('a client that registers a descriptor gets one back', async () => {
     )
 })
 
-test('a version tells when it was registered and whether it is deleted', async () => {
+test('a version reports when it was registered and whether it is deleted', async () => {
   for (const name of ['a', 'b']) await request('POST', '/subjects/times/versions', withField(name))
   const { ts, deleted } = await get('/subjects/times/versions/1')
   assert.deepEqual([ts > 0, deleted], [true, false])
@@ -63,7 +63,7 @@ test('an alias stands for its subject until it is removed', async () => {
   assert.equal((await get('/subjects/old-name/versions')).error_code, 40401)
 })
 
-test('references stay in their context, and a deleted version takes no new ones', async () => {
+test('references stay in their context, and a deleted version cannot be newly referenced', async () => {
   await request('POST', '/subjects/:.refs:part/versions', record())
   const user = { schema: '["null","R"]', references: [{ name: 'R', subject: 'part', version: -1 }] }
   await request('POST', '/subjects/:.refs:user/versions', user)
@@ -84,7 +84,7 @@ test('the modes of a context are removed recursively', async () => {
   assert.equal((await get('/mode/:.modes:a')).error_code, 40409)
 })
 
-test('invalid and unsupported requests are refused with the cause', async () => {
+test('invalid and unsupported requests are rejected with the cause', async () => {
   const post = (body: object) => request('POST', '/subjects/refused/versions', body)
   const wrongDefault = record({ name: 'note', type: 'string', default: null })
   assert.equal((await post(wrongDefault)).error_code, 42201)

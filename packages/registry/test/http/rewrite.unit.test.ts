@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { canonicalPath } from '../../src/http/rewrite.ts'
 import { Memory } from '../operations/memory.ts'
 
-test('slashes, contexts and aliases lead to one address', () => {
+test('slashes, contexts and aliases lead to one canonical path', () => {
   const registry = new Memory()
   registry.configure('old', { alias: 'new' })
   registry.configure(':.c:old', { alias: 'newer' })

@@ -1,13 +1,13 @@
 import type { GivenSchema } from '../../src/operations/candidate.ts'
 import type { Change } from '../../src/operations/change.ts'
-import type { Facts } from '../../src/operations/facts.ts'
 import { ParsedSchemas } from '../../src/operations/parsed-schemas.ts'
 import { register } from '../../src/operations/register.ts'
+import type { SchemaEnv } from '../../src/operations/schema-env.ts'
 import { type ConfigChange, changeConfig } from '../../src/operations/settings.ts'
 import { SchemaState } from '../../src/store/state.ts'
 
 /** The state of a registry without its topic: the records of each change are applied at once. */
-export class Memory implements Facts {
+export class Memory implements SchemaEnv {
   readonly state = new SchemaState()
   readonly parsed = new ParsedSchemas(this.state)
   readonly defaultLevel = 'BACKWARD'

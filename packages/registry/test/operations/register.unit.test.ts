@@ -22,7 +22,7 @@ test('every change of a .proto file is a new version, and a change of layout is 
   assert.equal(registry.register('s', proto(`// A comment\n${texts[0]}`)).version, 1)
 })
 
-test('a newer import is a new version, or refused if it breaks readers', () => {
+test('a newer import is a new version, or rejected if it breaks readers', () => {
   const registry = new Memory()
   registry.configure('customer', { compatibilityLevel: 'NONE' })
   for (const type of ['int32', 'int64', 'string'])
@@ -119,7 +119,7 @@ test('a stored schema never blocks its subject, and a skipped check is reported'
   const value = { subject: 's', version: 1, id: 1, ...proto('not a file'), deleted: false }
   registry.state.apply({ key: { keytype: 'SCHEMA', subject: 's', version: 1 }, value })
   assert.equal(registry.register('s', proto('message M {}')).version, 2)
-  assert.match(registry.warnings.join(), /Version 1 of s is left out of the compatibility check: .*line 1/)
+  assert.match(registry.warnings.join(), /Version 1 of s is excluded from the compatibility check: .*line 1/)
 
   const remote = (title: string) => ({
     schemaType: 'JSON' as const,

@@ -23,7 +23,7 @@ test('a default must be a value of its type', () => {
     assert.equal(parseSchema('AVRO', withField(type, valid)).text, withField(type, valid))
     assert.throws(
       () => parseSchema('AVRO', withField(type, invalid)),
-      /the default .* of R\.a does not fit its type/,
+      /the default .* of R\.a does not match its type/,
       invalid,
     )
   }

@@ -138,7 +138,7 @@ test('an invalid schema gets an error that names the cause', () => {
     '{"properties":{"a":{"type":"text"}}}': /type must be the name of a type or a list of them, not "text"/,
     '{"required":true}': /required must be a list of strings/,
     [`{"default":${'['.repeat(2_000)}${']'.repeat(2_000)}}`]: /nested too deeply/,
-    '[]': /neither an object nor true or false/,
+    '[]': /neither an object nor a boolean/,
   }
   for (const [text, message] of Object.entries(refused))
     assert.throws(() => parse(text), { name: 'InvalidSchemaError', message })

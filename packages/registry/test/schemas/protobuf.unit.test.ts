@@ -61,7 +61,7 @@ service Post {
 }
 `
 
-test('normalizing and the way through a descriptor lose nothing', () => {
+test('normalizing and a round trip through a descriptor lose nothing', () => {
   assert.equal(parse(everything).meaning, everything)
   assert.equal(parse(parse(everything).formatted('serialized')).text, everything)
 })
@@ -151,15 +151,15 @@ test('changes that break readers are found, also in imports and extensions', () 
   assert.equal(order('string').whyUnreadable(order('int32'))[0]?.type, 'FIELD_SCALAR_KIND_CHANGED')
 })
 
-test('an invalid file gets an error that names the place', () => {
+test('an invalid file gets an error that names the position', () => {
   const refused = {
     'message M {\n  int32 a = ;\n}': /line 2, column 13: expected a 32-bit integer, found ";"/,
     'message M { int32 a = 1;': /found the end of the file/,
-    'message M {} /* open': /comment is not closed/,
+    'message M {} /* open': /unterminated comment/,
     'import "c.proto"; message M { C c = 1; }': /the type C is not defined; no reference is named c\.proto/,
     'message M { int32 a = 1; int32 b = 1; }': /M uses the number 1 twice/,
     'message M { reserved 1 to 3; int32 a = 2; }': /M\.a uses a reserved name or number/,
-    'message M { int32 a = 1 [default = "x"]; }': /default of a does not fit/,
+    'message M { int32 a = 1 [default = "x"]; }': /default of a does not match/,
     ['message M {'.repeat(500)]: /nested more than 100 deep/,
     'hello world': /neither a \.proto file nor a descriptor/,
     [base64({ messageType: [{ name: 'two words' }] })]: /does not describe a valid \.proto file/,

@@ -1,4 +1,4 @@
-// The fixture holds the records that commit 87c19a69 wrote to `_schemas`, and its answers to some requests.
+// The fixture holds the records that commit 87c19a69 wrote to `_schemas`, and its responses to some requests.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { reads } from '../../src/http/reads.ts'
@@ -14,7 +14,7 @@ function opened(): Memory {
   return registry
 }
 
-test('the topic of an earlier release gives the same answers', async () => {
+test('the topic of an earlier release gives the same responses', async () => {
   const app = reads(opened())
   for (const [path, answer] of Object.entries(fixture.answers))
     assert.deepEqual(await (await app.request(path)).json(), answer, path)
@@ -32,7 +32,7 @@ test('its producers get their ids again', () => {
   assert.equal(registry.register('parcels-value', { ...parcel, schema: descriptor }).version, 1)
 })
 
-test('its subjects take new versions, even those whose schema is refused today', () => {
+test('its subjects take new versions, even those whose schema is rejected today', () => {
   const registry = opened()
   const note = JSON.parse(registry.state.latest('notes-value')!.schema)
   assert.equal(

@@ -5,7 +5,7 @@ import { invalidDefaults } from './defaults.ts'
 import { AvroReader, type AvroType, type NamedType } from './model.ts'
 import { avroText } from './text.ts'
 
-/** Parses an Avro schema. `references` are the texts of the schemas that it uses, each after those that it needs. */
+/** Parses an Avro schema. `references` are the texts of the schemas that it references, in dependency order. */
 export function parseAvro(text: string, references: readonly string[]): Schema {
   const reader = new AvroReader()
   for (const one of references) reader.read(jsonOf(one))
@@ -65,8 +65,8 @@ function jsonOf(text: string): unknown {
   try {
     return parseLossless(text)
   } catch (error) {
-    // The name of a type alone, without quotes, is valid for Java's parser, too.
+    // Java's parser also accepts a bare type name, without quotes.
     if (/^[a-z]+$/.test(text.trim())) return text.trim()
-    throw new InvalidSchemaError(`it is not JSON: ${(error as Error).message}`)
+    throw new InvalidSchemaError(`it is not valid JSON: ${(error as Error).message}`)
   }
 }

@@ -2,7 +2,7 @@ import { type Incompatibility, maxReasons } from '../schema.ts'
 import { Defaults } from './defaults.ts'
 import { type AvroRecord, type AvroType, fullName, isNamed, type NamedType } from './model.ts'
 
-/** Types whose values a reader of another type converts. */
+/** Type promotions that Avro allows when reading. */
 const promotions: Readonly<Record<string, readonly string[]>> = {
   long: ['int'],
   float: ['int', 'long'],
@@ -11,13 +11,13 @@ const promotions: Readonly<Record<string, readonly string[]>> = {
   string: ['bytes'],
 }
 
-/** Finds what keeps a reader from reading the values of a writer, by the rules of Avro's specification for schema resolution. */
+/** Finds the reasons why a reader cannot read a writer's values, by the schema resolution rules of the Avro specification. */
 export function avroIncompatibilities(reader: AvroType, writer: AvroType): Incompatibility[] {
   return new Comparison().compare(reader, writer, '')
 }
 
 class Comparison {
-  /** Pairs of named types that are being compared, or have been. A circular type meets itself again. */
+  /** Pairs of named types that are being compared, or have been. A recursive type leads back to the same pair. */
   readonly #known = new Map<NamedType, Map<NamedType, Incompatibility[]>>()
 
   readonly #branches = new Map<AvroType, ReadonlyMap<string, readonly AvroType[]>>()
@@ -60,7 +60,7 @@ class Comparison {
     return isNamed(reader) ? this.#compareNamed(reader, writer as NamedType, path) : []
   }
 
-  /** The branches of a union that could read a type, so that large unions are not compared each with each. */
+  /** The branches of a union that could read a type, so that large unions are not compared pairwise. */
   *#candidates(union: AvroType & { kind: 'union' }, writer: AvroType): Generator<AvroType> {
     let byName = this.#branches.get(union)
     if (byName === undefined) {
@@ -79,7 +79,7 @@ class Comparison {
 
   #compareNamed(reader: NamedType, writer: NamedType, path: string): Incompatibility[] {
     if (reader.name !== writer.name && !reader.aliases.includes(fullName(writer))) {
-      const text = `the type ${at(path)} is called ${fullName(reader)} in the reader's schema, and ${fullName(writer)} in the writer's`
+      const text = `the type ${at(path)} is named ${fullName(reader)} in the reader's schema, and ${fullName(writer)} in the writer's`
       return [{ type: 'NAME_MISMATCH', description: text }]
     }
     if (reader.kind === 'fixed') {
@@ -101,9 +101,9 @@ class Comparison {
   #compareFields(reader: AvroRecord, writer: AvroRecord, path: string): Incompatibility[] {
     const byName = new Map(writer.fields.map(field => [field.name, field]))
     return reader.fields.flatMap((field, index) => {
-      const place = `${path}/fields/${index}`
+      const fieldPath = `${path}/fields/${index}`
       const written = byName.get(field.name) ?? byName.get(field.aliases.find(name => byName.has(name))!)
-      if (written !== undefined) return this.compare(field.type, written.type, `${place}/type`)
+      if (written !== undefined) return this.compare(field.type, written.type, `${fieldPath}/type`)
       if (field.default !== undefined && this.#defaults.fits(field.type, field.default)) return []
       const text = `the field ${field.name} of ${fullName(reader)} is missing in the writer's schema, and has no valid default in the reader's`
       return [{ type: 'READER_FIELD_MISSING_DEFAULT_VALUE', description: text }]

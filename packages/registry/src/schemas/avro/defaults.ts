@@ -9,12 +9,12 @@ export function invalidDefaults(types: readonly NamedType[]): string[] {
       .filter(field => field.default !== undefined && !defaults.fits(field.type, field.default))
       .map(
         field =>
-          `the default ${shown(field.default)} of ${fullName(type)}.${field.name} does not fit its type`,
+          `the default ${shown(field.default)} of ${fullName(type)}.${field.name} does not match its type`,
       ),
   )
 }
 
-/** Checks default values as Java's Avro 1.12 does: the default of a union may fit any branch. */
+/** Checks default values as Java's Avro 1.12 does: the default of a union may match any branch. */
 export class Defaults {
   readonly #symbols = new Map<AvroEnum, ReadonlySet<unknown>>()
   /** Verdicts for records. Nested unions of records would otherwise take exponential time. */

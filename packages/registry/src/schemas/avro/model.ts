@@ -2,7 +2,7 @@ import { InvalidSchemaError } from '../schema.ts'
 
 export const primitives = ['null', 'boolean', 'int', 'long', 'float', 'double', 'bytes', 'string'] as const
 
-/** Attributes without a meaning for Avro, such as `logicalType`, in the order in which they were written. */
+/** Attributes that Avro's parser does not interpret, such as `logicalType`, in the order in which they were written. */
 export type Attributes = readonly (readonly [name: string, value: unknown])[]
 
 interface Named {
@@ -10,7 +10,7 @@ interface Named {
   /** Empty: the type is in no namespace. */
   readonly namespace: string
   readonly doc?: unknown
-  /** With their namespaces. */
+  /** Full names, including the namespace. */
   readonly aliases: readonly string[]
   readonly attributes: Attributes
 }
@@ -19,7 +19,7 @@ export interface AvroField {
   readonly name: string
   readonly type: AvroType
   readonly doc?: unknown
-  /** Missing: a reader needs the field in the data. */
+  /** If absent, a reader needs the field to be in the data. */
   readonly default?: unknown
   readonly order?: unknown
   readonly aliases: readonly string[]
@@ -43,7 +43,7 @@ export interface AvroFixed extends Named {
   readonly size: number
 }
 
-/** A type of an Avro schema. Each use of a named type refers to the same object, so schemas may be circular. */
+/** A type of an Avro schema. Each use of a named type refers to the same object, so schemas may be recursive. */
 export type AvroType =
   | { readonly kind: (typeof primitives)[number]; readonly attributes: Attributes }
   | { readonly kind: 'array' | 'map'; readonly items: AvroType; readonly attributes: Attributes }
@@ -62,9 +62,9 @@ export function fullName({ name, namespace }: Pick<Named, 'name' | 'namespace'>)
   return namespace === '' ? name : `${namespace}.${name}`
 }
 
-/** Deepest nesting of types. */
+/** Maximum nesting depth of types. */
 const maxDepth = 200
-/** Longest full name. Each type repeats its namespace, so without a limit memory would grow faster than the text. */
+/** Maximum length of a full name. Each type repeats its namespace, so without a limit memory would grow faster than the text. */
 const maxNameLength = 2_000
 const word = /^[\p{L}_][\p{L}\p{N}_]*$/u
 
@@ -73,7 +73,7 @@ type Json = Readonly<Record<string, unknown>>
 /** Reads schemas as parsed JSON. Types of earlier calls are known in later ones. */
 export class AvroReader {
   readonly #types = new Map<string, NamedType>()
-  /** Problems that do not keep the schema from being compared. */
+  /** Problems that do not prevent a compatibility check. */
   readonly defects: string[] = []
   #depth = 0
 
@@ -109,9 +109,9 @@ export class AvroReader {
     const branches = nodes.map(node => this.read(node, namespace))
     const seen = new Set<string>()
     for (const branch of branches) {
-      if (branch.kind === 'union') throw new InvalidSchemaError('a union is directly inside another one')
+      if (branch.kind === 'union') throw new InvalidSchemaError('a union directly contains another union')
       const name = isNamed(branch) ? fullName(branch) : branch.kind
-      if (seen.has(name)) throw new InvalidSchemaError(`a union has the type ${name} twice`)
+      if (seen.has(name)) throw new InvalidSchemaError(`a union contains the type ${name} twice`)
       seen.add(name)
     }
     return { kind: 'union', branches }
@@ -149,14 +149,14 @@ export class AvroReader {
     const names = new Set<string>()
     for (const one of node.fields as Json[]) {
       const name = nameIn(one, `a field of ${fullName(record)}`)
-      const place = `${fullName(record)}.${name}`
-      if (!word.test(name)) this.defects.push(`${place} is not a valid name`)
-      if (names.size === names.add(name).size) throw new InvalidSchemaError(`${place} is defined twice`)
-      if (one.type === undefined) throw new InvalidSchemaError(`${place} has no type`)
+      const label = `${fullName(record)}.${name}`
+      if (!word.test(name)) this.defects.push(`${label} is not a valid name`)
+      if (names.size === names.add(name).size) throw new InvalidSchemaError(`${label} is defined twice`)
+      if (one.type === undefined) throw new InvalidSchemaError(`${label} has no type`)
       fields.push({
         name,
         type: this.read(one.type, record.namespace),
-        aliases: textsIn(one, 'aliases', place),
+        aliases: textsIn(one, 'aliases', label),
         attributes: rest(one, ['name', 'type', 'doc', 'default', 'order', 'aliases']),
         ...picked(one, ['doc', 'default', 'order']),
       })
@@ -174,7 +174,7 @@ export class AvroReader {
     if (odd !== undefined)
       this.defects.push(`the symbol ${odd} of ${fullName(heading)} is invalid or repeated`)
     if (node.default !== undefined && !symbols.includes(node.default as string))
-      throw new InvalidSchemaError(`the default of the enum ${fullName(heading)} is none of its symbols`)
+      throw new InvalidSchemaError(`the default of the enum ${fullName(heading)} is not one of its symbols`)
     return this.#define({ kind: 'enum', ...heading, symbols, ...picked(node, ['default']) })
   }
 
@@ -188,9 +188,9 @@ export class AvroReader {
     return this.#define({ kind: 'fixed', ...heading, size: size as number })
   }
 
-  /** Reads the parts that all named types have. `own` are the further keys of this one. */
+  /** Reads the parts that all named types have. `own` are the additional keys of this kind. */
   #heading(node: Json, around: string, own: readonly string[]): Named {
-    const given = nameIn(node, `a type of the kind ${String(node.type)}`)
+    const given = nameIn(node, `a type of kind ${String(node.type)}`)
     const dot = given.lastIndexOf('.')
     const namespace =
       dot >= 0 ? given.slice(0, dot) : typeof node.namespace === 'string' ? node.namespace : around
@@ -214,7 +214,7 @@ export class AvroReader {
     const name = fullName(type)
     if (this.#types.has(name)) throw new InvalidSchemaError(`the type ${name} is defined twice`)
     if (primitives.some(one => one === type.name))
-      throw new InvalidSchemaError(`${type.name} is a type of Avro, so no other can have that name`)
+      throw new InvalidSchemaError(`${type.name} is a built-in Avro type, so its name is reserved`)
     this.#types.set(name, type)
     return type
   }
@@ -226,10 +226,10 @@ function nameIn(node: Json, what: string): string {
   return node.name
 }
 
-function textsIn(node: Json, key: string, place: string): string[] {
+function textsIn(node: Json, key: string, label: string): string[] {
   const list = node[key] ?? []
   if (!Array.isArray(list) || list.some(one => typeof one !== 'string'))
-    throw new InvalidSchemaError(`the ${key} of ${place} are not a list of names`)
+    throw new InvalidSchemaError(`the ${key} of ${label} are not a list of names`)
   return list
 }
 

@@ -1,4 +1,5 @@
 import { maxReasons } from '../schema.ts'
+import { type Comparator, fine, type Reasons, reason, WorkBudget } from './comparator.ts'
 import {
   type Alternatives,
   type Conjunction,
@@ -12,20 +13,19 @@ import {
 import { arrayReasons, objectReasons } from './container-rules.ts'
 import { areDisjoint } from './disjointness.ts'
 import { Equality } from './equality.ts'
-import { Effort, fine, type Judge, type Reasons, reason } from './judge.ts'
 import { canonical } from './numbers.ts'
 import { numberReasons, stringReasons, textReasons } from './scalar-rules.ts'
 import { anything, type Subschema } from './subschema.ts'
 
 /**
- * Finds what keeps a reader's schema from allowing all values that the writer's allows. Each constraint of the reader must follow from
- * those of the writer; whatever cannot be shown is incompatible. The rules have the names that Confluent's registry gives them.
+ * Finds the reasons why a reader's schema may reject values that the writer's allows. Each constraint of the reader must follow from
+ * those of the writer; whatever cannot be proved is incompatible. The rules have the names that Confluent's registry gives them.
  */
 export function jsonIncompatibilities(reader: Subschema, writer: Subschema, isLenient: boolean): Reasons {
   try {
     return new Comparison(isLenient).compare(writer, reader, '#')
   } catch (error) {
-    // Either the effort is spent, or the call stack overflowed.
+    // Either the work budget is exhausted, or the call stack overflowed.
     if (!(error instanceof RangeError)) throw error
     return reason(
       'SCHEMA_TOO_COMPLEX',
@@ -35,8 +35,8 @@ export function jsonIncompatibilities(reader: Subschema, writer: Subschema, isLe
   }
 }
 
-class Comparison implements Judge {
-  readonly effort = new Effort()
+class Comparison implements Comparator {
+  readonly budget = new WorkBudget()
   readonly isLenient: boolean
   readonly #equality = new Equality()
   readonly #results = new Map<Subschema, Map<Subschema, Reasons>>()
@@ -52,11 +52,11 @@ class Comparison implements Judge {
   }
 
   compare({ target: writer }: Subschema, { target: reader }: Subschema, path: string): Reasons {
-    this.effort.spend()
+    this.budget.spend()
     if (reader === anything || this.isEqual(writer, reader)) return fine
     const results = this.#results.get(writer) ?? new Map<Subschema, Reasons>()
     if (results.has(reader)) return results.get(reader)!
-    // A recursive schema meets this pair again, and may assume that it is compatible.
+    // A recursive schema leads back to this pair, and may assume that it is compatible.
     this.#results.set(writer, results.set(reader, fine))
     const mark = this.#assumed.push([writer, reader]) - 1
     const values = conjunctionOf(writer)
@@ -65,7 +65,7 @@ class Comparison implements Judge {
       ...removedKeywords(values, conjunctionOf(reader).constraints, path),
     ]
     if (found.length === 0) return fine
-    // The assumption was wrong, and so may be the results that rest on it.
+    // The assumption was wrong, and so may be the results that depend on it.
     for (const [one, other] of this.#assumed.splice(mark)) this.#results.get(one)!.delete(other)
     results.set(reader, found)
     return found
@@ -86,7 +86,7 @@ class Comparison implements Judge {
   }
 
   #implies(writer: Conjunction, reader: Constraint, path: string): Reasons {
-    this.effort.spend(writer.constraints.length)
+    this.budget.spend(writer.constraints.length)
     if (writer.types.size === 0) return fine
     if (isAlternatives(reader)) return this.#alternatives(writer, reader, path)
     const found = this.#impliesDirectly(writer, reader, path)
@@ -109,7 +109,7 @@ class Comparison implements Judge {
       case 'not':
         // A reader that excludes less accepts more.
         return old.some(one => accepts(now.one('not'), one.one('not'))) ||
-          areDisjoint(writer, conjunctionOf(now.one('not')!), this.effort)
+          areDisjoint(writer, conjunctionOf(now.one('not')!), this.budget)
           ? fine
           : reason('NOT_TYPE_EXTENDED', `${path}/not`, 'more values are excluded')
       case 'if':
@@ -119,7 +119,7 @@ class Comparison implements Judge {
             ['then', 'else'].every(part => accepts(one.one(part), now.one(part))),
         )
           ? fine
-          : reason('CONDITION_CHANGED', `${path}/if`, 'if, then or else is new or demands more')
+          : reason('CONDITION_CHANGED', `${path}/if`, 'if, then or else is new or stricter')
       case 'unknown': {
         const valueIn = ({ unknown }: Subschema) =>
           unknown!.has(reader.keyword) ? canonical(unknown!.get(reader.keyword)) : ''
@@ -158,7 +158,7 @@ class Comparison implements Judge {
   /** Each case of the writer needs a branch of the reader that accepts it. For `oneOf`, no other branch may do so. */
   #alternatives(writer: Conjunction, reader: Alternatives, path: string): Reasons {
     const own = writer.constraints.filter(isAlternatives)
-    if (own.length > 0) return this.effort.anyOf(own, split => this.#branches(writer, split, reader, path))
+    if (own.length > 0) return this.budget.anyOf(own, split => this.#branches(writer, split, reader, path))
     const found = this.#fitsBranch(writer, reader, reader.branches.keys().toArray(), 0, path)
     if (found.length === 0 || writer.types.size === 1) return found
     const fitsAlone = (type: ValueType) =>
@@ -168,7 +168,7 @@ class Comparison implements Judge {
 
   #branches(writer: Conjunction, split: Alternatives, reader: Alternatives, path: string): Reasons {
     const partners = this.#equalBranches(split.branches, reader.branches)
-    // A value of the writer's `oneOf` matches none of its other branches, so only changed ones can be rivals.
+    // A value of the writer's `oneOf` matches none of its other branches, so only changed ones can overlap.
     const taken = new Set(split.kind === 'oneOf' ? partners : [])
     const rivals = reader.branches
       .keys()
@@ -177,14 +177,14 @@ class Comparison implements Judge {
     let next = 0
     for (const [at, branch] of split.branches.entries()) {
       const [values, partner] = [inBranch(writer, split, branch), partners[at]]
-      const place = `${path}/${split.kind}/${at}`
+      const branchPath = `${path}/${split.kind}/${at}`
       let found =
         partner === undefined
-          ? this.#fitsBranch(values, reader, rivals, next, place, branch)
-          : this.#overlap(values, reader, rivals, partner, place)
+          ? this.#fitsBranch(values, reader, rivals, next, branchPath, branch)
+          : this.#overlap(values, reader, rivals, partner, branchPath)
       next = (partner ?? next) + 1
       if (found.length > 0 && (values.types.size > 1 || values.constraints.some(isAlternatives)))
-        found = this.#alternatives(values, reader, place).length === 0 ? fine : found
+        found = this.#alternatives(values, reader, branchPath).length === 0 ? fine : found
       if (found.length === 0) continue
       if (reader.branches.length >= split.branches.length) return found
       return reason('SUM_TYPE_NARROWED', path, `${reader.kind} has fewer alternatives`)
@@ -208,7 +208,7 @@ class Comparison implements Judge {
     })
   }
 
-  /** `first` is the branch that most likely fits. `schema` describes `values`, or more. */
+  /** `first` is the branch that most likely matches. `schema` describes `values`, or a superset. */
   #fitsBranch(
     values: Conjunction,
     reader: Alternatives,
@@ -221,7 +221,7 @@ class Comparison implements Judge {
     let details: Reasons | undefined
     for (const at of rotated(reader.branches.length, first)) {
       const branch = reader.branches[at]!
-      this.effort.spend()
+      this.budget.spend()
       if (values.types.isDisjointFrom(conjunctionOf(branch).types)) continue
       const isAccepted = schema !== undefined && this.compare(schema, branch, path).length === 0
       const found = isAccepted ? fine : this.#all(values, branch, path)
@@ -242,19 +242,19 @@ class Comparison implements Judge {
     path: string,
   ): Reasons {
     if (reader.kind === 'anyOf') return fine
-    const rival = rivals.find(
-      at => at !== own && !areDisjoint(values, conjunctionOf(reader.branches[at]!), this.effort),
+    const overlapping = rivals.find(
+      at => at !== own && !areDisjoint(values, conjunctionOf(reader.branches[at]!), this.budget),
     )
-    if (rival === undefined) return fine
-    const problem = `a value may match the branches ${own} and ${rival} of oneOf; use anyOf, or tell them apart by a required property`
+    if (overlapping === undefined) return fine
+    const problem = `a value may match the branches ${own} and ${overlapping} of oneOf; use anyOf, or tell them apart by a required property`
     return reason('COMBINED_TYPE_SUBSCHEMAS_CHANGED', path, problem)
   }
 }
 
-/** How far an unchanged branch is looked for. One that has moved further is compared like a changed one. */
+/** How far to search for an unchanged branch. One that has moved further is compared like a changed one. */
 const maxShift = 200
 
-/** Yields up to `count` indexes below `length`, from `first` on and around. */
+/** Yields up to `count` indexes below `length`, starting at `first` and wrapping around. */
 function* rotated(length: number, first: number, count = length): Generator<number> {
   for (let step = 0; step < Math.min(length, count); step++) yield (first + step) % length
 }

@@ -14,7 +14,7 @@ export function compile(root: unknown, references: ReadonlyMap<string, unknown>)
   return new Compiler(root, references).run()
 }
 
-/** Validators bring the meta-schemas with them. */
+/** Validators have the meta-schemas built in. */
 const metaSchema = /^https?:\/\/json-schema\.org\/(draft|schema)/
 
 class Compiler {
@@ -104,7 +104,7 @@ class Compiler {
     const anchors =
       name === '$ref' ? [] : (this.#documents.dynamicAnchors.get(reference.split('#')[1] ?? '') ?? [])
     if (anchors.length <= 1 && !schema.has('$ref')) schema.set('$ref', [['', this.#schemaOf(target)]])
-    // The target depends on the way to the reference, so any change in the schema may change it.
+    // The target depends on the dynamic scope of the reference, so any change in the schema may change it.
     else {
       const involved = [this.#root, target, ...anchors, ...schema.list('$dynamicRef')]
       schema.set(
@@ -114,7 +114,7 @@ class Compiler {
     }
   }
 
-  /** Refuses references that lead back to themselves without describing anything. A validator would never end. */
+  /** Rejects references that lead back to themselves without describing anything. A validator would loop forever. */
   #checkCycles(): void {
     const reachedFrom = new Map<Subschema, Subschema>()
     for (const [node, start] of this.#schemas) {

@@ -35,13 +35,13 @@ export function isAlternatives(constraint: Constraint): constraint is Alternativ
 /** The values that meet all of some constraints. */
 export interface Conjunction {
   readonly constraints: readonly Constraint[]
-  /** The types that such a value can have at most. */
+  /** An upper bound on the types of such a value. */
   readonly types: ReadonlySet<ValueType>
 }
 
 const cache = new WeakMap<Subschema, Conjunction>()
 
-/** Returns the constraints of a schema, with those that it takes in by `$ref` and `allOf`. */
+/** Returns the constraints of a schema, with those that it includes through `$ref` and `allOf`. */
 export function conjunctionOf({ target: schema }: Subschema): Conjunction {
   let found = cache.get(schema)
   if (found === undefined) {

@@ -1,6 +1,7 @@
 // The rules for objects and arrays. `writers` are schemas that all hold for the writer's values.
+
+import { type Comparator, fine, type Reasons, reason } from './comparator.ts'
 import { conjunctionOf } from './constraints.ts'
-import { fine, type Judge, type Reasons, reason } from './judge.ts'
 import { compareNumbers } from './numbers.ts'
 import { limitReasons } from './scalar-rules.ts'
 import { anything, nothing, type Subschema } from './subschema.ts'
@@ -10,7 +11,7 @@ export function requiredOf(schemas: readonly Subschema[]): Set<string> {
 }
 
 export function objectReasons(
-  judge: Judge,
+  comparator: Comparator,
   writers: readonly Subschema[],
   reader: Subschema,
   path: string,
@@ -21,18 +22,18 @@ export function objectReasons(
   const checkProperty = (name: string) => {
     const candidates = [...writers.filter(declares(name)), ...writers]
     const change = !declares(name)(reader) ? 'removed' : writers.some(declares(name)) ? 'kept' : 'added'
-    const [place, old] = [
+    const [pointer, old] = [
       `${path}/properties/${name}`,
-      (writer: Subschema) => judge.effort.schemasFor(writer, name, 'certain'),
+      (writer: Subschema) => comparator.budget.schemasFor(writer, name, 'certain'),
     ]
     const added = `${isRequired.has(name) ? 'REQUIRED' : 'OPTIONAL'}_PROPERTY${isRequired.has(name) && hasDefault(name) ? '_WITH_DEFAULT' : ''}`
-    judge.effort.spend(writers.length)
-    return judge.effort
+    comparator.budget.spend(writers.length)
+    return comparator.budget
       .schemasFor(reader, name, 'all')
       .flatMap(now =>
-        judge.effort.anyOf(candidates, writer =>
-          judge.effort.anyOf(old(writer), one =>
-            memberReasons(judge, one, now, place, change, ['PROPERTY', added]),
+        comparator.budget.anyOf(candidates, writer =>
+          comparator.budget.anyOf(old(writer), one =>
+            memberReasons(comparator, one, now, pointer, change, ['PROPERTY', added]),
           ),
         ),
       )
@@ -43,7 +44,7 @@ export function objectReasons(
       .keys()
       .filter(name => !declares(name)(reader))
       .flatMap(checkProperty),
-    ...undeclaredReasons(judge, writer, reader, path),
+    ...undeclaredReasons(comparator, writer, reader, path),
   ]
   // Like Confluent's validator, a reader fills in the default of a missing property.
   const missing = [...isRequired].filter(name => !wasRequired.has(name) && !hasDefault(name))
@@ -60,24 +61,24 @@ export function objectReasons(
             'it is new and required',
           ),
     ),
-    ...(restricts ? judge.effort.anyOf(writers, checkRest) : fine),
-    ...dependencyReasons(judge, writers, reader, `${path}/dependencies`),
-    ...childReasons(judge, writers, reader, 'propertyNames', path),
+    ...(restricts ? comparator.budget.anyOf(writers, checkRest) : fine),
+    ...dependencyReasons(comparator, writers, reader, `${path}/dependencies`),
+    ...childReasons(comparator, writers, reader, 'propertyNames', path),
   ]
 }
 
 /** Compares the schemas of one property or item, of which one may be the rule for all undeclared ones. */
 function memberReasons(
-  judge: Judge,
+  comparator: Comparator,
   old: Subschema,
   now: Subschema,
   path: string,
   change: 'added' | 'kept' | 'removed',
   [what, addedWhat]: readonly [string, string],
 ): Reasons {
-  const found = judge.compare(old, now, path)
+  const found = comparator.compare(old, now, path)
   if (found.length === 0 || change === 'kept') return found
-  if (judge.isLenient && what === 'PROPERTY') return fine
+  if (comparator.isLenient && what === 'PROPERTY') return fine
   if (change === 'added' && isOpen(old))
     return reason(
       `${addedWhat}_ADDED_TO_OPEN_CONTENT_MODEL`,
@@ -91,38 +92,51 @@ function memberReasons(
       "the reader's schema no longer allows it",
     )
   const type = `${what}_${change.toUpperCase()}_NOT_COVERED_BY_PARTIALLY_OPEN_CONTENT_MODEL`
-  return [...found, ...reason(type, path, 'it does not fit the rule for undeclared ones')]
+  return [...found, ...reason(type, path, 'it does not satisfy the rule for undeclared ones')]
 }
 
 /** Compares the rules for properties that neither schema declares. */
-function undeclaredReasons(judge: Judge, writer: Subschema, reader: Subschema, path: string): Reasons {
+function undeclaredReasons(
+  comparator: Comparator,
+  writer: Subschema,
+  reader: Subschema,
+  path: string,
+): Reasons {
   const [before, after] = [writer.map('patternProperties'), reader.map('patternProperties')]
   const [oldRest, newRest] = [writer, reader].map(one => one.one('additionalProperties') ?? anything) as [
     Subschema,
     Subschema,
   ]
-  const place = (pattern: string) => `${path}/patternProperties/${pattern}`
+  const pointer = (pattern: string) => `${path}/patternProperties/${pattern}`
   return [
     // A new pattern can match any property.
     ...after
       .entries()
       .flatMap(([pattern, now]) =>
         (before.has(pattern) ? [before.get(pattern)!] : [oldRest, ...before.values()]).flatMap(old =>
-          judge.compare(old, now, place(pattern)),
+          comparator.compare(old, now, pointer(pattern)),
         ),
       ),
     ...before
       .entries()
-      .flatMap(([pattern, old]) => (after.has(pattern) ? fine : judge.compare(old, newRest, place(pattern)))),
-    ...restReasons(judge, oldRest, newRest, `${path}/additionalProperties`, 'ADDITIONAL_PROPERTIES'),
+      .flatMap(([pattern, old]) =>
+        after.has(pattern) ? fine : comparator.compare(old, newRest, pointer(pattern)),
+      ),
+    ...restReasons(comparator, oldRest, newRest, `${path}/additionalProperties`, 'ADDITIONAL_PROPERTIES'),
   ]
 }
 
-function restReasons(judge: Judge, old: Subschema, now: Subschema, path: string, type: string): Reasons {
-  const found = judge.compare(old, now, path)
+function restReasons(
+  comparator: Comparator,
+  old: Subschema,
+  now: Subschema,
+  path: string,
+  type: string,
+): Reasons {
+  const found = comparator.compare(old, now, path)
   if (
     found.length === 0 ||
-    (judge.isLenient && type === 'ADDITIONAL_PROPERTIES' && (now === nothing || isOpen(old)))
+    (comparator.isLenient && type === 'ADDITIONAL_PROPERTIES' && (now === nothing || isOpen(old)))
   )
     return fine
   if (now === nothing) return reason(`${type}_REMOVED`, path, 'others are no longer allowed')
@@ -130,7 +144,7 @@ function restReasons(judge: Judge, old: Subschema, now: Subschema, path: string,
 }
 
 function dependencyReasons(
-  judge: Judge,
+  comparator: Comparator,
   writers: readonly Subschema[],
   reader: Subschema,
   path: string,
@@ -140,7 +154,7 @@ function dependencyReasons(
     new Map(Object.entries((values.get('dependentRequired') ?? {}) as Record<string, string[]>))
   const [required, oldLists] = [requiredOf(writers), writers.map(listsOf)]
   const canOccur = ([name]: [string, unknown]) =>
-    !writers.some(writer => judge.effort.schemasFor(writer, name, 'certain').includes(nothing))
+    !writers.some(writer => comparator.budget.schemasFor(writer, name, 'certain').includes(nothing))
   const lists = [...listsOf(reader)].filter(canOccur).flatMap(([name, now]) => {
     const old = new Set(oldLists.flatMap(one => one.get(name) ?? []))
     if (now.every(other => old.has(other) || required.has(other))) return fine
@@ -149,14 +163,15 @@ function dependencyReasons(
   })
   const schemas = [...reader.map('dependentSchemas')].filter(canOccur).flatMap(([name, now]) => {
     const old = writers.flatMap(writer => writer.map('dependentSchemas').get(name) ?? [])
-    if (old.length > 0) return judge.effort.anyOf(old, one => judge.compare(one, now, `${path}/${name}`))
+    if (old.length > 0)
+      return comparator.budget.anyOf(old, one => comparator.compare(one, now, `${path}/${name}`))
     return isOpen(now) ? fine : reason('DEPENDENCY_SCHEMA_ADDED', `${path}/${name}`, 'it is new')
   })
   return [...lists, ...schemas]
 }
 
 export function arrayReasons(
-  judge: Judge,
+  comparator: Comparator,
   writers: readonly Subschema[],
   reader: Subschema,
   path: string,
@@ -167,14 +182,14 @@ export function arrayReasons(
     ...(isUnique(reader) && !writers.some(isUnique)
       ? reason('UNIQUE_ITEMS_ADDED', `${path}/uniqueItems`, 'items must be unique')
       : fine),
-    ...judge.effort.anyOf(writers, writer => itemReasons(judge, writer, reader, path)),
+    ...comparator.budget.anyOf(writers, writer => itemReasons(comparator, writer, reader, path)),
     ...(reader.has('contains')
-      ? judge.effort.anyOf(writers, writer => containsReasons(judge, writer, reader, path))
+      ? comparator.budget.anyOf(writers, writer => containsReasons(comparator, writer, reader, path))
       : fine),
   ]
 }
 
-function itemReasons(judge: Judge, writer: Subschema, reader: Subschema, path: string): Reasons {
+function itemReasons(comparator: Comparator, writer: Subschema, reader: Subschema, path: string): Reasons {
   const [before, after] = [writer.list('prefixItems'), reader.list('prefixItems')]
   const [oldRest, newRest] = [writer.one('items') ?? anything, reader.one('items') ?? anything]
   const longer = before.length > after.length ? before : after
@@ -183,7 +198,7 @@ function itemReasons(judge: Judge, writer: Subschema, reader: Subschema, path: s
     ...longer.flatMap((_, at) => {
       const change = at >= before.length ? 'added' : at >= after.length ? 'removed' : 'kept'
       return memberReasons(
-        judge,
+        comparator,
         before[at] ?? oldRest,
         after[at] ?? newRest,
         `${path}/items/${at}`,
@@ -191,28 +206,33 @@ function itemReasons(judge: Judge, writer: Subschema, reader: Subschema, path: s
         ['ITEM', 'ITEM'],
       )
     }),
-    ...restReasons(judge, oldRest, newRest, `${path}/items`, type),
+    ...restReasons(comparator, oldRest, newRest, `${path}/items`, type),
   ]
 }
 
-function containsReasons(judge: Judge, writer: Subschema, reader: Subschema, path: string): Reasons {
+function containsReasons(
+  comparator: Comparator,
+  writer: Subschema,
+  reader: Subschema,
+  path: string,
+): Reasons {
   const [old, now] = [writer.one('contains'), reader.one('contains')!]
   if (old === undefined)
     return reason('CONTAINS_ADDED', `${path}/contains`, 'arrays must contain a matching item')
   // If more items match, they can exceed the maximum.
-  if (reader.has('maxContains') && !judge.isEqual(old, now))
+  if (reader.has('maxContains') && !comparator.isEqual(old, now))
     return reason('CONTAINS_CHANGED', `${path}/contains`, 'other items count towards maxContains')
   const minimumOf = ({ values }: Subschema) => values.get('minContains') ?? 1
   const isEnough = compareNumbers(minimumOf(writer), minimumOf(reader)) >= 0
   return [
-    ...judge.compare(old, now, `${path}/contains`),
+    ...comparator.compare(old, now, `${path}/contains`),
     ...(isEnough ? fine : reason('MIN_CONTAINS_INCREASED', `${path}/minContains`, 'more items must match')),
     ...limitReasons(['maxContains'], [writer], reader, path),
   ]
 }
 
 function childReasons(
-  judge: Judge,
+  comparator: Comparator,
   writers: readonly Subschema[],
   reader: Subschema,
   keyword: string,
@@ -220,8 +240,8 @@ function childReasons(
 ): Reasons {
   const now = reader.one(keyword)
   if (now === undefined) return fine
-  return judge.effort.anyOf(writers, writer =>
-    judge.compare(writer.one(keyword) ?? anything, now, `${path}/${keyword}`),
+  return comparator.budget.anyOf(writers, writer =>
+    comparator.compare(writer.one(keyword) ?? anything, now, `${path}/${keyword}`),
   )
 }
 

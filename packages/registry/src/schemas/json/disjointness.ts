@@ -1,23 +1,23 @@
+import type { WorkBudget } from './comparator.ts'
 import { type Conjunction, conjunctionOf, inBranch, isAlternatives, typedSchemas } from './constraints.ts'
 import { requiredOf } from './container-rules.ts'
-import type { Effort } from './judge.ts'
 
 /** How many levels of properties and alternatives are searched for a difference. */
 const maxDepth = 6
 
-/** Whether no value can meet both. False also means that this could not be shown. */
-export function areDisjoint(a: Conjunction, b: Conjunction, effort: Effort, depth = 0): boolean {
-  effort.spend()
+/** Whether no value can satisfy both. False may also mean that this could not be proved. */
+export function areDisjoint(a: Conjunction, b: Conjunction, budget: WorkBudget, depth = 0): boolean {
+  budget.spend()
   const types = a.types.intersection(b.types)
   if (types.size === 0 || haveDisjointEnums(a, b)) return true
   if (depth >= maxDepth) return false
   const splits = (whole: Conjunction, other: Conjunction) => {
     const alternatives = whole.constraints.find(isAlternatives)
     return alternatives?.branches.every(one =>
-      areDisjoint(inBranch(whole, alternatives, one), other, effort, depth + 1),
+      areDisjoint(inBranch(whole, alternatives, one), other, budget, depth + 1),
     )
   }
-  if (types.size === 1 && types.has('object') && haveDiscriminator(a, b, effort, depth)) return true
+  if (types.size === 1 && types.has('object') && haveDiscriminator(a, b, budget, depth)) return true
   return splits(a, b) ?? splits(b, a) ?? false
 }
 
@@ -31,12 +31,12 @@ function haveDisjointEnums(a: Conjunction, b: Conjunction): boolean {
 }
 
 /** Whether one of them requires a property for which they allow no common value. */
-function haveDiscriminator(a: Conjunction, b: Conjunction, effort: Effort, depth: number): boolean {
+function haveDiscriminator(a: Conjunction, b: Conjunction, budget: WorkBudget, depth: number): boolean {
   const [first, second] = [typedSchemas(a), typedSchemas(b)]
   return [...requiredOf([...first, ...second])].some(name => {
     const [left, right] = [first, second].map(schemas =>
-      schemas.flatMap(schema => effort.schemasFor(schema, name, 'certain')).map(conjunctionOf),
+      schemas.flatMap(schema => budget.schemasFor(schema, name, 'certain')).map(conjunctionOf),
     )
-    return left!.some(one => right!.some(other => areDisjoint(one, other, effort, depth + 1)))
+    return left!.some(one => right!.some(other => areDisjoint(one, other, budget, depth + 1)))
   })
 }

@@ -20,7 +20,7 @@ export class Documents {
   readonly #byName = new Map<string, Resource>()
   readonly #resources = new Map<JsonObject, Resource>()
 
-  /** `references` are the schemas of other subjects, by name. */
+  /** `references` holds the schemas of other subjects, by name. */
   constructor(root: unknown, references: ReadonlyMap<string, unknown>) {
     const main = this.#addDocument(root, defaultBase, defaultDraft)
     for (const [reference, document] of references) {
@@ -65,7 +65,7 @@ export class Documents {
     return this.#resources.get(node)!
   }
 
-  /** Returns the schema that a reference means; undefined if there is none. */
+  /** Returns the schema that a reference points to; undefined if there is none. */
   resolve(reference: string, from: Resource): unknown {
     const at = reference.indexOf('#')
     const [path, fragment] =
@@ -82,7 +82,7 @@ export class Documents {
   #find(path: string, from: Resource): Resource | undefined {
     const found = this.#byName.get(path) ?? this.#byUri.get(resolved(path, from.uri))
     if (found !== undefined) return found
-    // A document without an `$id` may name another by the end of its URI.
+    // A document without an `$id` may name another by a suffix of its URI.
     const ending = `/${path.replace(/^\.?\//, '')}`
     return (
       this.#byName.values().find(({ uri }) => uri.endsWith(ending)) ??

@@ -48,7 +48,7 @@ export class Equality {
     return pair
   }
 
-  /** All that a schema says, except what its children say. */
+  /** A schema's own keywords and values, without those of its children. */
   #signature(schema: Subschema): string {
     let signature = this.#signatures.get(schema)
     if (signature === undefined) {

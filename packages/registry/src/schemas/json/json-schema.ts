@@ -13,7 +13,7 @@ export class JsonSchema implements Schema {
   readonly #root: Subschema
   #meaning: string | undefined
 
-  /** `references` are the texts of the schemas that it uses, by the names that it uses. */
+  /** `references` are the texts of the schemas that it references, by reference name. */
   constructor(source: string, references: ReadonlyMap<string, string>) {
     const document = documentOf(source)
     const { root, defects } = compile(
@@ -61,8 +61,8 @@ function documentOf(text: string): unknown {
     document = parseLossless(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
-    throw new InvalidSchemaError(`it is not JSON: ${error.message}`)
+    throw new InvalidSchemaError(`it is not valid JSON: ${error.message}`)
   }
   if (isSchema(document)) return document
-  throw new InvalidSchemaError('it is neither an object nor true or false')
+  throw new InvalidSchemaError('it is neither an object nor a boolean')
 }

@@ -25,7 +25,7 @@ const listOf = (fits: (item: unknown) => boolean) => (value: unknown) =>
 const mapOf = (fits: (item: unknown) => boolean) => (value: unknown) =>
   isJsonObject(value) && Object.values(value).every(fits)
 
-/** The forms of a keyword's value, by the words that an error uses for them. */
+/** The forms of a keyword's value, by their description in error messages. */
 export const forms = {
   'a schema': isSchema,
   'a list of schemas': listOf(isSchema),

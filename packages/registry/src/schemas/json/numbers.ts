@@ -17,7 +17,7 @@ function decimalOf(value: unknown): { sign: string; digits: string; exponent: nu
   }
 }
 
-/** Most digits of a number for which exact arithmetic is tried. */
+/** Maximum number of digits for exact arithmetic. */
 const maxDigits = 1_000
 
 /** Scales two numbers to integers by the same factor; null if that takes too many digits. */

@@ -17,7 +17,10 @@ export class Subschema {
     return this
   }
 
-  /** The schema that this one stands for, if it has nothing but a `$ref`. Many places share a target, and so the work on it. */
+  /**
+   * The schema that this one stands for, if it has nothing but a `$ref`. Many references share a target, which is then
+   * compared only once.
+   */
   get target(): Subschema {
     let at: Subschema = this
     while (at.values.size === 0 && at.unknown === undefined && at.children?.size === 1 && at.has('$ref'))

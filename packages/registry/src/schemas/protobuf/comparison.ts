@@ -13,7 +13,7 @@ import {
 } from './descriptors.ts'
 import type { Linked } from './linker.ts'
 
-/** Types whose values have the same encoding. A reader may replace one by another of its row. */
+/** Types whose values have the same encoding. A reader may replace one with another in the same row. */
 const sameEncoding = [
   [Type.INT32, Type.INT64, Type.UINT32, Type.UINT64, Type.BOOL, Type.ENUM],
   [Type.SINT32, Type.SINT64],
@@ -22,7 +22,7 @@ const sameEncoding = [
   [Type.FIXED64, Type.SFIXED64],
 ]
 
-/** Finds what keeps a reader from understanding the writer's data, by the rules that Confluent documents for Protocol Buffers. */
+/** Finds the reasons why a reader cannot read the writer's data, by the rules that Confluent documents for Protocol Buffers. */
 export function protoIncompatibilities(reader: Linked, writer: Linked): Incompatibility[] {
   return new Comparison(new Side(writer), new Side(reader)).run()
 }

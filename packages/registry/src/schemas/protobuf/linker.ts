@@ -10,7 +10,7 @@ import { Symbols } from './symbols.ts'
 /** A file whose type names are full names, and whose options are encoded. */
 export interface Linked {
   readonly file: File
-  /** The files that it imports, directly or not, by name. Each follows its own imports. */
+  /** The files that it imports, directly or transitively, by name and in dependency order. */
   readonly imports: ReadonlyMap<string, File>
   readonly symbols: Symbols
   /** The types that it uses but no file defines. */

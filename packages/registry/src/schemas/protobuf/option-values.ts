@@ -5,7 +5,7 @@ import { isEntries, type OptionEntry, type OptionValue } from './option-syntax.t
 import type { Symbols } from './symbols.ts'
 import { floatOf, floatText, integerOf } from './tokens.ts'
 
-/** An option is not defined in any known file, or its value does not fit its type. */
+/** An option is not defined in any known file, or its value does not match its type. */
 export class UnknownOptionError extends Error {
   override name = 'UnknownOptionError'
 }

@@ -85,7 +85,7 @@ export class Options {
       return this.#values.decode(`.${typeName}`, bytes)
     } catch (error) {
       if (error instanceof UnknownOptionError) throw error
-      throw new InvalidSchemaError(`the value of an option is damaged: ${(error as Error).message}`)
+      throw new InvalidSchemaError(`the value of an option is malformed: ${(error as Error).message}`)
     }
   }
 

@@ -142,7 +142,7 @@ class Parser {
     const oneof = create(wkt.OneofDescriptorProtoSchema, { name: this.#tokens.word() })
     const oneofIndex = message.oneofDecl.push(oneof) - 1
     this.#tokens.block(() => {
-      if (labels.has(this.#tokens.next)) throw this.#tokens.error('a field of a oneof takes no label')
+      if (labels.has(this.#tokens.next)) throw this.#tokens.error('a field of a oneof cannot have a label')
       if (!this.#option(oneof)) message.field.push(Object.assign(this.#field(container), { oneofIndex }))
     })
   }
@@ -188,7 +188,7 @@ class Parser {
   /** Returns a default value as descriptors spell it. */
   #defaultOf(field: Field, value: OptionValue): string {
     const isText = field.type === Type.STRING || field.type === Type.BYTES
-    const wrong = () => this.#tokens.error(`the default of ${field.name} does not fit its type`)
+    const wrong = () => this.#tokens.error(`the default of ${field.name} does not match its type`)
     if (isEntries(value) || isText === (typeof value === 'string')) throw wrong()
     if (typeof value !== 'string')
       return field.type === Type.STRING ? value.toString() : quoted(value, 'latin1').slice(1, -1)

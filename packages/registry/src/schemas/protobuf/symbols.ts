@@ -1,7 +1,7 @@
 import { InvalidSchemaError } from '../schema.ts'
 import { type Enum, eachMessage, type Field, type File, type Message, scopeOf } from './descriptors.ts'
 
-/** Longest full name. Each name repeats its scope, so without a limit memory would grow faster than the text. */
+/** Maximum length of a full name. Each name repeats its scope, so without a limit memory would grow faster than the text. */
 const maxNameLength = 2_000
 
 export interface Extension {

@@ -5,10 +5,10 @@ const gap = /\s+|\/\/.*|\/\*[\s\S]*?\*\//y
 const token =
   /[A-Za-z_]\w*|0[xX][\da-fA-F]+|(?:\d+\.?\d*|\.\d+)(?:[eE][+-]?\d+)?[fF]?|"[^"\\]*(?:\\.[^"\\]*)*"|'[^'\\]*(?:\\.[^'\\]*)*'|[^"']/y
 
-/** Deepest nesting of messages, and of the values of options. */
+/** Maximum nesting depth of messages and of option values. */
 const maxDepth = 100
 
-/** Reads the tokens of a `.proto` file, one ahead. */
+/** Reads the tokens of a `.proto` file, with one token of lookahead. */
 export class Tokens {
   /** The next token; empty at the end. */
   next = ''
@@ -29,8 +29,8 @@ export class Tokens {
     token.lastIndex = this.#start
     this.next = token.exec(this.#text)?.[0] ?? ''
     this.#end = this.#start + this.next.length
-    if (this.next === '' && this.#start < this.#text.length) throw this.error('a string is not closed')
-    if (this.#text.startsWith('/*', this.#start)) throw this.error('a comment is not closed')
+    if (this.next === '' && this.#start < this.#text.length) throw this.error('unterminated string')
+    if (this.#text.startsWith('/*', this.#start)) throw this.error('unterminated comment')
     return taken
   }
 
@@ -43,7 +43,7 @@ export class Tokens {
     return found
   }
 
-  /** Takes the next token if it is this one. */
+  /** Consumes the next token if it equals `text`. */
   accept(text: string): boolean {
     return this.next === text && this.take() === text
   }

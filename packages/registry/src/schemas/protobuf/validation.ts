@@ -25,11 +25,11 @@ export function defectsOf(file: File): string[] {
 function messageDefects(message: Message, fullName: string, { syntax }: File): string[] {
   const { field, nestedType, enumType, extension, reservedName, reservedRange } = message
   const invalid = field.flatMap(({ name, number, label }) => {
-    const place = `${fullName.slice(1)}.${name}`
+    const fieldName = `${fullName.slice(1)}.${name}`
     if (number < 1 || number > maxFieldNumber)
-      return [`the number of ${place} is not between 1 and ${maxFieldNumber}`]
+      return [`the number of ${fieldName} is not between 1 and ${maxFieldNumber}`]
     return label === Label.REQUIRED && syntax === 'proto3'
-      ? [`${place} is required, which proto3 does not allow`]
+      ? [`${fieldName} is required, which proto3 does not allow`]
       : []
   })
   const ranges = reservedRange.map(({ start, end }) => ({ start, end: end - 1 }))

@@ -4,29 +4,29 @@ import type { Level, StoredSchema } from '../store/records.ts'
 import type { SchemaState } from '../store/state.ts'
 import type { ParsedSchemas } from './parsed-schemas.ts'
 
-/** The facts on which decisions about schemas rest. */
-export interface Facts {
+/** The state and services that operations on schemas need. */
+export interface SchemaEnv {
   readonly state: SchemaState
   readonly parsed: ParsedSchemas
-  /** Compatibility of subjects for which nothing is set. */
+  /** Default compatibility level, for subjects that have none configured. */
   readonly defaultLevel: Level
-  /** Tells the operator of a check that was skipped. */
+  /** Warns the operator about a skipped check. */
   warn(message: string): void
 }
 
 const sizes = new WeakMap<StoredSchema, number | null>()
 
-/** Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is not parsed again and again. */
-export function sizeOfStored(facts: Facts, stored: StoredSchema): number | null {
+/** Returns the size of a stored version. It outlives the cache, so that a subject with many large versions is not parsed repeatedly. */
+export function sizeOfStored(env: SchemaEnv, stored: StoredSchema): number | null {
   if (!sizes.has(stored)) {
-    const schema = parseStored(facts, stored)
+    const schema = parseStored(env, stored)
     sizes.set(stored, schema instanceof RegistryError ? null : schema.size)
   }
   return sizes.get(stored) ?? null
 }
 
 /** Parses a stored version. Returns the error if that fails, because one version must not block its subject. */
-export function parseStored({ parsed }: Facts, stored: StoredSchema): Schema | RegistryError {
+export function parseStored({ parsed }: SchemaEnv, stored: StoredSchema): Schema | RegistryError {
   try {
     return parsed.parse(stored.subject, stored)
   } catch (error) {

@@ -1,7 +1,7 @@
 import type { Context } from 'hono'
 import { RegistryError } from '../errors.ts'
 import type { GivenSchema } from '../operations/candidate.ts'
-import type { Facts } from '../operations/facts.ts'
+import type { SchemaEnv } from '../operations/schema-env.ts'
 import { isDescriptor } from '../schemas/protobuf/linker.ts'
 import { guidOf } from '../store/guid.ts'
 import type { StoredSchema } from '../store/records.ts'
@@ -20,7 +20,7 @@ export function answerError(error: Error, c: Context): Response {
   return c.body(body, known.status as 500, { 'content-type': type })
 }
 
-/** How a client wants to see schemas. */
+/** How schemas are rendered for a client. */
 export interface View {
   readonly format: string
   /** Whether references name their context. */
@@ -42,8 +42,8 @@ export function viewIn(c: Context): View {
   )
 }
 
-/** A schema as it is found by its id. */
-export function contentOf({ parsed }: Facts, stored: StoredSchema, view: View) {
+/** A schema as returned by a lookup by id. */
+export function contentOf({ parsed }: SchemaEnv, stored: StoredSchema, view: View) {
   const { subject, version, schemaType = 'AVRO', references = [], metadata, ruleSet, ts, deleted } = stored
   const qualified = () => references.map(one => ({ ...one, subject: referredFrom(subject, one.subject) }))
   return {
@@ -56,17 +56,17 @@ export function contentOf({ parsed }: Facts, stored: StoredSchema, view: View) {
   }
 }
 
-export function versionOf(facts: Facts, stored: StoredSchema, view: View) {
+export function versionOf(env: SchemaEnv, stored: StoredSchema, view: View) {
   const { subject, version, id } = stored
-  return { subject, version, id, ...contentOf(facts, stored, view) }
+  return { subject, version, id, ...contentOf(env, stored, view) }
 }
 
 /**
- * The answer to a registration. A client that has sent a descriptor gets one back, because Python's client caches the answer and
- * cannot parse text.
+ * The response to a registration. A client that has sent a descriptor gets one back, because Python's client caches the response
+ * and cannot parse text.
  */
-export function registered(facts: Facts, stored: StoredSchema, given: GivenSchema, view: View): object {
+export function registered(env: SchemaEnv, stored: StoredSchema, given: GivenSchema, view: View): object {
   if (!view.hasAllFields) return { id: stored.id }
   const hasSentDescriptor = given.schemaType === 'PROTOBUF' && isDescriptor(given.schema)
-  return versionOf(facts, stored, { ...view, format: view.format || (hasSentDescriptor ? 'serialized' : '') })
+  return versionOf(env, stored, { ...view, format: view.format || (hasSentDescriptor ? 'serialized' : '') })
 }

@@ -10,17 +10,17 @@ export function reason(type: string, path: string, problem: string): Reasons {
   return [{ type, description: `${path}: ${problem}` }]
 }
 
-/** The comparison as the rules for single keywords see it. */
-export interface Judge {
-  readonly effort: Effort
+/** The interface of the comparison that the rules for individual keywords use. */
+export interface Comparator {
+  readonly budget: WorkBudget
   /** Whether to assume that writers use only the properties that they declare, and that readers ignore the others. */
   readonly isLenient: boolean
   compare(writer: Subschema, reader: Subschema, path: string): Reasons
   isEqual(a: Subschema, b: Subschema): boolean
 }
 
-/** Bounds the work of one comparison. Alternatives within alternatives could need any amount. */
-export class Effort {
+/** Bounds the work of one comparison. Nested alternatives could otherwise take unbounded time. */
+export class WorkBudget {
   #left = 1_000_000
   readonly #patterns = new Map<string, RE2JS | null>()
 
@@ -29,7 +29,10 @@ export class Effort {
     if (this.#left < 0) throw new RangeError('it has too many alternatives')
   }
 
-  /** A value that meets several schemas meets the reader's if one of them says so. Otherwise, returns the reasons of the first. */
+  /**
+   * A value that satisfies several schemas satisfies the reader's if any one of them implies it. Otherwise, returns the
+   * reasons for the first.
+   */
   anyOf<T>(candidates: readonly T[], check: (candidate: T) => Reasons): Reasons {
     let first: Reasons | undefined
     for (const candidate of candidates) {

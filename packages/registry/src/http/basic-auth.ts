@@ -6,9 +6,9 @@ import { errors, RegistryError } from '../errors.ts'
 import { qualifiedSubjectOf } from '../subjects.ts'
 
 /** Time for which credentials and permissions are cached. */
-const rememberedMs = 60_000
-const maxKnown = 100
-/** Numbers of operations in Kafka's authorized operations. */
+const cacheTtlMs = 60_000
+const maxCachedUsers = 100
+/** Kafka's ACL operation codes, as used in authorized operations. */
 const [write, alter] = [4, 7]
 
 const mechanisms = ['PLAIN', 'SCRAM-SHA-512', 'SCRAM-SHA-256'] as const
@@ -20,10 +20,10 @@ interface User {
 }
 
 /**
- * Lets in the users of the brokers. Everybody who can log in reads schemas. To change those of a topic, a user must be allowed to write to
- * it; to change anything else, to alter the cluster.
+ * Authenticates clients as users of the brokers. Every authenticated user can read schemas. Changing a topic's schemas requires Write on
+ * that topic; changing anything else requires Alter on the cluster.
  */
-export class Login {
+export class BasicAuth {
   readonly #options: ClusterOptions
   readonly #users = new Map<string, Promise<User | null>>()
 
@@ -38,7 +38,10 @@ export class Login {
     const user = username === undefined ? null : await this.#user(username, password!)
     if (user === null) {
       c.header('www-authenticate', 'Basic realm="Schema registry"')
-      throw new RegistryError(401, 'Unauthorized: log in with the name and password of a user of the brokers')
+      throw new RegistryError(
+        401,
+        'Unauthorized: authenticate with the name and password of a user of the brokers',
+      )
     }
     const changed = changedBy(c)
     if (changed !== null && !(await this.#mayChange(user, changed)))
@@ -54,27 +57,27 @@ export class Login {
     const known = await this.#users.get(key)?.catch(() => null)
     if (known != null && known.until > performance.now()) return known
     if (known != null) await known.cluster.close()
-    const asked = this.#logIn(username, password)
+    const asked = this.#authenticate(username, password)
     this.#users.set(key, asked)
     try {
       const user = await asked
       if (user === null) this.#users.delete(key)
-      else await this.#forgetSome()
+      else await this.#evict()
       return user
     } catch (error) {
       this.#users.delete(key)
-      throw errors.store(`the login cannot be checked: ${(error as Error).message}`)
+      throw errors.store(`cannot verify the credentials: ${(error as Error).message}`)
     }
   }
 
-  /** Tries all mechanisms, because the brokers may know a user by one of them only. */
-  async #logIn(username: string, password: string): Promise<User | null> {
+  /** Tries all SASL mechanisms, because a user may have credentials for only one of them. */
+  async #authenticate(username: string, password: string): Promise<User | null> {
     const own = this.#options.sasl?.mechanism
     for (const mechanism of [...mechanisms].sort((a, b) => Number(b === own) - Number(a === own))) {
       const cluster = new Cluster({ ...this.#options, sasl: { mechanism, username, password } })
       try {
         await cluster.refresh([])
-        return { cluster, until: performance.now() + rememberedMs, mayChange: new Map() }
+        return { cluster, until: performance.now() + cacheTtlMs, mayChange: new Map() }
       } catch (error) {
         await cluster.close()
         if (error instanceof KafkaError && error.isRetriable) throw error
@@ -83,9 +86,9 @@ export class Login {
     return null
   }
 
-  async #forgetSome(): Promise<void> {
+  async #evict(): Promise<void> {
     for (const [key, user] of this.#users) {
-      if (this.#users.size <= maxKnown) return
+      if (this.#users.size <= maxCachedUsers) return
       this.#users.delete(key)
       await (await user)?.cluster.close()
     }
@@ -133,7 +136,7 @@ async function mayWriteTo(cluster: Cluster, name: string): Promise<boolean> {
   const [topic] = (await cluster.any(metadata, asked)).topics
   if (topic?.errorCode === errorCode.NONE) return includes(topic.topicAuthorizedOperations, write)
   if (topic?.errorCode !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) return false
-  // Schemas may come before their topic. Then a user who may create the topic may register them.
+  // Schemas may be registered before their topic exists, by a user who is allowed to create it.
   const configs: [] = []
   const topics = [{ name, numPartitions: 1, replicationFactor: 1, assignments: [], configs }]
   const answer = await cluster.controller(
@@ -146,5 +149,5 @@ async function mayWriteTo(cluster: Cluster, name: string): Promise<boolean> {
   if (code === errorCode.NONE || code === errorCode.TOPIC_ALREADY_EXISTS) return true
   if (code === errorCode.TOPIC_AUTHORIZATION_FAILED || code === errorCode.CLUSTER_AUTHORIZATION_FAILED)
     return false
-  throw new ServerError(code, `the right to create ${name}`)
+  throw new ServerError(code, `permission to create ${name}`)
 }
