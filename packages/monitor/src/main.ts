@@ -41,7 +41,7 @@ process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
   const config = await readConfig(nodeDisk, configFile!)
-  if (option === '--replay') return rehearse(config, Number(rest[0]), await readAlerts(config, rest[1]))
+  if (option === '--replay') return testRules(config, Number(rest[0]), await readAlerts(config, rest[1]))
   if (option === '--test-alerts') return testAlerts(config, await readAlerts(config, rest[0]))
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, log, files: nodeLogFiles }
   const monitor = new Monitor(config, world, die)
@@ -50,7 +50,7 @@ async function main(): Promise<void> {
   if (config.http !== undefined) await serveStatus(monitor, config.http)
 }
 
-/** Alerts matter more than the status, so a port that is taken does not stop the monitor. */
+/** Alerts matter more than the status, so a port that is in use does not stop the monitor. */
 async function serveStatus(
   monitor: Monitor,
   { host, port, tls }: NonNullable<MonitorConfig['http']>,
@@ -77,7 +77,7 @@ async function serveStatus(
     },
     clientAuth: tls.ca === undefined ? ('none' as const) : ('required' as const),
     onRefused: (client: string, problem: string) =>
-      log.debug(`Refused the connection of ${client}: ${problem}`),
+      log.debug(`Refused a connection from ${client}: ${problem}`),
   }
   for (let attempt = 0; ; attempt++) {
     try {
@@ -91,7 +91,7 @@ async function serveStatus(
 }
 
 /** Prints the alerts that the rules would have raised for the recorded topics. */
-async function rehearse(config: MonitorConfig, hours: number, { rules }: AlertSettings): Promise<void> {
+async function testRules(config: MonitorConfig, hours: number, { rules }: AlertSettings): Promise<void> {
   const counts = new Map<string, number>()
   for await (const { rule, state, ts, annotations } of replay(
     config,
@@ -119,7 +119,7 @@ async function testAlerts(config: MonitorConfig, settings: AlertSettings): Promi
   process.exit(isWorking ? 0 : 1)
 }
 
-/** The file in force may be missing, as while the monitor runs. One that was named on the command line must be there. */
+/** The configured file may be missing, as it may while the monitor runs. One that was named on the command line must be there. */
 async function readAlerts(config: MonitorConfig, named: string | undefined): Promise<AlertSettings> {
   const path = named ?? config.alertsFile
   const read = (file: string) =>

@@ -6,7 +6,7 @@ const reference = z.union([
   z.strictObject({ env: z.string().min(1) }),
 ])
 
-/** A string, or where to find it, so that the settings need not contain it. */
+/** A string, or a reference to a file or environment variable, so that the settings need not contain the secret. */
 export type Secret = string | z.infer<typeof reference>
 
 const secretOf = (literal: z.ZodType<string>) =>

@@ -47,7 +47,7 @@ export async function* replay(
     const sample = sampleIn(record)
     if (sample === null) continue
     const passedMs = record.timestampMs - now.wallMs
-    // A log entry may have been published long after it was written, so only the other samples tell the time.
+    // A log entry may have been published long after it was written, so only the other samples advance the clock.
     if (Math.abs(passedMs) > maxGapMs && sample.kind !== 'log') {
       now.nowMs = Math.max(now.nowMs + 1, record.timestampMs)
       now.wallMs = record.timestampMs

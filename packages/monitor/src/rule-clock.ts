@@ -5,7 +5,7 @@ import type { Moment } from './rules/lifecycle.ts'
 const pauseMs = 2_500
 
 /**
- * The time of the rules. It runs with the monotonic clock, so neither a timestamp nor a change of the system time affects it. It
+ * The clock of the rules. It follows the monotonic clock, so neither a timestamp nor a change of the system time affects it. It
  * starts at the wall time, or at the saved rule time if that is later, so that it never goes back.
  */
 export class RuleClock {

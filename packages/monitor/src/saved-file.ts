@@ -1,11 +1,11 @@
 import type { Disk, Log } from '@vivarium/platform'
 
-/** A JSON file that keeps state between runs. The monitor must go on alerting on a full disk, so a failed write is only reported. */
+/** A JSON file that keeps state between runs. The monitor must keep alerting on a full disk, so a failed write is only reported. */
 export class SavedFile<T> {
   readonly path: string
   /** Why the last write failed; null if it succeeded. */
   problem: string | null = null
-  /** Resolves when all writes so far have ended. */
+  /** Resolves when all writes so far have finished. */
   written: Promise<void> = Promise.resolve()
   readonly #world: { disk: Disk; log: Log }
   #isQueued = false
@@ -25,7 +25,10 @@ export class SavedFile<T> {
     }
   }
 
-  /** Resolves when the content is on disk, or that has failed. `content` is called when the write begins, so calls can share one. */
+  /**
+   * Resolves when the content is on disk, or the write has failed. `content` is called when the write begins, so calls can share
+   * one.
+   */
   write(content: () => T): Promise<void> {
     if (this.#isQueued) return this.written
     this.#isQueued = true

@@ -2,12 +2,12 @@ import type { AlertRecord } from './records.ts'
 
 const maintenance = 'maintenance '
 
-/** Key of the silence for planned work on a server or broker, such as `broker-1`. */
+/** Key of the silence for maintenance on a server or broker, such as `broker-1`. */
 export function maintenanceKey(name: string): string {
   return maintenance + name
 }
 
-/** The server or broker on which somebody works; null if the silence is about an alert or a rule. */
+/** The server or broker under maintenance; null if the silence is about an alert or a rule. */
 export function underMaintenance(key: string): string | null {
   return key.startsWith(maintenance) ? key.slice(maintenance.length) : null
 }
@@ -18,7 +18,7 @@ const consequences = {
   server: ['QuorumAtRisk', 'LeaderChanged', 'PeerLinkDown', 'ElectionStorm'],
 }
 
-/** Rules about data that cannot be read or written while a broker or server is down. Planned work does not silence them. */
+/** Rules about data that cannot be read or written while a broker or server is down. Maintenance does not silence them. */
 const outages = {
   broker: ['UnderMinIsr', 'OfflinePartitions', 'WritesStalled', 'NoController', 'PublishingStalled'],
   server: ['NoLeader'],
@@ -44,8 +44,8 @@ function kindOf(name: string): 'broker' | 'server' {
 }
 
 /**
- * Whether a silence with this key is about the alert. Work on a broker or server also silences what follows from its absence, but
- * never that data cannot be read or written.
+ * Whether a silence with this key matches the alert. Maintenance of a broker or server also silences the consequences of its
+ * absence, but never an alert that data cannot be read or written.
  */
 export function isSilencedBy(key: string, { rule, fingerprint, labels }: Named): boolean {
   const name = underMaintenance(key)

@@ -22,7 +22,7 @@ export class StatusBoard {
     if (sample.kind === 'brokers') this.#brokers = sample.record
   }
 
-  /** Gives the status a new version, also without transitions. */
+  /** Gives the status a new version, even without transitions. */
   addTransitions(transitions: readonly AlertRecord[]): void {
     const sent = transitions.filter(({ state }) => state === 'firing' || state === 'resolved')
     this.#history = [...this.#history, ...sent].slice(-maxHistory)

@@ -3,7 +3,7 @@ import type { Transport } from './alerts/transport.ts'
 import type { LogFiles } from './collect/log-files.ts'
 import type { ReadPage } from './collect/read-page.ts'
 
-/** Everything through which the monitor reaches the outside. The optional parts default to those of this machine. */
+/** The monitor's dependencies on the outside world. The optional ones default to the real implementations. */
 export interface MonitorWorld {
   clock: Clock
   disk: Disk

@@ -11,7 +11,7 @@ const finding = { labels: { server: 's1' }, summary: 'the disk is slow', value: 
 
 const at = (ms: number) => ({ nowMs: ms, wallMs: ms, cluster: 'c' })
 
-/** An alert that is found at 0, 10 and 20 s, and no more at 30 s. */
+/** An alert that is found at 0, 10 and 20 s, but no longer at 30 s. */
 function life(): { open: OpenAlerts; said: AlertRecord[] }[] {
   const open: OpenAlerts = {}
   return [0, 10, 20, 30].map(second => {
@@ -21,7 +21,7 @@ function life(): { open: OpenAlerts; said: AlertRecord[] }[] {
   })
 }
 
-test('an alert is pending for the time of its rule, fires once, and is resolved', () => {
+test("an alert is pending for its rule's forSeconds, fires once, and is resolved", () => {
   const said = life().flatMap(({ said }) => said)
   const times = said.map(({ state, ts, startsAt, firedAt, endsAt }) => [state, ts, startsAt, firedAt, endsAt])
   assert.deepEqual(times, [
@@ -46,7 +46,7 @@ test('an open alert has the id under which it was reported', () => {
   )
 })
 
-test('an alert stays for a while if its rule says so, and does not fire again when the finding returns', () => {
+test('an alert keeps firing for keepSeconds, and does not fire again when the finding returns', () => {
   const patient = { ...slow, keepSeconds: 25 }
   const open: OpenAlerts = {}
   const said = [0, 10, 20, 30, 40, 50, 60, 70].flatMap(second => {
@@ -59,7 +59,7 @@ test('an alert stays for a while if its rule says so, and does not fire again wh
   )
 })
 
-test('an alert whose rule was disabled ends with the severity with which it fired', () => {
+test('an alert whose rule was disabled resolves with the severity at which it fired', () => {
   const { open } = life()[1]!
   const [ended] = step(open, [], at(15_000))
   assert.deepEqual(
@@ -68,7 +68,7 @@ test('an alert whose rule was disabled ends with the severity with which it fire
   )
 })
 
-test('a monitor without its own state takes up reported alerts, and looks for a while before it ends them', () => {
+test('a monitor without its own state adopts reported alerts, and samples for a while before it resolves them', () => {
   const before = new Story()
   before.play(60)
   before.play(60, { metrics: { 'server-3': { role: 'down', values: {}, error: 'refused' } } })
@@ -97,7 +97,7 @@ test('a counter rises from the start of a period, and from zero after a restart'
   assert.deepEqual([rejected(10_000, 5), rejected(20_000, 8), rejected(30_000, 2)], [0, 3, 2])
 })
 
-test('an alert about a broker stays open while the broker is down and cannot be examined', () => {
+test('an alert about a broker stays open while the broker is down and cannot be observed', () => {
   const story = new Story()
   const third = (change: Partial<ReturnType<typeof broker>>) => ({
     brokers: { brokers: [broker(0), broker(1), { ...broker(2), ...change }] },
@@ -109,7 +109,7 @@ test('an alert about a broker stays open while the broker is down and cannot be 
   assert.deepEqual(story.firing(), [])
 })
 
-test('groups may have any name, also after the state was saved', () => {
+test('groups may have any name, even after the state was saved', () => {
   const groups = ['constructor', '__proto__'].map(group => ({ group, verdict: 'stuck', lag: 5 }) as const)
   const before = new Story()
   before.play(10, { groups })

@@ -9,7 +9,7 @@ const about = (server: string, change: Partial<AlertRecord> = {}) =>
   alert({ labels: { cluster: 'c', server }, ...change })
 const resolved = (server: string) => about(server, { state: 'resolved', endsAt: 3_000 })
 
-/** A receiver that refuses posts about one server. Sends all alerts that are due; returns the posts that it has accepted. */
+/** A receiver that rejects posts about one server. Sends all alerts that are due; returns the posts that it has accepted. */
 function deliver(
   queue: AlertQueue,
   nowMs: number,
@@ -21,7 +21,7 @@ function deliver(
     if (post.length === 0) return taken
     queue.posting(post)
     const servers = post.map(({ labels }) => labels.server!)
-    if (servers.some(isRefused)) queue.refuse('it answered 400', nowMs)
+    if (servers.some(isRefused)) queue.refuse('it returned status 400', nowMs)
     else {
       queue.accepted()
       taken.push(`${servers.join(' ')} ${post[0]!.state}`)
@@ -29,7 +29,7 @@ function deliver(
   }
 }
 
-test('when a post is refused, only the alerts that are refused by themselves are set aside, and the next ones are sent', () => {
+test('when a post is rejected, only the alerts that are rejected individually are parked, and the next ones are sent', () => {
   const queue = new AlertQueue()
   const isBad = (server: string) => server === 'bad'
   queue.add(
@@ -39,13 +39,13 @@ test('when a post is refused, only the alerts that are refused by themselves are
   assert.deepEqual(deliver(queue, 0, isBad), ['a firing', 'b firing'])
   assert.deepEqual(
     queue.refused.map(({ alert: { labels }, reason }) => `${labels.server}: ${reason}`),
-    ['bad: it answered 400'],
+    ['bad: it returned status 400'],
   )
   queue.add([about('later')], () => false)
   assert.deepEqual(deliver(queue, 0, isBad), ['later firing'])
 })
 
-test('a refused alert that still fires is sent again every 5 minutes, and its end is sent after it', () => {
+test('a rejected alert that still fires is retried every 5 minutes, and its resolution is sent after it', () => {
   const queue = new AlertQueue()
   queue.add([about('a')], () => false)
   assert.deepEqual(
@@ -63,7 +63,7 @@ test('a refused alert that still fires is sent again every 5 minutes, and its en
   assert.deepEqual(deliver(queue, 10 * minuteMs), ['a resolved'])
 })
 
-test('a refused alert that has ended is dropped, because the receiver has never got it', () => {
+test('a rejected alert that has resolved is dropped, because the receiver never got it', () => {
   const queue = new AlertQueue()
   queue.add([about('a')], () => false)
   deliver(queue, 0, () => true)
@@ -72,7 +72,7 @@ test('a refused alert that has ended is dropped, because the receiver has never 
   assert.deepEqual(deliver(queue, 5 * minuteMs), [])
 })
 
-test('an alert that ends while it is being sent again is reported as over, unless it is refused once more', () => {
+test('an alert that resolves during a retry is reported as resolved, unless it is rejected again', () => {
   for (const [isAccepted, said] of [
     [true, ['a resolved']],
     [false, []],
@@ -83,7 +83,7 @@ test('an alert that ends while it is being sent again is reported as over, unles
     queue.posting(queue.next(5 * minuteMs, 50, () => false))
     queue.add([resolved('a')], () => false)
     if (isAccepted) queue.accepted()
-    else queue.refuse('it answered 400', 5 * minuteMs)
+    else queue.refuse('it returned status 400', 5 * minuteMs)
     assert.deepEqual(deliver(queue, 20 * minuteMs), said)
   }
 })
@@ -98,7 +98,7 @@ test('a post that makes the receiver fail does not delay the others', () => {
   assert.equal(queue.next(0, 50, () => false)[0]!.rule, 'ServerDown')
 })
 
-test('the end of an alert is never sent before its beginning', () => {
+test('a resolution is never sent before its firing notification', () => {
   const queue = new AlertQueue()
   queue.add([about('a'), resolved('a')], () => false)
   queue.posting(queue.next(0, 50, () => false))

@@ -23,7 +23,7 @@ test('thresholds, severity and duration follow the file as soon as it changes', 
   assert.equal(story.alerts.at(-1)!.severity, 'critical')
 })
 
-test('a rule that is switched off resolves its alert', () => {
+test('a rule that is disabled resolves its alert', () => {
   const story = new Story()
   story.play(30, busy)
   assert.deepEqual(story.firing(), ['OutstandingRequests'])
@@ -32,7 +32,7 @@ test('a rule that is switched off resolves its alert', () => {
   assert.deepEqual(story.firing(), [])
 })
 
-test('the error for a mistake names its place and the fix', () => {
+test('the error for an invalid setting names its key and the fix', () => {
   const fails = (settings: object, message: RegExp) => assert.throws(() => parse(settings), message)
   fails(
     { rules: { OutstandingRequest: {} } },

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { readCounters } from '../src/collect/broker-counters.ts'
 
-test('counters are read from the page of Apache’s brokers, too; metrics of single directories are added', () => {
+test('counters are read from the metrics of Apache’s brokers, too; metrics of single directories are added', () => {
   const lines = [
     'kafka_server_brokertopicmetrics_failedproducerequests_total 7.0',
     'kafka_server_brokertopicmetrics_failedproducerequests_total{topic="orders"} 7.0',

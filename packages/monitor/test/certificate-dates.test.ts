@@ -13,7 +13,7 @@ test('the monitor reads from a server when its certificate expires, remembers it
   const dates = new CertificateDates(nodeClock, server.tls)
   const endsMs = await dates.endOf(address)
   assert.ok(endsMs! > Date.now(), `${endsMs}`)
-  // The server notices the end of that connection before it answers this one.
+  // The server notices that the connection has closed before it responds on this one.
   await scrape(
     { name: 's', address },
     { cluster: 'c', network: nodeNetwork, clock: nodeClock, timeoutMs: 10_000, tls: server.tls },

@@ -40,7 +40,7 @@ test('monitor.json is read in every encoding that editors save', async () => {
     assert.equal((await read(saved, encoding)).cluster, 'Zürich', encoding)
 })
 
-test('the error for a mistake in monitor.json names its place', async () => {
+test('the error for an invalid monitor.json names the key', async () => {
   for (const [settings, message] of [
     [
       '{ "servers": [',

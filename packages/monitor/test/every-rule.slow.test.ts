@@ -113,10 +113,14 @@ const scenes: Record<string, Scene> = {
   MemoryHigh: values({ event_loop_heap_used: 90, event_loop_heap_limit: 100 }),
   DiskFills: { rising: { disk_total_bytes: 0, disk_free_bytes: -0.003 } },
   NotificationRefused: {
-    own: { receivers: { 'hooks.slack.com': { refused: 2, isAway: false, reason: 'it answered 404' } } },
+    own: {
+      receivers: {
+        'hooks.slack.com': { refused: 2, isUnreachable: false, reason: 'it returned status 404' },
+      },
+    },
   },
   ReceiverAway: {
-    own: { receivers: { 'hooks.slack.com': { refused: 0, isAway: true, reason: 'ECONNREFUSED' } } },
+    own: { receivers: { 'hooks.slack.com': { refused: 0, isUnreachable: true, reason: 'ECONNREFUSED' } } },
   },
   LogUnreadable: { own: { logs: { 'server-1': '/logs/zk.log does not exist' } } },
   PublishingStalled: { own: { publishing: { stalledMs: 61_000, reason: 'NOT_ENOUGH_REPLICAS' } } },
@@ -135,7 +139,7 @@ const usual: Record<string, Scene> = {
 }
 /** Seconds for which a scene must last if the rule needs more than `forSeconds` to see it. */
 const lasts: Record<string, number> = { DiskFills: 4 * 3_600 }
-/** Longer than any rule looks back. */
+/** Longer than any rule's lookback window. */
 const calmSeconds = 920
 
 test('every rule has a scene here', () => {
@@ -155,7 +159,7 @@ const ownWords: Record<string, string> = {
   DataUnreadable: 'Severe unrecoverable error, exiting',
 }
 
-test('log patterns match the messages of Vivarium’s servers, and Apache’s messages whose repetitions were held back', () => {
+test('log patterns match the messages of Vivarium’s servers, and Apache’s rate-limited messages', () => {
   for (const [name, message] of Object.entries(ownWords)) {
     assert.ok(logPatterns[name]!.matches({ message } as LogRecord), name)
     const heldBack = `[5 times] Message: ${message} Last value: null`
@@ -163,7 +167,7 @@ test('log patterns match the messages of Vivarium’s servers, and Apache’s me
   }
 })
 
-test('the servers of an ensemble report every number that a rule uses', async () => {
+test('the servers of an ensemble report every metric that a rule uses', async () => {
   await using cluster = await startCluster({ servers: 3, brokers: 1 })
   const world = { cluster: 'c', network: nodeNetwork, clock: nodeClock, timeoutMs: 5_000 }
   const looks = await Promise.all(

@@ -14,14 +14,14 @@ import { Monitor } from '../src/monitor.ts'
 import { topics } from '../src/records.ts'
 
 /** The monitor's clock runs at twice the speed. Its requests have real timeouts. */
-const hurry = 2
+const speedup = 2
 const startMs = Date.now()
 const fastClock: Clock = {
-  wallMs: () => startMs + (Date.now() - startMs) * hurry,
-  monotonicMs: () => nodeClock.monotonicMs() * hurry,
+  wallMs: () => startMs + (Date.now() - startMs) * speedup,
+  monotonicMs: () => nodeClock.monotonicMs() * speedup,
   soon: task => nodeClock.soon(task),
-  after: (ms, task) => nodeClock.after(ms / hurry, task),
-  every: (ms, task) => nodeClock.every(ms / hurry, task),
+  after: (ms, task) => nodeClock.after(ms / speedup, task),
+  every: (ms, task) => nodeClock.every(ms / speedup, task),
 }
 
 /** Waits for notifications, by `rule status`. */

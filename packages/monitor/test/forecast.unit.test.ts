@@ -1,10 +1,10 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type DiskPast, followDisk } from '../src/rules/forecast.ts'
+import { type DiskHistory, followDisk } from '../src/rules/forecast.ts'
 
 /** Follows a disk of 100 GB, of which `freeAt` are free at an hour. Returns the hours at which a forecast says that it will be full. */
 function warnings(hours: number, freeAt: (hour: number) => number): { hour: number; left: number }[] {
-  const disks: Record<string, DiskPast> = {}
+  const disks: Record<string, DiskHistory> = {}
   const found: { hour: number; left: number }[] = []
   for (let minute = 0; minute <= hours * 60; minute += 10) {
     const ts = 1_800_000_000_000 + minute * 60_000
@@ -21,7 +21,7 @@ test('a disk that fills steadily is reported a day before it is full', () => {
   assert.ok(first!.left > 22 && first!.left <= 24, `${first!.left}`)
 })
 
-test('a disk that suddenly fills fast is reported hours before it is full, also after calm days', () => {
+test('a disk that suddenly fills fast is reported hours before it is full, even after quiet days', () => {
   const [first] = warnings(60, hour => Math.max(0, 60 - 10 * Math.max(0, hour - 50)))
   // It is full at hour 56.
   assert.ok(first!.hour > 50 && first!.hour < 53, `${first!.hour}`)

@@ -10,7 +10,7 @@ interface Partition {
   start?: number
 }
 
-/** Looks at a group every five seconds: `at` returns its commits at that time. Returns the verdicts, without repetitions. */
+/** Samples a group every five seconds: `at` returns its commits at that time. Returns the verdicts, without repetitions. */
 function verdicts(
   seconds: number,
   at: (second: number) => Partition | Partition[],
@@ -21,7 +21,7 @@ function verdicts(
   for (let second = 0; second <= seconds; second += 5) {
     const partitions = [at(second)]
       .flat()
-      .map(({ start = 0, ...place }, index) => [`t ${index}`, { start, ...place }] as const)
+      .map(({ start = 0, ...offsetsAt }, index) => [`t ${index}`, { start, ...offsetsAt }] as const)
     const { verdict } = history.add({
       ts: 1_000_000 + second * 1000,
       members,
@@ -52,7 +52,7 @@ test('a group is judged by its progress, not by its lag', () => {
   )
 })
 
-test('a group that stops committing is stuck after five minutes, or three times its usual pause', () => {
+test('a group that stops committing is stuck after five minutes, or three times its usual commit interval', () => {
   const stuckAfter = (pause: number) => {
     const commits = (second: number) => every(pause, Math.min(second, 600)) * 10
     for (let seconds = 600; ; seconds += 5)
@@ -89,7 +89,7 @@ test('a consumer that reads as much as arrives does not fall behind, even if rec
   )
 })
 
-test('a group that was moved back to read records again does not fall behind', () => {
+test('a group whose offsets were reset backwards does not count as falling behind', () => {
   assert.deepEqual(
     verdicts(7_200, second => ({
       committed: every(240, second % 3_600) * 100,
@@ -99,7 +99,7 @@ test('a group that was moved back to read records again does not fall behind', (
   )
 })
 
-test('a monitor that has just started does not take the first pause between commits for a stop', () => {
+test('a monitor that has just started does not mistake the first gap between commits for a stuck group', () => {
   assert.deepEqual(
     verdicts(900, second => ({ committed: every(240, second + 230) * 100, end: 10_000 })),
     ['new', 'keeping-up'],
@@ -123,7 +123,7 @@ test('one partition that nobody reads is stuck, even if the others make progress
   assert.deepEqual(said, ['new', 'keeping-up', 'stuck'])
 })
 
-test('records that retention has deleted do not count as waiting', () => {
+test('records that retention has deleted do not count as lag', () => {
   const history = new GroupHistory()
   const look = (ts: number, start: number, end: number) =>
     history.add({ ts, members: 1, partitions: new Map([['t 0', { committed: 5, start, end }]]) })
@@ -133,7 +133,7 @@ test('records that retention has deleted do not count as waiting', () => {
 })
 
 test('a group whose speed is close to what arrives has one verdict until it catches up', () => {
-  // Each commit leaves a little more or less behind than the one before.
+  // Each commit leaves a little more or less lag than the one before.
   const backlog = (second: number) => {
     const [slow, fast] = [Math.min(second, 3_600), Math.max(0, second - 3_600)]
     return Math.max(0, slow * 11 - fast * 30 + (every(5, second) % 3) * 150)
@@ -160,7 +160,7 @@ test('a group that reads a little less than arrives has one verdict for seven ho
   for (const speed of [1, 1.02]) assert.deepEqual(said(speed), ['new', 'keeping-up'], `${speed}`)
 })
 
-test('a job that reads for five minutes each hour is not missed in between, but after an hour and a half', () => {
+test('a job that reads for five minutes each hour is not reported as empty in between, but is after an hour and a half', () => {
   const history = new GroupHistory()
   let committed = 0
   const verdictAt = (second: number, members: number) => {
@@ -183,10 +183,10 @@ test('a member that has retried one record for seven minutes is stuck, even if t
     const history = new GroupHistory()
     let verdict = ''
     for (let second = 0; second <= stopsAfter + 420; second += 5) {
-      const place = (committed: number) => ({ committed, start: 0, end: second + 1 })
+      const offsetsAt = (committed: number) => ({ committed, start: 0, end: second + 1 })
       const partitions = new Map([
-        ['t 0', place(second)],
-        ['t 1', place(Math.min(second, stopsAfter))],
+        ['t 0', offsetsAt(second)],
+        ['t 1', offsetsAt(Math.min(second, stopsAfter))],
       ])
       verdict = history.add({
         ts: second * 1000,

@@ -5,7 +5,7 @@ import type { AlertRecord } from '../src/records.ts'
 import { rules } from '../src/rules/rules.ts'
 import { alert } from './alerts.ts'
 
-/** A rule, optionally with its subject, and the seconds at which its alert is pending, fires and ends. */
+/** A rule, optionally with its subject, and the seconds at which its alert is pending, fires and resolves. */
 type Life = readonly [name: string, pending: number, firing: number, over: number]
 
 /** Returns the notifications, one line for each time at which there are any. */
@@ -69,7 +69,7 @@ test('a full disk is one notification, with the crashes that follow', () => {
   )
 })
 
-test('a warning that follows from a failure is sent with it, and by itself if the failure is over in time', () => {
+test('a warning that follows from a failure is sent with it, and on its own if the failure resolves in time', () => {
   assert.deepEqual(
     notifications([
       ['ServerDown a', 0, 3, 9],
@@ -86,7 +86,7 @@ test('a warning that follows from a failure is sent with it, and by itself if th
   )
 })
 
-test('a later failure, a later outage and an unrelated alert are news', () => {
+test('a later failure, a later outage and an unrelated alert each get a notification', () => {
   assert.deepEqual(
     notifications([
       ['BrokerDown broker-1', 0, 5, 999],
@@ -131,7 +131,7 @@ test('a silenced failure hides no outage', () => {
   )
 })
 
-test('the new leader is announced also if its election takes longer than the notification', () => {
+test('the new leader is announced even if its election takes longer than the notification', () => {
   assert.deepEqual(
     notifications([
       ['ServerDown a', 0, 3, 999],
@@ -148,7 +148,7 @@ test('the new leader is announced also if its election takes longer than the not
   )
 })
 
-test('an incident that is over does not take the consequences of the next one', () => {
+test('a resolved incident does not absorb the consequences of the next one', () => {
   const second = notifications([
     ['ServerDown a', 0, 3, 9],
     ['ServerDown b', 40, 43, 999],

@@ -6,7 +6,7 @@ import { InspectableCluster } from '../../test-support/src/inspectable-cluster.t
 import { GroupScraper } from '../src/collect/group-scraper.ts'
 import { jobCounts } from '../src/collect/job-counts.ts'
 
-test('the monitor knows how many jobs of a queue are in hand, and how often they were tried', async () => {
+test('the monitor knows how many jobs of a queue are acquired, and their delivery counts', async () => {
   await using parts = new AsyncDisposableStack()
   const servers = parts.use(await InspectableCluster.start(1))
   const pages = await serveOperatorPages(

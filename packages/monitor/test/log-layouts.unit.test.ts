@@ -36,7 +36,7 @@ const layouts = {
 }
 
 for (const [name, line] of Object.entries(layouts))
-  test(`the layout of ${name} is understood`, () => {
+  test(`the layout of ${name} is parsed`, () => {
     const parsed = parseLogLine(line)!
     assert.deepEqual(
       [parsed.writtenMs, parsed.level, parsed.class, parsed.message],
@@ -78,7 +78,7 @@ function watch(
   return { file, watcher, read }
 }
 
-test('the time zone of a log is learned, and the age of its entries does not depend on it', async () => {
+test('the time zone of a log is detected, and the age of its entries does not depend on it', async () => {
   for (const hour of ['05', '10', '19']) {
     const backlog = `${apache(`2026-03-02 ${hour}:14:30,123`)}\n${apache(`2026-03-02 ${hour}:15:30,123`)}\n`
     assert.deepEqual(await watch(backlog, { wallMs: writtenMs + 5_000 }).read(), [

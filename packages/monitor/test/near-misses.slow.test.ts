@@ -12,7 +12,7 @@ const threeBrokers = (change: (id: number) => Partial<ReturnType<typeof broker>>
   brokers: { brokers: [0, 1, 2].map(id => ({ ...broker(id), ...change(id) })) },
 })
 
-/** Scenes that resemble trouble, and the only rule that may fire in each. */
+/** Scenes that resemble a problem, and the only rule that may fire in each. */
 const scenes: Record<string, { scene: Scene; fires?: string }> = {
   'a certificate that is good for two months': {
     scene: server({ certificate_ends_ms: startMs + 60 * dayMs }),

@@ -23,7 +23,7 @@ interface Post {
 /** An outbox whose receiver is a real server. Backoffs take a hundredth of their time, timeouts do not. */
 async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
   const posts: Post[] = []
-  let isAway = false
+  let isUnreachable = false
   let isSilenced = false
   let wake = () => {}
   const server = createServer((request, response) => {
@@ -32,8 +32,8 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
       text += chunk
     })
     request.on('end', () => {
-      if (!isAway) posts.push({ headers: request.headers, text, body: JSON.parse(text) })
-      response.writeHead(isAway ? 503 : 200).end()
+      if (!isUnreachable) posts.push({ headers: request.headers, text, body: JSON.parse(text) })
+      response.writeHead(isUnreachable ? 503 : 200).end()
       wake()
     })
   })
@@ -73,12 +73,12 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
     newOutbox,
     outbox: newOutbox(),
     setAway: (value: boolean) => {
-      isAway = value
+      isUnreachable = value
     },
     setSilenced: (value: boolean) => {
       isSilenced = value
     },
-    /** Resolves when the receiver has got another request. */
+    /** Resolves when the receiver has received another request. */
     asked: () =>
       new Promise<void>(resolve => {
         wake = resolve
@@ -86,7 +86,7 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
   }
 }
 
-test('simultaneous alerts of one rule go in one post, in the form of Alertmanager', async t => {
+test("simultaneous alerts of one rule go in one post, in Alertmanager's format", async t => {
   const { outbox, posts, asked } = await setUp(t)
   const post = asked()
   await outbox.add(['server-1', 'server-2'].map(server => alert({ labels: { cluster: 'c', server } })))
@@ -104,7 +104,7 @@ test('simultaneous alerts of one rule go in one post, in the form of Alertmanage
   )
 })
 
-test('a post is signed, together with its time', async t => {
+test('a post is signed, together with its timestamp', async t => {
   const secret = 'a secret of enough characters'
   const { outbox, posts, asked } = await setUp(t, { secret })
   const post = asked()
@@ -115,7 +115,7 @@ test('a post is signed, together with its time', async t => {
   assert.equal(signature, createHmac('sha256', secret).update(`${time}.${text}`).digest('hex'))
 })
 
-test('an alert that a receiver does not accept waits, also through a restart, and is delivered once', async t => {
+test('an alert that a receiver does not accept stays queued, even across a restart, and is delivered once', async t => {
   const { outbox, newOutbox, posts, asked, setAway } = await setUp(t)
   setAway(true)
   let post = asked()
@@ -132,7 +132,7 @@ test('an alert that a receiver does not accept waits, also through a restart, an
   assert.equal(posts.length, 1)
 })
 
-test('an alert that ends during its silence is never sent; one that outlasts the silence is', async t => {
+test('an alert that resolves during its silence is never sent; one that outlasts the silence is', async t => {
   const { outbox, posts, asked, setSilenced } = await setUp(t)
   setSilenced(true)
   const [one, other] = ['server-1', 'server-2'].map(server => ({ cluster: 'c', server }))
@@ -164,7 +164,7 @@ test('Slack and PagerDuty get their own formats, and only alerts of the severity
   assert.deepEqual([routing_key, event_action, dedup_key], ['key', 'resolve', 'f-1000'])
 })
 
-test('markup in a message from outside has no effect in Slack, and a long message is shortened', () => {
+test('markup in untrusted text has no effect in Slack, and a long message is shortened', () => {
   const named = (group: string, count: number) => ({
     text: '',
     ...(bodyFor(
@@ -184,6 +184,6 @@ test('markup in a message from outside has no effect in Slack, and a long messag
   const many = text('g'.repeat(200), 50)
   assert.ok(many.length < 4_000)
   assert.match(many, /… and 3\d more\nStart it\.$/)
-  // Some receivers refuse half a surrogate pair.
+  // Some receivers reject half a surrogate pair.
   assert.ok(text(`${'g'.repeat(392)}😀😀`).isWellFormed())
 })

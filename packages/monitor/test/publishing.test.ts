@@ -15,7 +15,7 @@ import { collected } from './collected.ts'
 
 const world = { clock: nodeClock, log: silentLog }
 
-test('the topics get a size limit, also those of an earlier release, unless a user has set their retention', async () => {
+test('the topics get a size limit, including those of an earlier release, unless a user has set their retention', async () => {
   await using servers = await startCluster()
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   const old = { 'cleanup.policy': 'delete', 'retention.ms': '604800000' }
@@ -40,7 +40,7 @@ test('the topics get a size limit, also those of an earlier release, unless a us
   )
 })
 
-test('the topic of open alerts gets their newest numbers, and the history each transition once, also after a crash', async t => {
+test('the topic of open alerts gets their latest values, and the history each transition once, even after a crash', async t => {
   await using servers = await startCluster()
   const connection = new Connection({ bootstrapServers: servers.bootstrapServers }, world)
   t.after(() => connection.close())
@@ -78,5 +78,5 @@ test('a full buffer drops its oldest records, and says so', () => {
     buffer.records.map(({ value }) => value),
     ['c', 'd', 'e'],
   )
-  assert.deepEqual(errors, ['The buffer for samples is full: its oldest records are dropped'])
+  assert.deepEqual(errors, ['The buffer for samples is full; dropping its oldest records'])
 })

@@ -27,5 +27,5 @@ test('metrics are read with and without TLS, and only with the right certificate
   const url = `https://127.0.0.1:${closed.port}/metrics`
   assert.equal(await readPage(url, { ca, cert: certificate, key }, 5_000), 'up 1\n')
   await assert.rejects(readPage(url, { ca }, 5_000))
-  await assert.rejects(readPage(`http://127.0.0.1:${open.port}/none`, {}, 5_000), /answered with status 404/)
+  await assert.rejects(readPage(`http://127.0.0.1:${open.port}/none`, {}, 5_000), /returned status 404/)
 })

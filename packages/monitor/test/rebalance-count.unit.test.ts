@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { RebalanceCount } from '../src/collect/rebalance-count.ts'
 
-test('a rebalance is counted once, when its members have their partitions, however often the monitor looks', () => {
+test('a rebalance is counted once, when its members have their partitions, however often the monitor samples', () => {
   const count = new RebalanceCount()
   const member = (memberId: string, assignment: string) => ({ memberId, assignment: Buffer.from(assignment) })
   const alone = [member('a', 'orders 0 1')]

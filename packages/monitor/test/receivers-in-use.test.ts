@@ -51,7 +51,7 @@ async function watch(cluster: TestCluster, more: Partial<MonitorConfig>) {
 
 const nobody = /No receiver is configured, so alerts show on the Alerts page only\. Fix: /
 
-test('a monitor says whether anybody is told of its alerts, and works while alerts.json cannot be read', {
+test('a monitor logs whether any receiver is configured, and works while alerts.json cannot be read', {
   timeout: 60_000,
 }, async t => {
   await using cluster = await startCluster({ brokers: 1 })
@@ -61,9 +61,9 @@ test('a monitor says whether anybody is told of its alerts, and works while aler
   const service = createServer((_, response) => response.end()).listen(0, '127.0.0.1')
   t.after(() => service.close())
   await once(service, 'listening')
-  const place = `127.0.0.1:${(service.address() as AddressInfo).port}`
-  const receivers = [{ url: `http://${place}/`, form: 'alertmanager', minimum: 'critical' }] as const
-  const told = new RegExp(`alerts\\.json is in force: alerts go to ${RegExp.escape(place)}\\b`)
+  const hostAndPort = `127.0.0.1:${(service.address() as AddressInfo).port}`
+  const receivers = [{ url: `http://${hostAndPort}/`, form: 'alertmanager', minimum: 'critical' }] as const
+  const told = new RegExp(`alerts\\.json is in effect: alerts go to ${RegExp.escape(hostAndPort)}\\b`)
   // Docker makes a folder in place of a file that is not there.
   mkdirSync(alertsFile)
 

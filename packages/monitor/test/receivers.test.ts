@@ -15,14 +15,14 @@ import { Receivers } from '../src/alerts/receivers.ts'
 import { alert } from './alerts.ts'
 
 /** Five minutes take 300 ms. Timeouts take their real time. */
-const hurry = 1_000
+const speedup = 1_000
 const clock: Clock = {
   ...nodeClock,
-  monotonicMs: () => nodeClock.monotonicMs() * hurry,
-  after: (ms, task) => nodeClock.after(ms < 10_000 ? ms / hurry : ms, task),
+  monotonicMs: () => nodeClock.monotonicMs() * speedup,
+  after: (ms, task) => nodeClock.after(ms < 10_000 ? ms / speedup : ms, task),
 }
 
-/** A service like PagerDuty. It answers with `status`, and records the integration key and the place of each alert. */
+/** A service like PagerDuty. It responds with `status`, and records the integration key and the source of each alert. */
 async function service(t: TestContext) {
   const taken: string[] = []
   const state = { status: 202 }
@@ -85,7 +85,7 @@ async function service(t: TestContext) {
 
 const about = (server: string) => alert({ labels: { cluster: 'c', server } })
 
-test('two PagerDuty services keep separate queues of waiting alerts, also through a restart', async t => {
+test('two PagerDuty services keep separate queues of alerts, even across a restart', async t => {
   const { pagerDuty, start, state, taken, told, refused } = await service(t)
   state.status = 503
   const before = start()
@@ -123,11 +123,11 @@ test('after a wrong key is corrected, the alerts that still fire are delivered; 
   assert.match(name, /^127\.0\.0\.1:\d+$/)
   assert.deepEqual(trouble, {
     refused: 1,
-    isAway: false,
-    reason: 'it answered 400: {"message":"Invalid routing key"}',
+    isUnreachable: false,
+    reason: 'it returned status 400: {"message":"Invalid routing key"}',
   })
   assert.deepEqual(errors, [
-    `${name} refuses ServerDown "server-1 is down" (it answered 400: {"message":"Invalid routing key"}); trying again every 5 minutes`,
+    `${name} rejected ServerDown "server-1 is down" (it returned status 400: {"message":"Invalid routing key"}); retrying every 5 minutes`,
   ])
   await receivers.use([pagerDuty('new')], () => [about('a')])
   await told(1)
@@ -135,7 +135,7 @@ test('after a wrong key is corrected, the alerts that still fire are delivered; 
   assert.deepEqual(receivers.troubles, {})
 })
 
-test('a receiver that was repaired gets the refused alert within five minutes', async t => {
+test('a receiver that was repaired gets the rejected alert within five minutes', async t => {
   const { pagerDuty, start, state, taken, told, refused } = await service(t)
   state.status = 403
   const receivers = start()

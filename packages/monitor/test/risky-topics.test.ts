@@ -27,13 +27,13 @@ async function risksWith(brokers: number, topics: readonly ReturnType<typeof top
   return [all, await look()]
 }
 
-test('topics are risky if they have one copy, or need all copies for a write, whether or not all brokers are up', async () => {
+test('topics are risky if they have one replica, or need all replicas for a write, whether or not all brokers are up', async () => {
   const risks = { singleCopy: ['one-0'], needAll: ['two-0', 'three-0'] }
   const topics = [topic('one', 1, 1), topic('two', 2, 2), topic('three', 3, 3), topic('good', 3, 2)]
   assert.deepEqual(await risksWith(3, topics), [risks, risks])
 })
 
-test('with two brokers, one copy of a topic is a choice, and so is a write that needs both', async () => {
+test('with two brokers, a single replica is deliberate, and so is a write that needs both', async () => {
   const none = { singleCopy: [], needAll: [] }
   assert.deepEqual(await risksWith(2, [topic('one', 1, 1), topic('two', 2, 2)]), [none, none])
 })

@@ -38,7 +38,7 @@ function play(
     const before = seconds[second - 1] ?? roles
     for (const [index, server] of servers.entries()) {
       if (before[index] === 'D') processes[index] = { startedAt: second, lookings: 1, worstMs: 9_000 }
-      // All servers look for a new leader, and some requests wait for it.
+      // All servers are in an election, and some requests wait for it.
       else if (before.indexOf('L') !== roles.indexOf('L')) {
         processes[index]!.lookings++
         processes[index]!.worstMs += 5_000
@@ -68,7 +68,7 @@ test('a healthy ensemble raises no alert', () => {
   assert.deepEqual(play(times(100, 'FLF')), [])
 })
 
-test('the death of the leader raises three alerts (new leader, server down, quorum at risk), and its return resolves them', () => {
+test('a crash of the leader raises three alerts (new leader, server down, quorum at risk), and its return resolves them', () => {
   const story = [...times(5, 'FLF'), 'FDF', 'LDF', ...times(5, 'LDF'), ...times(8, 'LFF')]
   assert.deepEqual(play(story), [
     '7 LeaderChanged firing',
@@ -80,7 +80,7 @@ test('the death of the leader raises three alerts (new leader, server down, quor
   ])
 })
 
-test('a crash is noticed as soon if the last look at the server had no numbers', () => {
+test('a crash is detected just as soon if the last sample of the server had no metrics', () => {
   const after = [...times(7, 'LDF'), ...times(8, 'LFF')]
   const usual = play([...times(5, 'FLF'), 'FLF', ...after])
   assert.equal(usual.length, 6)
@@ -97,7 +97,7 @@ test('a restart that takes a second raises no alert', () => {
 
 const stops = (server: string) => ({ server, message: 'Stopping: SIGTERM' })
 
-test('a leader that crashes soon after a clean restart raises an alert', () => {
+test('a leader that crashes soon after a graceful restart raises an alert', () => {
   const story = new Story()
   const looks = (uptime: number) => ({ metrics: { all: { values: { uptime, event_loop_heap_used: 1 } } } })
   story.play(60, { ...looks(900_000), logs: [{ message: 'Started' }] })
@@ -107,7 +107,7 @@ test('a leader that crashes soon after a clean restart raises an alert', () => {
   assert.ok(story.firing().includes('LeaderChanged'), story.firing().join())
 })
 
-test('a clean restart of a server raises no alert, even if it is the leader', () => {
+test('a graceful restart of a server raises no alert, even if it is the leader', () => {
   const update = [
     ...times(5, 'FLF'),
     ...times(20, 'DLF'),
@@ -151,7 +151,7 @@ test('slow disks, lost sessions and errors are found in the logs, and resolved a
   ])
 })
 
-test('a change of leaders is reported once, and not again when a follower fails later', () => {
+test('a leader change is reported once, and not again when a follower fails later', () => {
   const story = [
     ...times(5, 'FLF'),
     ...times(5, 'LDF'),
@@ -248,5 +248,5 @@ test('WritesFail names the topics', () => {
   const story = new Story()
   const brokers = [broker(0), broker(1), { ...broker(2), failingTopics: ['orders'] }]
   story.play(120, { brokers: { brokers }, brokerRising: { writes: 100, failedWrites: 50 } })
-  assert.match(story.engine.firing[0]!.annotations.summary, /^broker-2 refuses 50 % .*, to orders$/)
+  assert.match(story.engine.firing[0]!.annotations.summary, /^broker-2 rejects 50 % .*, to orders$/)
 })

@@ -5,7 +5,7 @@ import { parseConnectString } from '@vivarium/zookeeper-client'
 import { startProtectedServer } from '../../test-support/src/protected-server.ts'
 import { scrape } from '../src/collect/scraper.ts'
 
-test('the monitor reads metrics over TLS, and needs no login for them', async () => {
+test('the monitor reads metrics over TLS, and needs no credentials for them', async () => {
   await using server = await startProtectedServer()
   const target = { name: 'server-1', address: parseConnectString(server.secureAddress).hosts[0]! }
   const world = { cluster: 'test', network: nodeNetwork, clock: nodeClock, timeoutMs: 2_000 }

@@ -5,7 +5,7 @@ import { startCluster } from '@vivarium/testing'
 import { parseConnectString } from '@vivarium/zookeeper-client'
 import { readSettings, SettingsReader } from '../src/collect/server-settings.ts'
 
-test('the members of an ensemble tell their tickTime and who votes', async () => {
+test('the members of an ensemble report their tickTime and voters', async () => {
   await using cluster = await startCluster({ servers: 3, brokers: 0 })
   const reader = new SettingsReader({ network: nodeNetwork, clock: nodeClock })
   for (const { address } of cluster.servers) {
@@ -15,7 +15,7 @@ test('the members of an ensemble tell their tickTime and who votes', async () =>
   }
 })
 
-test('observers do not vote, a single server has no members, and a refused word tells nothing', () => {
+test('observers do not vote, a single server has no members, and a disallowed four-letter word yields nothing', () => {
   const lines = [
     'tickTime=2000',
     'membership: ',

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { followsFrom, isSilencedBy, maintenanceKey } from '../src/silencing.ts'
 import { Story } from './scenes.ts'
 
-test('planned work on a broker silences what follows from its absence, and nothing else', () => {
+test('maintenance of a broker silences what follows from its absence, and nothing else', () => {
   const story = new Story()
   const trouble = { count: 4, names: ['orders-1'] }
   story.play(60, { logs: [{ message: 'Started' }] })

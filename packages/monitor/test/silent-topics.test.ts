@@ -32,14 +32,19 @@ test('a topic that got records at this time on each of the last days, and gets n
   )
   const topics = new SilentTopics(client)
   const lookAfter = async (minutes: number) => {
-    const places = await offsetsOf(client, partitions, 'latest')
-    const ends = new Map(places.map(place => [`${place.topic}-${place.partition}`, place.offset]))
+    const partitionEnds = await offsetsOf(client, partitions, 'latest')
+    const ends = new Map(
+      partitionEnds.map(partitionEnd => [
+        `${partitionEnd.topic}-${partitionEnd.partition}`,
+        partitionEnd.offset,
+      ]),
+    )
     return topics.find(partitions, ends, nowMs + minutes * minuteMs)
   }
   assert.deepEqual(await lookAfter(-6), [])
   assert.deepEqual(await lookAfter(3), [])
   assert.deepEqual(await lookAfter(5), ['orders'])
-  // Leaders that do not answer say nothing about the topic.
+  // Leaders that do not respond say nothing about the topic.
   assert.deepEqual(await topics.find(partitions, new Map(), nowMs + 6 * minuteMs), ['orders'])
   await write('orders', 1, nowMs)
   assert.deepEqual(await lookAfter(7), [])

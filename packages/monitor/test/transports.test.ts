@@ -15,7 +15,7 @@ import { testReceivers } from '../src/alerts/test-alert.ts'
 import type { MonitorConfig } from '../src/config.ts'
 
 /** Tests these receivers as `vivarium alerts test` does. */
-function tryOut(...receivers: object[]) {
+function runTest(...receivers: object[]) {
   const settings = parseAlertSettings(JSON.stringify({ receivers }), 'alerts.json')
   return testReceivers({ cluster: 'c' } as MonitorConfig, settings, {
     clock: nodeClock,
@@ -54,14 +54,14 @@ const basic = (credentials: string) => `Basic ${btoa(credentials)}`
 
 test('credentials in a URL become basic authentication, and appear in no message', async t => {
   const { requests, host } = await httpServer(t)
-  assert.deepEqual(await tryOut({ url: `http://anna:p%40ss@${host}/hook` }), {
+  assert.deepEqual(await runTest({ url: `http://anna:p%40ss@${host}/hook` }), {
     lines: [`${host} (alertmanager): delivered`],
     isWorking: true,
   })
   assert.deepEqual(requests, [`/hook ${basic('anna:p@ss')} firing`, `/hook ${basic('anna:p@ss')} resolved`])
   const refusing = await httpServer(t, 401)
-  assert.deepEqual(await tryOut({ url: `http://anna:secret@${refusing.host}/` }), {
-    lines: [`${refusing.host} (alertmanager): FAILED: it answered 401: go away`],
+  assert.deepEqual(await runTest({ url: `http://anna:secret@${refusing.host}/` }), {
+    lines: [`${refusing.host} (alertmanager): FAILED: it returned status 401: go away`],
     isWorking: false,
   })
 })
@@ -72,7 +72,7 @@ test('secrets come from files and from the environment, and a missing one is nam
   t.after(() => rmSync(folder, { recursive: true }))
   writeFileSync(join(folder, 'token'), '\uFEFFt0ken\r\n')
   setEnv(t, { TEST_HOOK: `http://${host}/a`, TEST_PASSWORD: 'pw' })
-  const { lines, isWorking } = await tryOut(
+  const { lines, isWorking } = await runTest(
     { url: { env: 'TEST_HOOK' }, bearerToken: { file: join(folder, 'token') } },
     { url: `http://${host}/b`, basicAuth: { username: 'u', password: { env: 'TEST_PASSWORD' } } },
     { url: `http://${host}/c`, bearerToken: { env: 'TEST_UNSET' } },
@@ -88,9 +88,9 @@ test('secrets come from files and from the environment, and a missing one is nam
   )
 })
 
-test('a proxy from the settings or the environment is used, the latter not for this machine', async t => {
+test('a proxy from the settings or the environment is used, the latter not for localhost', async t => {
   const [proxy, direct] = await Promise.all([httpServer(t), httpServer(t)])
-  await tryOut({ url: `http://${direct.host}/a`, proxy: `http://${proxy.host}` })
+  await runTest({ url: `http://${direct.host}/a`, proxy: `http://${proxy.host}` })
   assert.equal(proxy.requests[0], `http://${direct.host}/a undefined firing`)
   const url = `http://u:pw@${proxy.host}`
   setEnv(t, {
@@ -101,8 +101,8 @@ test('a proxy from the settings or the environment is used, the latter not for t
     NO_PROXY: '',
     no_proxy: '',
   })
-  // Only the proxy above hears of this name, which is reserved and never resolves.
-  await tryOut({ url: 'https://receiver.invalid/' }, { url: `http://${direct.host}/b` })
+  // Only the proxy above sees this name, which is reserved and never resolves.
+  await runTest({ url: 'https://receiver.invalid/' }, { url: `http://${direct.host}/b` })
   assert.deepEqual(proxy.requests.slice(2), [`CONNECT receiver.invalid:443 ${basic('u:pw')}`])
   assert.deepEqual(direct.requests, ['/b undefined firing', '/b undefined resolved'])
 })
@@ -126,14 +126,14 @@ test('e-mail is delivered through an SMTP server, with authentication', async t 
     to: ['ops@example.invalid'],
     minimum: 'critical',
   }
-  assert.equal((await tryOut({ ...receiver, url: `smtp://u:pw@${host}` })).isWorking, true)
+  assert.equal((await runTest({ ...receiver, url: `smtp://u:pw@${host}` })).isWorking, true)
   assert.match(
     mails[0]!,
     /^To: ops@example\.invalid\r\nSubject: \[FIRING\] TestAlert \(critical, c\): This is a test/m,
   )
   assert.match(mails[1]!, /^Subject: \[RESOLVED\] TestAlert/m)
   assert.match(
-    (await tryOut({ ...receiver, url: `smtp://u:other@${host}` })).lines[0]!,
-    /FAILED: it answered 535/,
+    (await runTest({ ...receiver, url: `smtp://u:other@${host}` })).lines[0]!,
+    /FAILED: it returned status 535/,
   )
 })

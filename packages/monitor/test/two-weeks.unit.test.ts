@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { LogRecord, MetricsRecord } from '../src/records.ts'
-import { countEntry, countRequests, type Habits, surprises } from '../src/rules/habits.ts'
+import { anomalies, countEntry, countRequests, type EventRates } from '../src/rules/event-rates.ts'
 import { noise } from './noise.ts'
 
 const minuteMs = 60_000
@@ -29,7 +29,7 @@ function warningsAt(minute: number, random: () => number): number {
 
 /** Plays days of ordinary operation with incidents: minutes, and how many requests and warnings each adds. Returns what is reported. */
 function reported(days: number, incidents: Record<number, { requests?: number; warnings?: number }> = {}) {
-  const habits: Habits = {}
+  const habits: EventRates = {}
   const random = noise()
   const found: string[] = []
   let received = 0
@@ -43,7 +43,7 @@ function reported(days: number, incidents: Record<number, { requests?: number; w
     before = now
     const entry = { template: 'late', message: 'late', ts } as LogRecord
     for (let n = warningsAt(minute, random) + warnings; n > 0; n--) countEntry(habits, entry)
-    for (const what of surprises(habits, ts).keys()) found.push(`${Math.floor(minute / day)} ${what}`)
+    for (const what of anomalies(habits, ts).keys()) found.push(`${Math.floor(minute / day)} ${what}`)
   }
   return found
 }
@@ -55,7 +55,7 @@ test('two weeks of days, nights, jobs and deployments raise no alert after the f
   )
 })
 
-test('what never happens at that time is noticed, each time', () => {
+test('a rate that is anomalous for its time of day is detected every time', () => {
   const at = (days: number, hour: number) => days * day + hour * 60
   const incidents = {
     // As many requests as the nightly job sends, but in the evening.

@@ -3,23 +3,23 @@ import { test } from 'node:test'
 import { WrittenRecords } from '../src/collect/written-records.ts'
 
 /**
- * Looks at partitions `a` and `b` one after another; those without a number do not answer. Returns how many records each look
- * adds.
+ * Samples the end offsets of partitions `a` and `b`; those without a number do not respond. Returns how many records each
+ * sample adds.
  */
-function growth(looks: readonly { a?: number; b?: number }[], partitions = ['a', 'b']): number[] {
+function growth(samples: readonly { a?: number; b?: number }[], partitions = ['a', 'b']): number[] {
   const written = new WrittenRecords()
-  const totals = looks.map(look => written.add(partitions, new Map(Object.entries(look))))
+  const totals = samples.map(look => written.add(partitions, new Map(Object.entries(look))))
   return totals.map((total, index) => total - (totals[index - 1] ?? 0))
 }
 
-test('a broker that hangs causes no peak in the records written per second', () => {
+test('a broker that hangs causes no spike in writes/s', () => {
   assert.deepEqual(
     growth([{ a: 100, b: 900 }, { a: 110 }, { a: 120 }, { a: 130, b: 905 }]),
     [1_000, 10, 10, 15],
   )
 })
 
-test('a broker that hangs while the monitor starts causes no such peak either', () => {
+test('a broker that hangs while the monitor starts causes no such spike either', () => {
   assert.deepEqual(
     growth([{ a: 100 }, { a: 110 }, { a: 120, b: 900 }, { a: 130, b: 905 }]),
     [100, 10, 10, 15],

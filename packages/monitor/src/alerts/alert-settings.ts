@@ -7,7 +7,7 @@ import {
   type ReceiverSettings,
   receiver,
 } from '../receiver-settings.ts'
-import { ownRule, ruleFrom } from '../rules/own-rules.ts'
+import { customRule, ruleFrom } from '../rules/custom-rules.ts'
 import type { Rule } from '../rules/rule.ts'
 import { rules as builtIn, withChanges } from '../rules/rules.ts'
 
@@ -26,16 +26,16 @@ const schema = z.strictObject({
     )
     .default({}),
   ownRules: z
-    .record(z.string().regex(/^[A-Za-z][A-Za-z0-9]*$/, 'is not a name of letters and digits'), ownRule)
+    .record(z.string().regex(/^[A-Za-z][A-Za-z0-9]*$/, 'must consist of letters and digits'), customRule)
     .refine(own => builtIn.every(({ name }) => !Object.hasOwn(own, name)), {
-      error: 'has the name of a rule that exists already; change that one under "rules"',
+      error: 'has the name of a built-in rule; change that one under "rules"',
     })
     .default({}),
   receivers: z.array(receiver).default([]),
   heartbeat: heartbeatSchema.optional(),
 })
 
-/** Contents of `alerts.json`: changed rules and new ones, receivers, and the service that watches the monitor. */
+/** Contents of `alerts.json`: rule overrides, custom rules, receivers and the heartbeat. */
 export interface AlertSettings {
   rules: readonly Rule[]
   receivers: readonly ReceiverSettings[]
@@ -49,7 +49,7 @@ export function parseAlertSettings(text: string, path: string, restartSeconds?: 
   return { rules: [...withChanges(rules, path, restartSeconds), ...own], receivers, heartbeat }
 }
 
-/** Reads the file again when it has changed. */
+/** Reloads the file when it changes. */
 export class AlertSettingsFile {
   readonly #path: string
   readonly #disk: Disk
@@ -66,7 +66,7 @@ export class AlertSettingsFile {
 
   /**
    * The settings if they are new since the last call, else null. A missing file is an empty one, but only from the second call on:
-   * some editors remove a file for a moment while they save it. Rejects with a ConfigError, once for each mistake.
+   * some editors remove a file for a moment while they save it. Rejects with a ConfigError, once per error.
    */
   async readIfChanged(): Promise<AlertSettings | null> {
     let text = '{}'
@@ -86,7 +86,7 @@ export class AlertSettingsFile {
     if (seen === this.#seen) return null
     this.#seen = seen
     if (problem === null) return parseAlertSettings(text, this.#path, this.#restartSeconds)
-    const fix = 'make it a file that the monitor may read; docs/alerts.md shows one'
+    const fix = 'make it a file that the monitor can read; docs/alerts.md has an example'
     throw new ConfigError({ key: this.#path, problem: `cannot be read: ${problem}`, fix })
   }
 }

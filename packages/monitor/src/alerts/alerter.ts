@@ -12,7 +12,7 @@ import type { OutboxWorld } from './outbox.ts'
 export interface AlerterState {
   engine: EngineState
   incidents?: readonly Incident[]
-  /** Notifications that may not have reached the files of the receivers. */
+  /** Notifications that may not have reached the receivers' outbox files. */
   unsent?: readonly AlertRecord[]
   silences?: [string, Silence][]
 }
@@ -29,13 +29,13 @@ export interface AlerterEvents {
 const evaluateMs = 1_000
 /** A sample is fresh for this long after the next one was due: enough for a probe whose every step times out. */
 const freshMs = 20_000
-/** A notification waits this long at most for the disk. */
+/** Maximum time for which a notification waits for the disk. */
 const saveTimeoutMs = 1_000
 
 /**
  * Passes samples through the rules to the receivers. Uses neither Kafka nor ZooKeeper, and survives a full disk.
  *
- * A notification is saved with the state that led to it before it is sent, so a crash loses none. One that is sent twice has the
+ * A notification is saved with the state that caused it before it is sent, so a crash loses none. One that is sent twice has the
  * same id both times.
  */
 export class Alerter {
@@ -46,7 +46,7 @@ export class Alerter {
   readonly #engine: RuleEngine
   readonly #incidents: Incidents
   #unsent: AlertRecord[]
-  /** The notifications that are handed to the receivers, one after another. */
+  /** Serializes the delivery of notifications to the receivers. */
   #sending: Promise<void> = Promise.resolve()
   #evaluatedMs = 0
   #isDirty = false
@@ -64,7 +64,7 @@ export class Alerter {
     this.#incidents = new Incidents(saved?.incidents)
     this.#unsent = [...(saved?.unsent ?? [])]
     this.notifier = new Notifier(config, world, saved?.silences ?? [])
-    // Earlier releases sent each alert by itself.
+    // Earlier releases sent each alert separately.
     if (saved?.incidents === undefined) this.#incidents.adopt(this.#engine.firing, this.view.nowMs)
   }
 
@@ -88,7 +88,7 @@ export class Alerter {
     return this.view.nowMs - Math.min(...sampleTimes(this.view).values())
   }
 
-  /** Whether every source has been sampled lately. A failed probe is a sample, too. */
+  /** Whether every source has been sampled recently. A failed probe is a sample, too. */
   get isFresh(): boolean {
     const { nowMs, wokeMs, own } = this.view
     return this.ageMs <= nowMs - wokeMs && this.ageMs < own.scrapeIntervalMs + freshMs
@@ -99,7 +99,7 @@ export class Alerter {
     this.#notify(this.#unsent.splice(0))
   }
 
-  /** Reads the settings again. */
+  /** Reloads the settings. */
   reload(): Promise<void> {
     return this.notifier.reload(() => this.#incidents.notified)
   }
@@ -109,7 +109,7 @@ export class Alerter {
     await this.notifier.close()
   }
 
-  /** Returns false for a probe that was under way while the monitor was suspended: its timeout says nothing about the cluster. */
+  /** Returns false for a probe that was in flight while the monitor was suspended: its timeout says nothing about the cluster. */
   observe(sample: Sample, startedMs: number): boolean {
     this.#advance()
     const isProbe = sample.kind === 'server' || sample.kind === 'brokers'
@@ -118,7 +118,7 @@ export class Alerter {
     return true
   }
 
-  /** Takes over the open alerts of the topic that this monitor does not know, because it has lost its state. */
+  /** Adopts the open alerts in the topic that this monitor does not know, because it has lost its state. */
   adopt(reported: readonly AlertRecord[]): void {
     this.#advance()
     const firing = this.#engine.adopt(reported).filter(({ state }) => state === 'firing')

@@ -1,4 +1,4 @@
-/** Which alerts explain which others. */
+/** Which alerts are causes of which others. */
 import type { AlertRecord } from '../records.ts'
 import { fullRatio } from '../rules/rule.ts'
 
@@ -6,11 +6,11 @@ type Alert = Pick<AlertRecord, 'rule' | 'labels' | 'value'>
 
 const disks = ['ServerDiskFull', 'BrokerDiskFull']
 const failures = ['ServerDown', 'BrokerDown', 'BrokersUnreachable']
-/** Rules about errors that end a process. They belong to its failure. */
+/** Rules about fatal errors, which are part of the failure of their process. */
 const fatal = ['DataUnreadable', 'UnrecoverableError']
 /** Rules that say that clients cannot read or write now. */
 const outages = ['NoLeader', 'OfflinePartitions', 'UnderMinIsr', 'WritesStalled', 'NoController']
-/** Rules about a state that needs attention if it outlasts its cause. The others count events, and end by themselves. */
+/** Rules about a state that needs attention if it outlasts its cause. The others count events, and resolve on their own. */
 const lasting = [
   ...disks,
   ...failures,
@@ -63,7 +63,7 @@ export function isCause({ rule }: Alert): boolean {
   return consequences.has(rule)
 }
 
-/** Whether an alert names something that has failed. It is always sent by itself or beside others, not only as their consequence. */
+/** Whether an alert names something that has failed. It is always sent as an alert of its own, never only as a consequence. */
 export function isRoot({ rule }: Alert): boolean {
   return disks.includes(rule) || failures.includes(rule)
 }
@@ -72,7 +72,7 @@ export function isFullDisk({ rule, value }: Alert): boolean {
   return disks.includes(rule) && (value ?? 0) >= fullRatio
 }
 
-/** Whether an alert says how the cluster has reacted to a failure. Receivers hear of it even if it comes after the notification. */
+/** Whether an alert says how the cluster has reacted to a failure. It is sent even if it fires after the incident's notification. */
 export function isFailover({ rule }: Alert): boolean {
   return rule === 'LeaderChanged'
 }

@@ -1,11 +1,11 @@
 import type { AlertRecord } from '../records.ts'
 
-/** Format in which a receiver expects alerts. */
-export type Form = 'alertmanager' | 'slack' | 'pagerduty' | 'email'
+/** The payload format that a receiver expects. */
+export type PayloadFormat = 'alertmanager' | 'slack' | 'pagerduty' | 'email'
 
 /** The body for alerts of one incident or rule that all fire, or are all resolved. */
 export function bodyFor(
-  form: Exclude<Form, 'email'>,
+  form: Exclude<PayloadFormat, 'email'>,
   alerts: readonly AlertRecord[],
   routingKey: string,
 ): unknown {
@@ -19,7 +19,7 @@ export function bodyFor(
   }
 }
 
-/** Subject and text of an e-mail about such alerts. */
+/** Subject and text of an e-mail about a batch of alerts. */
 export function mailFor(alerts: readonly AlertRecord[]): { subject: string; text: string } {
   const first = alerts[0]!
   const isOver = statusOf(first) === 'resolved'
@@ -42,7 +42,7 @@ function linesOf(alerts: readonly AlertRecord[]): string[] {
 }
 
 /** PagerDuty takes one alert at a time. */
-export function alertsPerPost(form: Form): number {
+export function alertsPerPost(form: PayloadFormat): number {
   return form === 'pagerduty' ? 1 : 50
 }
 
@@ -77,7 +77,10 @@ function alertmanagerBody(alerts: readonly AlertRecord[]): unknown {
   }
 }
 
-/** Slack's incoming webhooks; Mattermost and Discord (at `/slack`) take the same. Discord refuses texts above 4096 characters. */
+/**
+ * Slack's incoming webhooks; Mattermost and Discord (at `/slack`) accept the same format. Discord rejects text longer than
+ * 4096 characters.
+ */
 const maxSlackText = 3_000
 const maxSlackLine = 400
 
@@ -99,8 +102,8 @@ function slackBody(alerts: readonly AlertRecord[]): unknown {
 }
 
 /**
- * Shows a text from outside as it is. Slack reads `<!channel>` and `<http://…|a link>` as commands, Mattermost and Discord
- * `@channel` and `@everyone`: an invisible character after the `@` prevents that.
+ * Escapes untrusted text. Slack reads `<!channel>` and `<http://…|a link>` as commands, Mattermost and Discord `@channel`
+ * and `@everyone`: an invisible character after the `@` prevents that.
  */
 function slackText(text: string): string {
   return shortened(text, maxSlackLine)
@@ -110,7 +113,7 @@ function slackText(text: string): string {
     .replaceAll('@', '@\u200b')
 }
 
-/** Never cuts a surrogate pair, which some receivers refuse. */
+/** Never splits a surrogate pair, which some receivers reject. */
 function shortened(text: string, length: number): string {
   return text.length <= length
     ? text
@@ -120,7 +123,7 @@ function shortened(text: string, length: number): string {
         .replace(/\ufffd$/, '')}…`
 }
 
-/** Version 2 of PagerDuty's events. */
+/** PagerDuty's Events API v2. */
 function pagerDutyBody(alert: AlertRecord, routingKey: string): unknown {
   const { labels, annotations } = alert
   return {

@@ -1,7 +1,7 @@
 import { background, type Clock, type Log } from '@vivarium/platform'
 import { type Endpoint, postJson, type Transport } from './transport.ts'
 
-/** A service that raises an alarm when it no longer hears from the monitor. */
+/** A dead man's switch: a service that raises an alarm when the monitor's heartbeats stop. */
 export interface Heartbeat extends Endpoint {
   readonly everySeconds: number
 }
@@ -13,9 +13,9 @@ interface World {
 }
 
 /** A heartbeat that was not accepted is retried after this time at the latest. */
-const retryMs = 10_000
+const retryBackoffMs = 10_000
 
-/** Tells a service at intervals that alerting works, so that somebody hears of it when it does not. */
+/** Sends periodic heartbeats while alerting works, so that an external service notices when it does not. */
 export class HeartbeatSender {
   readonly #cluster: string
   readonly #world: World
@@ -41,13 +41,13 @@ export class HeartbeatSender {
     if (settings === null || clock.monotonicMs() < this.#dueMs) return
     this.#dueMs = clock.monotonicMs() + settings.everySeconds * 1_000
     background(this.#send(settings), error => {
-      this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + retryMs)
+      this.#dueMs = Math.min(this.#dueMs, clock.monotonicMs() + retryBackoffMs)
       if (this.#hasFailed || this.#closing.signal.aborted) return
       this.#hasFailed = true
       // The rest of a URL is often secret.
       const { host } = new URL(settings.url)
       log.warn(
-        `${host} does not accept the heartbeat: ${error.message}. Fix: correct "heartbeat" in alerts.json`,
+        `${host} did not accept the heartbeat: ${error.message}. Fix: correct "heartbeat" in alerts.json`,
       )
     })
   }
@@ -55,8 +55,8 @@ export class HeartbeatSender {
   async #send(settings: Heartbeat): Promise<void> {
     const body = JSON.stringify({ cluster: this.#cluster })
     const { status } = await postJson(settings, { body }, this.#world, this.#closing.signal)
-    if (status >= 300) throw new Error(`it answered ${status}`)
-    if (this.#hasFailed) this.#world.log.info('The heartbeat is accepted again')
+    if (status >= 300) throw new Error(`it returned status ${status}`)
+    if (this.#hasFailed) this.#world.log.info('Heartbeats are being accepted again')
     this.#hasFailed = false
   }
 

@@ -2,11 +2,11 @@ import { type AlertRecord, severityRanks } from '../records.ts'
 import { type Moment, resolutionOf } from '../rules/lifecycle.ts'
 import { depthOf, explains, isCause, isFailover, isFullDisk, isLasting, isOutage, isRoot } from './causes.ts'
 
-/** Alerts that receivers have heard of in one notification. Saved as JSON; times are rule times. */
+/** Alerts that were sent to receivers in one notification. Saved as JSON; times are rule times. */
 export interface Incident {
   /** The alerts of the notification, its main cause first. */
   sent: AlertRecord[]
-  /** Fingerprints of its consequences, for which nobody is notified again. */
+  /** Fingerprints of its consequences, which cause no further notification. */
   attached: string[]
   notifiedMs: number
   /** Since when no cause has been firing. */
@@ -14,23 +14,23 @@ export interface Incident {
   isResolved: boolean
 }
 
-/** Longest time that a notification waits for a pending alert that may be its cause, or part of the same failure. */
+/** Maximum time that a notification waits for a pending alert that may be its cause, or part of the same failure. */
 const gatherMs = 7_000
-/** An outage that begins later than this after the notification is news: the incident has got worse. */
+/** An outage that begins later than this after the notification is an escalation, and is notified separately. */
 const escalationMs = 20_000
-/** Time that the cluster gets to recover when the causes are over. What still lasts then is an incident of its own. */
+/** How long the cluster gets to recover after the causes are resolved. Whatever still fires then is a new incident. */
 const recoveryMs = 30_000
 /** Other alerts count as consequences if they begin within this time of the notification, or of the end of the causes. */
 const aftermathMs = 90_000
-/** Longer than any rule looks back. No alert stays attached for longer after the causes are over. */
+/** Longer than any rule's lookback window. No alert stays attached for longer after the causes are resolved. */
 const forgetMs = 20 * 60_000
-/** The servers have elected a leader this long after their return at the latest. */
+/** Upper bound on how long the servers take to elect a leader once they are back. */
 const electionMs = 5_000
 const maxListed = 20
 
 /**
- * Decides what receivers hear: one notification for an incident, with its consequences attached, and one resolution when all of it
- * is over. Pure.
+ * Groups alerts into incidents: one notification for an incident, with its consequences attached, and one resolution when all of
+ * it is resolved. Pure.
  */
 export class Incidents {
   #all: Incident[]
@@ -50,7 +50,7 @@ export class Incidents {
     return this.#all.flatMap(({ sent, isResolved }) => (isResolved ? [] : sent))
   }
 
-  /** Takes over alerts that an earlier monitor has sent one by one. */
+  /** Adopts alerts that an earlier monitor has sent one by one. */
   adopt(firing: readonly AlertRecord[], nowMs: number): void {
     for (const alert of firing) this.#open([alert], [], nowMs)
   }
@@ -63,14 +63,14 @@ export class Incidents {
   ): AlertRecord[] {
     const open = new Map(alerts.map(alert => [alert.fingerprint, alert]))
     for (const incident of this.#all) this.#follow(incident, open, now.nowMs)
-    const unheard = this.#attach(alerts, now.nowMs, isSilenced)
-    // Firing first: what outlasts an incident is announced before that is resolved.
-    const notifications = this.#announce(unheard, alerts, now.nowMs, isSilenced)
+    const unnotified = this.#attach(alerts, now.nowMs, isSilenced)
+    // Firing first: an alert that outlasts an incident is announced before the incident is resolved.
+    const notifications = this.#announce(unnotified, alerts, now.nowMs, isSilenced)
     for (const incident of this.#all) {
       if (incident.isResolved || !this.#isOver(incident, open)) continue
       incident.isResolved = true
       notifications.push(...incident.sent.map(alert => resolutionOf(alert, now.wallMs)))
-      // A warning that was sent along may outlast its cause.
+      // A warning that was sent with the incident may outlast its cause.
       incident.attached.push(
         ...incident.sent.filter(alert => open.has(alert.fingerprint)).map(alert => alert.fingerprint),
       )
@@ -82,7 +82,7 @@ export class Incidents {
     return notifications
   }
 
-  /** Notes whether the causes are over, and releases consequences that are over or have outlasted them. */
+  /** Records whether the causes are resolved, and detaches consequences that are resolved or have outlasted them. */
   #follow(incident: Incident, open: ReadonlyMap<string, AlertRecord>, nowMs: number): void {
     // A cause that is pending again continues its incident, so that a crash loop pages once.
     const isActive =
@@ -111,21 +111,21 @@ export class Incidents {
       ...this.notified.map(({ fingerprint }) => fingerprint),
       ...this.#all.flatMap(({ attached }) => attached),
     ])
-    // Nobody has heard of a silenced cause, so it does not stand for its consequences.
-    const heard = this.#all.filter(({ sent }) => isCause(sent[0]!) && !isSilenced(sent[0]!))
-    const unheard: AlertRecord[] = []
+    // A silenced cause was never notified, so it does not inhibit its consequences.
+    const notifiedIncidents = this.#all.filter(({ sent }) => isCause(sent[0]!) && !isSilenced(sent[0]!))
+    const unnotified: AlertRecord[] = []
     for (const alert of alerts) {
       if (known.has(alert.fingerprint)) continue
-      const incident = heard.find(one => covers(one, alert, nowMs))
+      const incident = notifiedIncidents.find(one => covers(one, alert, nowMs))
       if (incident !== undefined) incident.attached.push(alert.fingerprint)
-      else if (alert.state === 'firing') unheard.push(alert)
+      else if (alert.state === 'firing') unnotified.push(alert)
     }
-    return unheard
+    return unnotified
   }
 
   /** Opens incidents for alerts, unless they should wait for a pending one. */
   #announce(
-    unheard: readonly AlertRecord[],
+    unnotified: readonly AlertRecord[],
     alerts: readonly AlertRecord[],
     nowMs: number,
     isSilenced: (alert: AlertRecord) => boolean,
@@ -137,15 +137,15 @@ export class Incidents {
     )
     const waiting = new Map<string, number>()
     const notifications: AlertRecord[] = []
-    const sorted = unheard.toSorted(
+    const sorted = unnotified.toSorted(
       (a, b) => depthOf(a) - depthOf(b) || severityRanks[b.severity] - severityRanks[a.severity],
     )
     for (const alert of sorted) {
       if (taken.has(alert.fingerprint)) continue
       const isAwaited = (other: AlertRecord) =>
         (isRoot(alert) && isRoot(other)) ||
-        (isFailover(other) && standsFor(alert, other)) ||
-        (depthOf(other) < depthOf(alert) && standsFor(other, alert))
+        (isFailover(other) && inhibits(alert, other)) ||
+        (depthOf(other) < depthOf(alert) && inhibits(other, alert))
       const leads = isCause(alert) && !isSilenced(alert)
       const candidates = leads
         ? sorted.filter(other => other !== alert && !taken.has(other.fingerprint) && !isSilenced(other))
@@ -158,7 +158,7 @@ export class Incidents {
         other =>
           !causes.includes(other) &&
           !taken.has(other.fingerprint) &&
-          causes.some(cause => standsFor(cause, other)),
+          causes.some(cause => inhibits(cause, other)),
       )
       for (const { fingerprint } of [...causes, ...effects]) taken.add(fingerprint)
       const sinceMs = Math.min(
@@ -174,7 +174,7 @@ export class Incidents {
   }
 
   #open(causes: readonly AlertRecord[], effects: readonly AlertRecord[], nowMs: number): AlertRecord[] {
-    // Programs react to alerts by name, so warnings are sent along. A critical one would page somebody once more.
+    // Programs react to alerts by name, so warnings are included. A critical one would page somebody a second time.
     const warnings = effects.filter(
       alert => alert.state === 'firing' && alert.severity !== 'critical' && !isLasting(alert),
     )
@@ -199,8 +199,8 @@ function causesOf({ sent }: Incident): AlertRecord[] {
   return sent.filter((alert, index) => index === 0 || isRoot(alert))
 }
 
-/** Whether a notification of `cause` makes one of `alert` unnecessary: it must reach at least the same receivers. */
-function standsFor(cause: AlertRecord, alert: AlertRecord): boolean {
+/** Whether the notification of `cause` inhibits that of `alert`: it must reach at least the same receivers. */
+function inhibits(cause: AlertRecord, alert: AlertRecord): boolean {
   return explains(cause, alert) && standsBeside(cause, alert)
 }
 
@@ -211,8 +211,8 @@ function standsBeside(main: AlertRecord, other: AlertRecord): boolean {
 /** Whether an alert that has just appeared belongs to an incident. */
 function covers(incident: Incident, alert: AlertRecord, nowMs: number): boolean {
   const { notifiedMs, calmSinceMs, isResolved } = incident
-  if (!causesOf(incident).some(cause => standsFor(cause, alert))) return false
-  // An election after the failure of one server is news. One that ends the failure of several is part of the recovery.
+  if (!causesOf(incident).some(cause => inhibits(cause, alert))) return false
+  // An election after the failure of one server is notified. One that ends the failure of several is part of the recovery.
   if (isFailover(alert)) return causesOf(incident).length > 1 && nowMs - (calmSinceMs ?? nowMs) < electionMs
   if (calmSinceMs === null)
     return isRoot(alert) || nowMs - notifiedMs < (isOutage(alert) ? escalationMs : aftermathMs)

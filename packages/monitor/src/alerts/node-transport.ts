@@ -1,10 +1,10 @@
 import type { Transport } from './transport.ts'
 
-/** Most bytes that are read of a refusal, such as Slack's `invalid_payload`. */
+/** Maximum number of bytes read from an error response, such as Slack's `invalid_payload`. */
 const maxExplanationBytes = 200
 const smtpTimeoutMs = 10_000
 
-/** Delivers over the network of this machine. Loads its libraries on first use, since many monitors never need them. */
+/** Delivers over the real network. Loads its libraries on first use, since many monitors never need them. */
 export const nodeTransport: Transport = {
   async post({ url, proxy, headers, body, signal }) {
     const { Agent, EnvHttpProxyAgent, ProxyAgent, request } = await import('undici')
@@ -62,7 +62,7 @@ export const nodeTransport: Transport = {
   },
 }
 
-/** As in Go and curl, a proxy from the environment is not used for this machine. */
+/** As in Go and curl, a proxy from the environment is not used for localhost. */
 function isLoopback(url: string): boolean {
   return /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname)
 }

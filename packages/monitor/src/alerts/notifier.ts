@@ -32,7 +32,7 @@ export async function resolveEndpoints(
   return { receivers: found.filter(one => one !== null), heartbeat, problems: problems.sort() }
 }
 
-/** Everybody who hears from the monitor, as the settings and silences have it at the moment. */
+/** Sends notifications and heartbeats, according to the current settings and silences. */
 export class Notifier {
   readonly receivers: Receivers
   readonly silences: Map<string, Silence>
@@ -62,7 +62,7 @@ export class Notifier {
     return this.#settings.rules
   }
 
-  /** Why the settings are not all in force; null if they are. */
+  /** Why some settings are not in effect; null if all are. */
   get problem(): string | null {
     return this.#fileProblem ?? this.#secretProblem
   }
@@ -76,12 +76,12 @@ export class Notifier {
   /** Sends the heartbeat if it is due, unless there are receivers and none of them can be reached. */
   beat(): void {
     const { names, troubles } = this.receivers
-    const isAnyoneThere =
+    const isAnyReachable =
       names.length === 0 ? this.problem === null : Object.keys(troubles).length < names.length
-    if (isAnyoneThere) this.#heartbeat.beat()
+    if (isAnyReachable) this.#heartbeat.beat()
   }
 
-  /** Reads alerts.json and the secrets again. New receivers get the alerts that `notified` returns. */
+  /** Reloads alerts.json and the secrets. New receivers get the alerts that `notified` returns. */
   async reload(notified: () => readonly AlertRecord[]): Promise<void> {
     const { disk, log } = this.#world
     const isChanged = await this.#readFile()
@@ -101,7 +101,7 @@ export class Notifier {
     await this.receivers.use(receivers, notified)
     const { names } = this.receivers
     if (isChanged)
-      log.info(`${this.#config.alertsFile} is in force: alerts go to ${names.join(', ') || 'nobody'}`)
+      log.info(`${this.#config.alertsFile} is in effect: alerts go to ${names.join(', ') || 'nobody'}`)
   }
 
   /** Returns whether there are new settings. */
@@ -115,7 +115,7 @@ export class Notifier {
     } catch (error) {
       if (!(error instanceof ConfigError)) throw error
       this.#fileProblem = error.message
-      this.#world.log.error(`${error.message}. Until then, the settings before it stay in force`)
+      this.#world.log.error(`${error.message}. Until then, the previous settings stay in effect`)
       return false
     }
   }

@@ -8,7 +8,7 @@ import { type Receiver, send } from './receiver.ts'
 import type { Transport } from './transport.ts'
 
 const retries = { initialMs: 1_000, maxMs: 10_000 }
-/** Alerts of one rule that follow each other within this time go in one post. */
+/** Alerts of one rule that follow each other within this time are batched into one post. */
 const groupWaitMs = 100
 
 export interface OutboxWorld {
@@ -20,12 +20,12 @@ export interface OutboxWorld {
 
 /**
  * Posts alerts to one receiver, each at least once: undelivered alerts wait in a file, which survives restarts. Silenced alerts
- * wait, too; one that ends during its silence is never sent.
+ * wait, too; one that resolves during its silence is never sent.
  */
 export class Outbox {
   /** Names the receiver in logs and alerts. */
   readonly name: string
-  /** Name of the file in which alerts wait. */
+  /** Name of the file that holds its queue. */
   readonly file: string
   readonly #receiver: Receiver
   readonly #saved: SavedFile<AlertRecord[]>
@@ -35,7 +35,7 @@ export class Outbox {
   #delivering: Promise<void> | null = null
   readonly #closing = new AbortController()
   #failures = 0
-  /** Why the latest post failed; null if the receiver answered it. */
+  /** Why the latest post failed; null if the receiver responded. */
   #failure: string | null = null
   /** Ends the backoff early. */
   #wakeUp = new AbortController()
@@ -56,8 +56,9 @@ export class Outbox {
 
   /**
    * Loads the alerts that an earlier run left, if necessary from `earlierPath`, the file of an earlier release. Drops those
-   * that neither fire nor end, because nothing would ever resolve them. A receiver without a file is new, and gets everything
-   * in `notified`. `onOpen` is called in the same turn as `notified`, so that no notification falls between the two.
+   * that are neither firing nor resolved, because nothing would ever resolve them. A receiver without a file is new, and gets
+   * everything in `notified`. `onOpen` is called in the same tick as `notified`, so that no notification falls between the
+   * two.
    */
   async open(
     notified: () => readonly AlertRecord[],
@@ -82,16 +83,16 @@ export class Outbox {
     try {
       return await file.read()
     } catch (error) {
-      this.#world.log.warn(`${file.path} cannot be read: alerts that waited in it are lost`, error)
+      this.#world.log.warn(`${file.path} cannot be read: the alerts queued in it are lost`, error)
       return null
     }
   }
 
-  /** Resolves when the alerts are on disk, or that has failed. */
+  /** Resolves when the alerts are on disk, or the write has failed. */
   async add(alerts: readonly AlertRecord[]): Promise<void> {
     const lost = this.#queue.add(alerts.filter(this.#isWanted), this.#isSilenced)
     if (lost > 0)
-      this.#world.log.error(`Too many alerts wait for ${this.name}: the ${lost} oldest are dropped`)
+      this.#world.log.error(`Too many alerts are queued for ${this.name}; dropping the ${lost} oldest`)
     // Delivery does not wait for the disk, which may be full or hang.
     this.#wakeUp.abort()
     this.deliver()
@@ -107,25 +108,25 @@ export class Outbox {
   /** null while the receiver accepts everything. */
   get trouble(): ReceiverTrouble | null {
     const refused = this.#queue.refused
-    const isAway = this.#failure !== null
-    if (refused.length === 0 && !isAway) return null
-    return { refused: refused.length, isAway, reason: this.#failure ?? refused.at(-1)!.reason }
+    const isUnreachable = this.#failure !== null
+    if (refused.length === 0 && !isUnreachable) return null
+    return { refused: refused.length, isUnreachable, reason: this.#failure ?? refused.at(-1)!.reason }
   }
 
-  /** Sends the alerts that are due. Call it again and again: silences end, and refused alerts are tried again. */
+  /** Sends the alerts that are due. Call it periodically: silences expire, and rejected alerts are retried. */
   deliver(): void {
     if (this.#delivering !== null || this.#isClosed || this.#next().length === 0) return
     this.#delivering = this.#deliverAll().finally(() => {
       this.#delivering = null
     })
-    background(this.#delivering, error => this.#world.log.error('Alerts are no longer delivered', error))
+    background(this.#delivering, error => this.#world.log.error('Alert delivery has stopped', error))
   }
 
   get #isClosed(): boolean {
     return this.#closing.signal.aborted
   }
 
-  /** Stops at once. An unfinished post is repeated after the next start. */
+  /** Stops immediately. A post in flight is sent again after the next start. */
   async close(): Promise<void> {
     this.#closing.abort()
     this.#wakeUp.abort()
@@ -138,8 +139,8 @@ export class Outbox {
   }
 
   #next(): readonly AlertRecord[] {
-    const most = alertsPerPost(this.#receiver.form)
-    return this.#queue.next(this.#world.clock.monotonicMs(), most, this.#isSilenced)
+    const max = alertsPerPost(this.#receiver.form)
+    return this.#queue.next(this.#world.clock.monotonicMs(), max, this.#isSilenced)
   }
 
   async #deliverAll(): Promise<void> {
@@ -155,7 +156,7 @@ export class Outbox {
       if (outcome === 'failed') {
         const delayMs = backoff(retries, this.#failures++)
         if (reason !== this.#failure)
-          log.warn(`${this.name} did not take ${together[0]!.rule} (${reason}); retrying`)
+          log.warn(`${this.name} did not accept ${together[0]!.rule} (${reason}); retrying`)
         this.#failure = reason
         this.#queue.failed()
         this.#wakeUp = new AbortController()
@@ -168,7 +169,7 @@ export class Outbox {
         const aside = this.#queue.refuse(reason, clock.monotonicMs())
         if (aside !== null)
           log.error(
-            `${this.name} refuses ${aside.rule} "${aside.annotations.summary}" (${reason}); trying again every 5 minutes`,
+            `${this.name} rejected ${aside.rule} "${aside.annotations.summary}" (${reason}); retrying every 5 minutes`,
           )
       } else this.#queue.accepted()
       void this.#save()
@@ -176,7 +177,7 @@ export class Outbox {
   }
 }
 
-/** Names one episode of an alert. */
+/** Identifies one episode of an alert. */
 function nameOf({ fingerprint, startsAt }: AlertRecord): string {
   return `${fingerprint} ${startsAt}`
 }

@@ -1,11 +1,11 @@
 import { createHmac } from 'node:crypto'
 import type { Clock } from '@vivarium/platform'
 import type { AlertRecord, Severity } from '../records.ts'
-import { bodyFor, type Form, mailFor } from './forms.ts'
+import { bodyFor, mailFor, type PayloadFormat } from './forms.ts'
 import { type Endpoint, postJson, sendMail, type Transport } from './transport.ts'
 
 export interface Receiver extends Endpoint {
-  form: Form
+  form: PayloadFormat
   /** Signs each post, so that the receiver can verify the sender. */
   secret?: string | undefined
   /** PagerDuty's integration key. */
@@ -53,7 +53,7 @@ export async function send(
     const { status, text } = await postJson(receiver, { body, headers }, world, closing)
     const reason = reasonOf({
       status,
-      text: status >= 300 && status < 400 ? 'a redirection, which is not followed' : text,
+      text: status >= 300 && status < 400 ? 'a redirect, which is not followed' : text,
     })
     if (status < 300) return { outcome: 'accepted', reason }
     return { outcome: status < 500 && !retriable.includes(status) ? 'refused' : 'failed', reason }
@@ -63,12 +63,12 @@ export async function send(
   }
 }
 
-/** The time is signed, too, so that a receiver can refuse a replayed post. */
+/** The timestamp is signed, too, so that a receiver can reject a replayed post. */
 function sign(body: string, secret: string, nowMs: number): string {
   return `t=${nowMs},v1=${createHmac('sha256', secret).update(`${nowMs}.${body}`).digest('hex')}`
 }
 
 function reasonOf({ status, text }: { status: number; text: string }): string {
   const line = text.replace(/\s+/g, ' ').trim()
-  return `it answered ${status}${line === '' ? '' : `: ${line}`}`
+  return `it returned status ${status}${line === '' ? '' : `: ${line}`}`
 }

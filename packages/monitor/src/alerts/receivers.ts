@@ -10,7 +10,7 @@ export class Receivers {
   readonly #directory: string
   readonly #world: OutboxWorld
   readonly #isSilenced: (alert: AlertRecord) => boolean
-  /** By the receiver's settings and place in the list. */
+  /** By the receiver's settings and position in the list. */
   readonly #outboxes = new Map<string, Outbox>()
 
   constructor(directory: string, world: OutboxWorld, isSilenced: (alert: AlertRecord) => boolean) {
@@ -19,7 +19,7 @@ export class Receivers {
     this.#isSilenced = isSilenced
   }
 
-  /** Takes a new list. New receivers get the alerts that `firing` returns. */
+  /** Replaces the list. New receivers get the alerts that `firing` returns. */
   async use(receivers: readonly Receiver[], firing: () => readonly AlertRecord[]): Promise<void> {
     const wanted = new Map(named(receivers).map(one => [JSON.stringify(one), one]))
     const files = new Set([...wanted.values()].map(({ file }) => file))
@@ -27,7 +27,7 @@ export class Receivers {
       if (wanted.has(key)) continue
       await outbox.close()
       this.#outboxes.delete(key)
-      // A receiver that is added again later must not get alerts from long ago.
+      // A receiver that is added again later must not get stale alerts.
       if (!files.has(outbox.file)) await this.#remove(outbox.file)
     }
     const earlier = new Set<string>()
@@ -88,7 +88,7 @@ interface Named {
   receiver: Receiver
   /** Host of the receiver, numbered if there are several: the rest of an address is often secret. */
   name: string
-  /** Name of the file in which its alerts wait. */
+  /** Name of the file that holds its queue. */
   file: string
   /** File of an earlier release, which kept the alerts of all PagerDuty services in one. */
   earlierFile: string
@@ -103,14 +103,14 @@ export function named(receivers: readonly Receiver[]): Named[] {
   }
   return receivers.map(receiver => {
     const { form, url, routingKey = receiver.to?.join() } = receiver
-    const place = `${form} ${url}`
-    const own = routingKey === undefined ? place : `${place} ${routingKey}`
+    const index = `${form} ${url}`
+    const own = routingKey === undefined ? index : `${index} ${routingKey}`
     const { host } = new URL(url)
     return {
       receiver,
       name: `${host}${number(`host ${host}`)}`,
       file: `outbox-${hashOf(own)}${number(own)}.json`,
-      earlierFile: `outbox-${hashOf(place)}.json`,
+      earlierFile: `outbox-${hashOf(index)}.json`,
     }
   })
 }

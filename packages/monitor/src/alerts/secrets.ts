@@ -4,7 +4,7 @@ import type { Heartbeat } from './heartbeat.ts'
 import type { Receiver } from './receiver.ts'
 import type { Endpoint } from './transport.ts'
 
-/** Replaces references to secrets by their values. Its errors are ConfigErrors, which never contain a secret. */
+/** Replaces references to secrets with their values. Its errors are ConfigErrors, which never contain a secret. */
 export class Secrets {
   readonly #disk: Disk
   readonly #env: Readonly<Record<string, string | undefined>>
@@ -67,7 +67,7 @@ export class Secrets {
         fix: 'set it and restart the monitor',
       })
     }
-    const fix = 'put the secret into a file that the monitor may read'
+    const fix = 'put the secret into a file that the monitor can read'
     const content = await this.#disk.readFile(secret.file).catch((error: Error) => {
       throw new ConfigError({ key, problem: `names a file that cannot be read: ${error.message}`, fix })
     })
@@ -80,6 +80,6 @@ export class Secrets {
 
 function checkUrl(url: string, key: string, schemes: readonly string[]): void {
   if (schemes.includes(URL.parse(url)?.protocol ?? '')) return
-  const fix = `begin it with ${schemes.map(scheme => `${scheme}//`).join(' or ')}`
+  const fix = `start it with ${schemes.map(scheme => `${scheme}//`).join(' or ')}`
   throw new ConfigError({ key, problem: 'is not a valid URL for this kind of receiver', fix })
 }

@@ -18,7 +18,7 @@ export async function testReceivers(
   const { receivers, problems } = await resolveEndpoints(config, settings, new Secrets(world.disk))
   if (receivers.length + problems.length === 0)
     return {
-      lines: ['No receiver is configured. Fix: name one in alerts.json, as docs/alerts.md shows'],
+      lines: ['No receiver is configured. Fix: add one to alerts.json; see docs/alerts.md'],
       isWorking: false,
     }
   const { signal } = new AbortController()
@@ -51,7 +51,7 @@ function testAlert(cluster: string, { minimum }: Receiver, wallMs: number): Aler
     severity: minimum,
     labels: { cluster },
     annotations: {
-      summary: `This is a test of the alerts of cluster ${cluster}`,
+      summary: `This is a test alert for cluster ${cluster}`,
       advice: 'No action is needed: somebody ran `vivarium alerts test`.',
       runbook: 'docs/alerts.md#receivers',
     },

@@ -16,9 +16,9 @@ export interface Mail {
   text: string
 }
 
-/** The way out for notifications. Both methods reject if there is no answer. No `url` contains credentials. */
+/** Delivers notifications. Both methods reject if there is no response. No `url` contains credentials. */
 export interface Transport {
-  /** `text` is the beginning of the body of a refusal. */
+  /** `text` is the start of the body of an error response. */
   post(request: {
     url: string
     proxy: string | undefined
@@ -89,7 +89,7 @@ async function withTimeout<T>(
     ending.abort()
   }
   const onClose = () => end('the monitor is shutting down')
-  const timer = clock.after(timeoutMs, () => end(`no answer within ${timeoutMs / 1000} s`))
+  const timer = clock.after(timeoutMs, () => end(`no response within ${timeoutMs / 1000} s`))
   closing.addEventListener('abort', onClose)
   try {
     return await Promise.race([ended.promise, request(ending.signal)])

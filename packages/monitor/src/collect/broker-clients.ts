@@ -4,8 +4,8 @@ import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
 const timeoutMs = 3_000
 
 /**
- * A client for each broker by itself, which never retries or asks another broker. A client of the whole cluster would make every
- * probe wait for the brokers that hang.
+ * One client per broker, which never retries or falls back to another broker. A cluster-wide client would make every probe wait
+ * for hung brokers.
  */
 export class BrokerClients {
   readonly #options: ClusterOptions

@@ -2,7 +2,7 @@ import { metadata } from '@vivarium/kafka-protocol'
 import { formatAddress } from '@vivarium/platform'
 import type { BrokerClients } from './broker-clients.ts'
 
-/** The result of asking every broker who is in the cluster. */
+/** The result of asking every broker for the cluster's metadata. */
 export interface Probe {
   /** Addresses of the brokers that answer and are registered, by id. */
   up: ReadonlyMap<number, string>
@@ -18,7 +18,7 @@ interface Answer {
   controllerId: number
 }
 
-/** Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each one is asked. */
+/** Finds out which brokers are up. Metadata lists a killed broker until its ZooKeeper session expires, so each one is probed. */
 export class BrokerProber {
   /** Last known address of each broker: metadata leaves out brokers that are down. */
   readonly addresses: Map<number, string>
@@ -37,17 +37,17 @@ export class BrokerProber {
 
   async probe(): Promise<Probe> {
     const answers = new Map<string, Answer | Error>()
-    const askAll = (addresses: Iterable<string>) =>
+    const probeAll = (addresses: Iterable<string>) =>
       Promise.all(
         [...new Set(addresses)]
           .filter(address => !answers.has(address))
           .map(async address => answers.set(address, await this.#ask(address))),
       )
-    await askAll(this.addresses.values())
-    if (agreedIn(answers) === null) await askAll(this.#bootstrapServers)
-    const agreed = agreedIn(answers)
+    await probeAll(this.addresses.values())
+    if (majorityView(answers) === null) await probeAll(this.#bootstrapServers)
+    const agreed = majorityView(answers)
     for (const [id, address] of agreed?.brokers ?? []) this.addresses.set(id, address)
-    await askAll(this.addresses.values())
+    await probeAll(this.addresses.values())
     await this.#clients.keep(new Set(answers.keys()))
 
     const up = new Map<number, string>()
@@ -56,7 +56,7 @@ export class BrokerProber {
       const answer = answers.get(address)!
       if (answer instanceof Error) down.set(id, answer.message)
       else if (agreed?.brokers.has(id)) up.set(id, address)
-      else down.set(id, 'it answers, but is not registered in ZooKeeper')
+      else down.set(id, 'it responds, but is not registered in ZooKeeper')
     }
     const reasons = [...answers.values()].flatMap(answer => (answer instanceof Error ? answer.message : []))
     return {
@@ -80,10 +80,10 @@ export class BrokerProber {
 }
 
 /**
- * The answer that most brokers give. One that is cut off from the controller keeps its old metadata. In a tie, the shorter list of
- * brokers wins, so that trouble is not hidden.
+ * The metadata that most brokers agree on. A broker that is cut off from the controller keeps stale metadata. In a tie, the
+ * shorter broker list wins, so that problems are not hidden.
  */
-function agreedIn(answers: ReadonlyMap<string, Answer | Error>): Answer | null {
+function majorityView(answers: ReadonlyMap<string, Answer | Error>): Answer | null {
   const given = [...answers.values()].flatMap(answer => (answer instanceof Error ? [] : [answer]))
   const alike = Map.groupBy(
     given,

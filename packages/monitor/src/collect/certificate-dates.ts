@@ -3,7 +3,7 @@ import type { Address, Clock } from '@vivarium/platform'
 import type { PageTls } from './read-page.ts'
 
 /** Certificates change rarely. */
-const askAgainMs = 10 * 60_000
+const refreshIntervalMs = 10 * 60_000
 const timeoutMs = 2_000
 
 /** When the certificates of servers expire. */
@@ -18,21 +18,21 @@ export class CertificateDates {
     this.#tls = tls
   }
 
-  /** Milliseconds since the Unix epoch; null without TLS, or if the server does not answer. */
+  /** Milliseconds since the Unix epoch; null without TLS, or if the server does not respond. */
   async endOf({ host, port }: Address): Promise<number | null> {
     if (this.#tls === undefined) return null
     const nowMs = this.#clock.monotonicMs()
     const key = `${host}:${port}`
     const known = this.#known.get(key)
-    if (known !== undefined && nowMs - known.readMs < askAgainMs) return known.endsMs
+    if (known !== undefined && nowMs - known.readMs < refreshIntervalMs) return known.endsMs
     const endsMs = await readEnd(host, port, this.#tls)
-    // A server that does not answer is asked again soon.
+    // An unresponsive server is retried soon.
     if (endsMs !== null) this.#known.set(key, { endsMs, readMs: nowMs })
     return endsMs
   }
 }
 
-/** The earliest end in the chain of certificates: clients check all of them. */
+/** The earliest expiry in the certificate chain, because clients check every certificate. */
 function readEnd(host: string, port: number, tls: PageTls): Promise<number | null> {
   return new Promise(resolve => {
     // An expired certificate must be read, too. Nothing is sent on this connection.

@@ -1,6 +1,6 @@
 import { beginsEntry } from './log-line.ts'
 
-/** One entry of a log: its lines and its place in the file. */
+/** One entry of a log: its lines and its position in the file. */
 export interface Entry {
   /** First byte of the entry. */
   offset: number
@@ -8,19 +8,19 @@ export interface Entry {
   end: number
   /** The line that begins it. */
   head: string
-  /** Lines after the first: they have no time of their own. */
+  /** Continuation lines, which have no timestamp of their own. */
   more: string[]
-  /** The entry was longer than `maxEntryBytes`; the rest is left out. */
+  /** The entry was longer than `maxEntryBytes`; the rest is dropped. */
   isTruncated: boolean
 }
 
-/** Most bytes kept of one entry. */
+/** Maximum number of bytes kept of one entry. */
 export const maxEntryBytes = 64 * 1024
 
 const newline = 0x0a
 
 /**
- * Puts the bytes of a log file together into entries. The bytes arrive in order, in chunks that may end anywhere.
+ * Assembles the bytes of a log file into entries. The bytes arrive in order, in chunks that may end anywhere.
  *
  * An entry ends where the next begins, or when `finish` is called because nothing followed for a while. A line without its
  * newline yet is never part of an entry: its writer has not finished it. Memory is bounded by twice `maxEntryBytes`.

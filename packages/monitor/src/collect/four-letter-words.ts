@@ -1,7 +1,7 @@
-/** Reads the answers of ZooKeeper servers to `mntr` and `srvr`. */
+/** Parses the responses of ZooKeeper servers to `mntr` and `srvr`. */
 import type { MetricsRecord, ServerRole } from '../records.ts'
 
-export interface ScrapeAnswers {
+export interface ScrapeResponses {
   srvr: string
   mntr: string
 }
@@ -9,11 +9,11 @@ export interface ScrapeAnswers {
 const notServing = /not currently serving requests/
 const notAllowed = /^\w{4} is not executed because it is not in the whitelist/
 
-/** Combines both answers into role, numbers and the reason why something is missing. */
-export function readAnswers({
+/** Combines both responses into the role, the metrics, and the reason if something is missing. */
+export function parseResponses({
   srvr,
   mntr,
-}: ScrapeAnswers): Pick<MetricsRecord, 'role' | 'values' | 'version' | 'error'> {
+}: ScrapeResponses): Pick<MetricsRecord, 'role' | 'values' | 'version' | 'error'> {
   if (notServing.test(srvr) || notServing.test(mntr)) return { role: 'looking', values: {} }
   const server = readSrvr(srvr)
   const values = readMntr(mntr)
@@ -29,9 +29,9 @@ export function readAnswers({
     ['mntr', mntr],
   ] as const) {
     if (notAllowed.test(answer)) problems.push(`${word} is not in 4lw.commands.whitelist of this server`)
-    else if (answer.trim() === '') problems.push(`an empty answer to ${word}`)
+    else if (answer.trim() === '') problems.push(`an empty response to ${word}`)
   }
-  if (role === null) problems.push('no role in the answers')
+  if (role === null) problems.push('no role in the responses')
   return {
     role: role ?? 'looking',
     values: { ...values, ...latencyOf(values) },
@@ -48,7 +48,7 @@ export interface SrvrAnswer {
   nodeCount: number | null
 }
 
-/** Fields of a `srvr` answer; null for each that is missing. */
+/** Fields of a `srvr` response; null for each that is missing. */
 export function readSrvr(text: string): SrvrAnswer {
   const field = (name: string) => new RegExp(`^${name}: (\\S+)`, 'm').exec(text)?.[1] ?? null
   const number = (name: string) => {
@@ -66,8 +66,8 @@ export function readSrvr(text: string): SrvrAnswer {
 }
 
 /**
- * Numbers of a `mntr` answer, without `zk_`. Left out: summaries that never had a sample, their medians and minima, and the
- * sets per namespace. The remaining fifth of the answer is all that charts and rules use.
+ * The metrics of a `mntr` response, without `zk_`. Omitted: summaries that never had a sample, their medians and minima,
+ * and the sets per namespace. The remaining fifth of the response is all that charts and rules use.
  */
 export function readMntr(text: string): Record<string, number> {
   const all = new Map<string, number>()

@@ -13,13 +13,13 @@ export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'stat
 }
 
 const concurrency = 32
-/** No more groups are asked for after this time. Those that are left come first in the next scrape. */
+/** Deadline for one scrape. Groups that were not reached come first in the next one. */
 const deadlineMs = 15_000
 
 /**
  * Reads members and committed offsets of all groups whose coordinators answer. `known`: the groups of earlier scrapes, the one with
- * the oldest sample first. Such a group is deleted only if its coordinator says so: a list of groups lacks those of a broker that is
- * down.
+ * the oldest sample first. Such a group counts as deleted only if its coordinator says so, because ListGroups omits the groups of a
+ * broker that is down.
  */
 export async function readGroups(
   cluster: Cluster,
@@ -65,7 +65,7 @@ export async function readGroups(
   return { groups, deleted }
 }
 
-/** Offsets by `keyOf`. Leaves out the partitions of leaders that do not answer. */
+/** Offsets by `keyOf`. Omits the partitions whose leaders do not respond. */
 export async function readOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],

@@ -12,7 +12,7 @@ const pageTimeoutMs = 2_000
 const minuteMs = 60_000
 const maxStuckNamed = 5
 /**
- * The first sample of a group asks where its partitions ended at these times before, and so learns for how long its records have
+ * The first sample of a group looks up the end offsets of its partitions this long ago, to learn how long its records have
  * waited: 1, 2, 4, 8 … minutes, and 6 days.
  */
 const earlierMs = Array.from({ length: 14 }, (_, power) => 2 ** power * minuteMs).reverse()
@@ -38,7 +38,9 @@ export interface GroupScraperOptions {
   known?: readonly GroupRecord[]
 }
 
-/** Samples all consumer groups and judges their progress. Reads the offsets of each partition once, however many groups there are. */
+/**
+ * Samples all consumer groups and evaluates their progress. Reads the offsets of each partition once, however many groups there are.
+ */
 export class GroupScraper {
   readonly #cluster: Cluster
   readonly #clock: Clock
@@ -75,7 +77,7 @@ export class GroupScraper {
       readOffsets(this.#cluster, all, 'latest'),
       groups.some(({ type }) => type === 'share') ? this.#countJobs() : null,
     ])
-    // A lag of which a part is unknown would look smaller than it is.
+    // A partly unknown lag would look smaller than it is.
     const complete = groups
       .map(group => ({
         group,
@@ -121,8 +123,9 @@ export class GroupScraper {
   }
 
   /**
-   * The committed offsets. An assigned partition without one counts from where it ended when it was first seen, so that a member
-   * that fails on its very first record has a lag. Not so if the group never commits: it keeps its offsets elsewhere.
+   * The committed offsets. An assigned partition without one counts from its end offset when it was first seen, so that a member
+   * that fails on its very first record has a lag. This does not apply to a group that never commits, which keeps its offsets
+   * elsewhere.
    */
   #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
     if (committed.length === 0 || type === 'share') return [...committed]
@@ -183,16 +186,16 @@ export class GroupScraper {
     }
   }
 
-  /** The unfinished jobs of all share groups; null if no broker counts them. */
+  /** The unacknowledged records (jobs) of all share groups; null if no broker reports them. */
   async #countJobs(): Promise<ReadonlyMap<string, readonly Attempts[]> | null> {
     const { pages: urls = [], tls = {}, readPage: read = readPage } = this.#options
     const answers = await Promise.allSettled(urls.map(url => read(`${url}?${jobsQuery}`, tls, pageTimeoutMs)))
-    // Members have no jobs of a broker that does not answer.
+    // Members hold no records of a broker that does not respond.
     const pages = answers.flatMap(answer => (answer.status === 'fulfilled' ? answer.value : []))
     return pages.some(countsJobs) ? jobCounts(pages) : null
   }
 
-  /** Where these partitions ended at earlier times of the monotonic clock. */
+  /** The end offsets of these partitions at earlier times on the monotonic clock. */
   async #earlierEnds(
     lagging: readonly TopicPartition[],
     { ts, nowMs }: { ts: number; nowMs: number },

@@ -2,15 +2,15 @@ import type { Attempts } from '../records.ts'
 
 const metric = 'vivarium_share_group_jobs'
 
-/** Query that limits a page to the wanted metric. */
+/** Query that limits a metrics page to the wanted metric. */
 export const jobsQuery = `name[]=${metric}`
 
-/** Whether the broker counts the jobs of share groups. */
+/** Whether the broker reports the unacknowledged records of share groups. */
 export function countsJobs(page: string): boolean {
   return page.includes(`# TYPE ${metric} `)
 }
 
-/** Adds up the unfinished jobs of each share group from the brokers' pages for Prometheus. Pages are in any order. */
+/** Sums the unacknowledged records of each share group over the brokers' Prometheus metrics pages, in any order. */
 export function jobCounts(pages: readonly string[]): ReadonlyMap<string, readonly Attempts[]> {
   const groups = new Map<string, Map<number, { held: number; released: number }>>()
   for (const line of pages.flatMap(page => page.split('\n'))) {

@@ -3,7 +3,7 @@ import { type Entry, EntryAssembler } from './entry-assembler.ts'
 import type { LogFile, LogFiles } from './log-files.ts'
 
 /**
- * Place from which reading continues. `file` is inode, length and hash of the first bytes: it stays the same when the file is
+ * Position at which reading resumes. `file` is inode, length and hash of the first bytes: it stays the same when the file is
  * renamed, but not when it is rewritten.
  */
 export interface Position {
@@ -24,7 +24,7 @@ const chunkBytes = 256 * 1024
 /**
  * Follows one log through growth, rotation by renaming, truncation and rewriting in place.
  *
- * `poll` is called again and again; each call reads at most one chunk, so that a large backlog is read piece by piece.
+ * `poll` is called repeatedly; each call reads at most one chunk, so that a large backlog is read incrementally.
  */
 export class LogFollower {
   readonly #path: string
@@ -46,8 +46,8 @@ export class LogFollower {
   isMissing = false
 
   /**
-   * `position` is where an earlier follower stopped, null for the beginning, or for the last `maxBacklogBytes`. `quietPolls`: polls without a new byte
-   * after which the last entry counts as whole.
+   * `position` is where an earlier follower stopped, null for the beginning, or for the last `maxBacklogBytes`. `quietPolls`: polls
+   * without a new byte after which the last entry counts as complete.
    */
   constructor(options: {
     path: string
@@ -89,7 +89,7 @@ export class LogFollower {
       return { batch: this.#batch(entries), isCaughtUp: false }
     }
     this.#quietPolls++
-    // A renamed file is left only when it has stopped growing, too: the writer may still have it open.
+    // A renamed file is abandoned only once it has stopped growing, because the writer may still have it open.
     if (this.#quietPolls >= this.#quietPollsToFinish) {
       const batch = this.#batch(this.#assembler.finish())
       if (batch !== null) return { batch, isCaughtUp: true }
@@ -121,7 +121,7 @@ export class LogFollower {
       this.#resumeAt = null
       if (found === null) {
         this.#onGap(
-          `${this.#path} was rotated away while nobody read it: lines after byte ${at.offset} are lost`,
+          `${this.#path} was rotated away before it was fully read: lines after byte ${at.offset} are lost`,
         )
       } else {
         this.#queue = found.later

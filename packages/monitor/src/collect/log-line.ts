@@ -2,7 +2,7 @@
 import { createHash } from 'node:crypto'
 
 export interface LogLine {
-  /** The written time, read as if it were UTC. `isZoned`: the line names its zone, so this is the true time. */
+  /** The line's timestamp, parsed as if it were UTC. `isZoned`: the line names its zone, so this is the true time. */
   writtenMs: number
   isZoned: boolean
   myid: number | null
@@ -17,10 +17,10 @@ const time = /^\[?(\d{4}-\d\d-\d\d)[ T](\d\d:\d\d:\d\d)(?:[,.](\d{1,9}))?(Z|[+-]
 const level = '(?<level>TRACE|DEBUG|INFO|WARN|ERROR|FATAL)'
 /** At least one dot, so that the first word of a message does not pass for a logger. */
 const logger = '(?<logger>[\\w$]+(?:\\.[\\w$]+)+)'
-/** Names of threads contain anything, colons and brackets included. */
+/** Thread names can contain anything, colons and brackets included. */
 const thread = '\\[(?<thread>.{1,300}?)\\]'
 
-/** The text after the time. The first layout that matches counts. */
+/** The text after the time. The first layout that matches wins. */
 const layouts = [
   // Apache ZooKeeper, with logback (3.8 and newer) or log4j.
   ` (?:\\[myid:(?<myid>\\d*)\\] )?- ${level} +\\[(?<thread>.{0,300}?):(?<logger>[\\w$.]+)@(?<line>\\d+|\\?)\\] - (?<message>.*)`,
@@ -40,7 +40,7 @@ const layouts = [
 /** Kubernetes: time, stream, and whether the line is partial or full. */
 const criPrefix = /^(\d{4}-\S+) std(?:out|err) [PF] /
 
-/** Removes what Docker or Kubernetes have put around a line. `time` is theirs. */
+/** Strips the wrapper that Docker or Kubernetes put around a line. `time` is the wrapper's timestamp. */
 export function unwrap(text: string): { text: string; time: string | null } {
   const cri = criPrefix.exec(text)
   if (cri !== null) return { text: text.slice(cri[0].length), time: cri[1]! }
@@ -133,7 +133,7 @@ const variable =
 /** Lists of any length count as one parameter. */
 const list = /<\*>(?:, ?<\*>)+/g
 
-/** Most parameters kept of one message: nobody can use a dump of a thousand numbers. */
+/** Maximum number of parameters kept per message; a dump of a thousand numbers is useless. */
 const maxParams = 32
 
 /** Replaces numbers, addresses and paths in a message, so that messages of one kind become equal. */

@@ -4,12 +4,12 @@ import type { LogFiles } from './log-files.ts'
 import type { Position } from './log-follower.ts'
 import { isParsed, LogReader, type LogSource } from './log-reader.ts'
 
-/** At the very first start, the rules get this much of each log: they should not wait for gigabytes of history. */
+/** At the very first start, the rules get only this much of each log, so that they do not wait for gigabytes of history. */
 const maxBacklogBytes = 1024 * 1024
-/** Several lines in a row without a known layout are not just a stray line, such as a banner of the JVM. */
+/** Several lines in a row without a known layout are not just a stray line, such as a JVM banner. */
 const strayLines = 3
 
-/** Reads one log for the rules, and knows whether it is understood. */
+/** Reads one log for the rules, and tracks whether it can be parsed. */
 export class LogWatcher {
   readonly source: LogSource
   /** Why the log cannot be read; null if it can. */
@@ -38,7 +38,7 @@ export class LogWatcher {
     return this.#reader.position
   }
 
-  /** Passes on all new entries. Returns whether there were any. Never rejects for a problem of the file. */
+  /** Emits all new entries. Returns whether there were any. Never rejects for a problem with the file. */
   async read(onEntry: (record: LogRecord, ageMs: number) => void): Promise<boolean> {
     const { path } = this.source
     let hasRead = false

@@ -1,11 +1,14 @@
 const minuteMs = 60_000
-/** All time zones are a multiple of this away from UTC. */
+/** Every time zone's offset from UTC is a multiple of this. */
 const zoneStepMs = 15 * minuteMs
 const maxOffsetMs = 14 * 60 * minuteMs
 /** A line may be written this long after its timestamp, or by a machine whose clock differs by this. */
 const toleranceMs = 3 * minuteMs
 
-/** The time zone of a log whose layout names none: configured, or learned by comparing a line's time with when it was written. */
+/**
+ * The time zone of a log whose layout names none: configured, or detected by comparing a line's timestamp with when it was
+ * written.
+ */
 export class LogZone {
   readonly #configured: Intl.DateTimeFormat | null
   /** null: the zone of this machine, with its daylight saving time. */

@@ -1,13 +1,13 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
 
 const key = 'min.insync.replicas'
-/** How long the value of a topic is remembered whose replicas are not all in sync, and that of any other. */
+/** How long the setting is cached for an under-replicated topic, and for any other. */
 const urgentAgeMs = 60_000
 const ageMs = 10 * 60_000
 /** Limits the requests of one scrape. */
 const topicsPerScrape = 500
 
-/** Knows `min.insync.replicas` of all topics. */
+/** Caches `min.insync.replicas` for all topics. */
 export class MinIsr {
   readonly #cluster: Cluster
   readonly #known = new Map<string, { value: number; readMs: number }>()
@@ -21,7 +21,7 @@ export class MinIsr {
     return this.#known.get(topic)?.value ?? null
   }
 
-  /** Reads what is missing or old: first the `urgent` topics, then some of the others. */
+  /** Reads missing and stale values: first the `urgent` topics, then some of the others. */
   async refresh(topics: readonly string[], urgent: ReadonlySet<string>, nowMs: number): Promise<void> {
     const existing = new Set(topics)
     for (const name of this.#known.keys()) if (!existing.has(name)) this.#known.delete(name)

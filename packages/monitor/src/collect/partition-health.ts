@@ -11,7 +11,7 @@ export interface Partition {
 }
 
 const maxNamed = 20
-/** With fewer brokers, one replica is a choice: two brokers are a test, or about to become more or fewer. */
+/** With fewer brokers, a replication factor of 1 is deliberate: a two-broker cluster is a test, or is being resized. */
 const enoughForReplicas = 3
 /** Healthy followers fetch a record within milliseconds. */
 const stalledAfterMs = 10_000
@@ -21,7 +21,10 @@ type Health = Pick<
   'offline' | 'underReplicated' | 'underMinIsr' | 'notPreferred' | 'singleCopy' | 'needAll'
 >
 
-/** Judges partitions by their metadata and by the brokers that are really up. `brokers` includes those that are down. */
+/**
+ * Evaluates the health of partitions by their metadata and by the brokers that are really up. `brokers` includes those that
+ * are down.
+ */
 export function healthOf(
   partitions: readonly Partition[],
   brokers: readonly { id: number; isUp: boolean }[],
@@ -52,7 +55,7 @@ export function trouble(partitions: readonly { name: string }[]): Trouble {
 export class StalledPartitions {
   #waiting = new Map<string, { highWatermark: number | null; sinceMs: number }>()
 
-  /** `earlier`: partitions that an earlier run of the monitor has found stalled. They need not prove it again. */
+  /** `earlier`: partitions that an earlier run of the monitor has found stalled. They count as stalled immediately. */
   constructor(earlier: readonly string[] = []) {
     for (const name of earlier)
       this.#waiting.set(name, { highWatermark: null, sinceMs: Number.NEGATIVE_INFINITY })

@@ -10,12 +10,12 @@ export interface PageTls {
 
 export type ReadPage = typeof readPage
 
-/** Longer pages are refused. */
+/** Larger responses are rejected. */
 const maxBytes = 64 * 1024 * 1024
 
 /**
- * Reads a text over HTTP. Does not use `fetch`, which cannot send a client certificate. Rejects if the status is not a success,
- * or the answer takes too long.
+ * Fetches text over HTTP. Does not use `fetch`, which cannot send a client certificate. Rejects if the status is not a success,
+ * or the request times out.
  */
 export function readPage(url: string, tls: PageTls, timeoutMs: number): Promise<string> {
   return new Promise((resolve, reject) => {
@@ -26,13 +26,13 @@ export function readPage(url: string, tls: PageTls, timeoutMs: number): Promise<
       let bytes = 0
       response.on('data', (chunk: Buffer) => {
         bytes += chunk.length
-        if (bytes > maxBytes) request.destroy(new Error(`${url} has more than ${maxBytes} bytes`))
+        if (bytes > maxBytes) request.destroy(new Error(`${url} returned more than ${maxBytes} bytes`))
         else chunks.push(chunk)
       })
       response.on('error', reject)
       response.on('end', () => {
         if (response.statusCode === 200) resolve(Buffer.concat(chunks).toString('utf8'))
-        else reject(new Error(`${url} answered with status ${response.statusCode}`))
+        else reject(new Error(`${url} returned status ${response.statusCode}`))
       })
     })
     request.on('error', reject)

@@ -7,8 +7,8 @@ const maxFetches = 500
 const fetchBytes = 16 * 1024
 
 /**
- * Finds the first record that a consumer can get from a committed offset on. Some clients, such as kafkajs, commit the offset after
- * the last record, and not after the transaction marker that follows it: their lag would never reach 0.
+ * Finds the first record that a consumer would receive at or after a committed offset. Some clients, such as kafkajs, commit the
+ * offset after the last record, rather than after the transaction marker that follows it: their lag would never reach 0.
  */
 export class ReadableOffsets {
   readonly #cluster: Cluster
@@ -78,7 +78,7 @@ export class ReadableOffsets {
         ? { next: records.offset, isFinal: true }
         : { next: records.nextOffset, isFinal: false }
     } catch {
-      // A damaged batch is not a marker: consumers have to get past it.
+      // A corrupt batch is not a marker: consumers have to get past it.
       return { next: offset, isFinal: true }
     }
   }

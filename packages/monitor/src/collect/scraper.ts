@@ -1,12 +1,12 @@
 import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, type TlsOptions } from '@vivarium/zookeeper-client'
 import type { MetricsRecord } from '../records.ts'
-import { readAnswers } from './four-letter-words.ts'
+import { parseResponses } from './four-letter-words.ts'
 
 /**
- * Scrapes one server. Never rejects: if the server does not answer, the record says so.
+ * Scrapes one server. Never rejects: if the server does not respond, the record says so.
  *
- * A server that allows neither `srvr` nor `mntr` is asked `ruok`, so that it at least counts as alive.
+ * A server that allows neither `srvr` nor `mntr` is sent `ruok`, so that it at least counts as alive.
  */
 export async function scrape(
   server: { name: string; address: Address },
@@ -19,7 +19,7 @@ export async function scrape(
   const record = { ts, server: server.name, cluster }
   try {
     const [srvr, mntr] = await Promise.all([ask('srvr'), ask('mntr')])
-    const answers = readAnswers({ srvr, mntr })
+    const answers = parseResponses({ srvr, mntr })
     if (answers.error !== undefined && Object.keys(answers.values).length === 0) await ask('ruok')
     return { ...record, ...answers, scrapeMs: elapsed() }
   } catch (error) {

@@ -2,7 +2,7 @@ import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, parseConnectString, type TlsOptions } from '@vivarium/zookeeper-client'
 import type { MetricsRecord } from '../records.ts'
 import { CertificateDates } from './certificate-dates.ts'
-import { readAnswers } from './four-letter-words.ts'
+import { parseResponses } from './four-letter-words.ts'
 import type { LogFiles } from './log-files.ts'
 import type { PageTls } from './read-page.ts'
 import { scrape } from './scraper.ts'
@@ -63,7 +63,7 @@ export class ServerScraper {
     const ts = clock.wallMs()
     const startMs = clock.monotonicMs()
     try {
-      const { role, values } = readAnswers({
+      const { role, values } = parseResponses({
         srvr: await fourLetterWord(this.#address, 'srvr', this.#world),
         mntr: '',
       })

@@ -2,8 +2,8 @@ import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, type TlsOptions } from '@vivarium/zookeeper-client'
 import type { ServerSettings } from '../records.ts'
 
-/** Settings change rarely, and a server reads the sizes of its folders for the answer. */
-const askAgainMs = 60_000
+/** Settings change rarely, and a server reads the sizes of its folders to answer `conf`. */
+const refreshIntervalMs = 60_000
 const timeoutMs = 2_000
 
 /** Asks ZooKeeper servers for the settings that must be the same on all. */
@@ -15,19 +15,19 @@ export class SettingsReader {
     this.#world = { ...world, timeoutMs }
   }
 
-  /** null if the server does not answer, or does not allow `conf`. */
+  /** null if the server does not respond, or does not allow `conf`. */
   async of(address: Address): Promise<ServerSettings | null> {
     const nowMs = this.#world.clock.monotonicMs()
     const key = `${address.host}:${address.port}`
     const known = this.#known.get(key)
-    if (known !== undefined && nowMs - known.readMs < askAgainMs) return known.settings
+    if (known !== undefined && nowMs - known.readMs < refreshIntervalMs) return known.settings
     const settings = await fourLetterWord(address, 'conf', this.#world).then(readSettings, () => null)
     this.#known.set(key, { settings, readMs: nowMs })
     return settings
   }
 }
 
-/** Reads an answer to `conf`. null if it has no settings. */
+/** Parses the response to `conf`. null if it has no settings. */
 export function readSettings(text: string): ServerSettings | null {
   const tickTime = /^tickTime=(\d+)$/m.exec(text)?.[1]
   if (tickTime === undefined) return null

@@ -5,16 +5,16 @@ const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs
 /** A shorter silence means nothing. */
 const silenceMs = 10 * minuteMs
-/** Six days contain a Saturday or a Sunday, so a shop that rests at weekends is not reported. */
+/** Six days contain a Saturday or a Sunday, so a topic that is idle at weekends is not reported. */
 const days = 6
-/** With fewer records in the same minutes of any of these days, their absence is chance. */
+/** With fewer records in the same minutes of any of these days, a silence may be chance. */
 const usualRecords = 10
 /** Limits the requests of one scrape. */
 const judgedPerScrape = 20
 
 interface Topic {
   end: number
-  /** Time since which the topic gets no records. */
+  /** Time since which the topic has received no records. */
   sinceMs: number
   /** Time of the last comparison with the days before. */
   judgedMs: number
@@ -22,8 +22,8 @@ interface Topic {
 }
 
 /**
- * Finds topics that get no records although they got some at this time on each of the last days. The topics themselves tell what is
- * usual, so a monitor that has just started knows it, too.
+ * Finds topics that receive no records although they did at this time on each of the last days. The topics themselves provide the
+ * baseline, so it is available as soon as the monitor starts.
  */
 export class SilentTopics {
   readonly #cluster: Cluster
@@ -33,7 +33,10 @@ export class SilentTopics {
     this.#cluster = cluster
   }
 
-  /** Takes the ends of partitions by `topic-partition`. Partitions whose leader does not answer are missing. Returns the names. */
+  /**
+   * Takes the end offsets of partitions by `topic-partition`. Partitions whose leader does not respond are missing. Returns
+   * the names.
+   */
   async find(
     partitions: readonly (TopicPartition & { name: string })[],
     ends: ReadonlyMap<string, number>,

@@ -5,8 +5,8 @@ export class WrittenRecords {
   #total = 0
 
   /**
-   * Adds the records written since the last call. A partition whose leader does not answer keeps its last end: otherwise it
-   * would seem to shrink and then to grow.
+   * Adds the records written since the last call. A partition whose leader does not respond keeps its last end offset;
+   * otherwise it would seem to shrink and then to grow.
    */
   add(partitions: Iterable<string>, ends: ReadonlyMap<string, number>): number {
     const known = new Map<string, number | null>()
@@ -14,7 +14,7 @@ export class WrittenRecords {
       const before = this.#ends.get(name)
       const end = ends.get(name) ?? before ?? null
       known.set(name, end)
-      // The first known end of an older partition does not tell when its records were written.
+      // The first known end offset of an older partition does not tell when its records were written.
       if (end !== null && before !== null) this.#total += Math.max(0, end - (before ?? 0))
     }
     this.#ends = known

@@ -4,10 +4,10 @@ import { type Connection, type Outgoing, objectIn } from './connection.ts'
 import { RecordBuffer } from './record-buffer.ts'
 
 const maxBytes = 16 * 2 ** 20
-/** Most transitions that are saved while they are not published. The history is searched for as many at a start. */
+/** Maximum number of unpublished transitions that are saved. At startup, the same number is read back from the history. */
 const maxUnpublished = 2_000
 
-/** Writes the transitions of alerts into their topics, in order and once each. */
+/** Writes the transitions of alerts into their topics, in order and exactly once each. */
 export class AlertLog {
   readonly #connection: Connection
   readonly #buffer: RecordBuffer
@@ -34,7 +34,7 @@ export class AlertLog {
     return this.#early?.slice(-maxUnpublished) ?? buffered.map(({ value }) => JSON.parse(value!))
   }
 
-  /** Waits for the brokers. Resolves to the alerts that are open according to the topic, and that no new transition is about. */
+  /** Waits for the brokers. Resolves to the alerts that are open according to the topic, and have no newer transition. */
   async open(): Promise<AlertRecord[]> {
     const connection = this.#connection
     const read = async () => {
@@ -70,7 +70,7 @@ export class AlertLog {
     void this.#buffer.flush()
   }
 
-  /** Writes the newest summaries of firing alerts, for example the present lag of a group. */
+  /** Writes the newest summaries of firing alerts, for example the current lag of a group. */
   refresh(firing: readonly AlertRecord[]): void {
     if (this.#early !== null || this.#buffer.stalledMs > 0) return
     for (const alert of firing) {

@@ -4,7 +4,7 @@ import type { Connection, Outgoing } from './connection.ts'
 /** Stays below the default `max.message.bytes`, even without compression. */
 const maxSendBytes = 512 * 1024
 
-/** Records on their way to Kafka, in order. While the brokers accept none, keeps the newest `maxBytes`. */
+/** An ordered buffer of records to be produced. While the brokers accept none, keeps the newest `maxBytes`. */
 export class RecordBuffer {
   readonly #name: string
   readonly #connection: Connection
@@ -40,11 +40,11 @@ export class RecordBuffer {
     while (this.#bytes > this.#maxBytes) {
       this.#bytes -= sizeOf(this.#waiting.shift()!)
       if (this.#dropped++ === 0)
-        this.#world.log.error(`The buffer for ${this.#name} is full: its oldest records are dropped`)
+        this.#world.log.error(`The buffer for ${this.#name} is full; dropping its oldest records`)
     }
   }
 
-  /** Starts to write what has been added. Resolves when all of it is stored, or the connection is closed. */
+  /** Starts writing what has been added. Resolves when all of it is stored, or the connection is closed. */
   flush(): Promise<void> {
     if (this.#draining === null && this.#waiting.length > 0) {
       this.#draining = this.#drain().finally(() => {
@@ -71,7 +71,7 @@ export class RecordBuffer {
       this.#sentMs = null
     }
     if (this.#dropped > 0)
-      this.#world.log.warn(`${this.#name} is up to date again, but lacks ${this.#dropped} dropped records`)
+      this.#world.log.warn(`${this.#name} has caught up, but ${this.#dropped} records were dropped`)
     this.#dropped = 0
   }
 }

@@ -2,7 +2,7 @@ import { type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
 import { errorCode, listOffsets } from '@vivarium/kafka-protocol'
 import { sleep } from '@vivarium/platform'
 
-/** ListOffsets tells a consumer the high watermark, and a debugging consumer the log end offset. */
+/** ListOffsets returns the high watermark to a consumer, and the log end offset to a debugging consumer. */
 const replicaIds = { highWatermark: -1, logEnd: -2 }
 const latest = -1
 const pollMs = 250
@@ -21,7 +21,7 @@ export async function untilReplicated(cluster: Cluster, topic: string, signal: A
       const response = await cluster.broker(leader, listOffsets, { replicaId, topics })
       const { errorCode: code, offset } = response.topics[0]!.partitions[0]!
       if (code !== errorCode.NONE)
-        throw new ServerError(code, `asking for the end of ${topic}-${partitionIndex}`)
+        throw new ServerError(code, `fetching the end offset of ${topic}-${partitionIndex}`)
       return offset
     }
     const end = await ask(replicaIds.logEnd)

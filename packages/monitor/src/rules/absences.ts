@@ -1,5 +1,5 @@
-/** Most absences that are remembered. */
-const remembered = 20
+/** Maximum number of absences that are remembered. */
+const maxRemembered = 20
 /** An absence may last longer than usual by this factor. */
 const tolerance = 1.5
 
@@ -12,14 +12,17 @@ export class Absences {
 
   add(ts: number, isPresent: boolean): void {
     if (isPresent && this.#sinceMs !== null)
-      this.#past = [...this.#past, ts - this.#sinceMs].slice(-remembered)
+      this.#past = [...this.#past, ts - this.#sinceMs].slice(-maxRemembered)
     if (isPresent) this.#sinceMs = null
     // An absence that began before the first sample has an unknown length.
     else if (this.#wasPresent) this.#sinceMs = ts
     this.#wasPresent = isPresent
   }
 
-  /** Whether the group has been away as long before, at least twice: a weekend without its consumers does not make it usual. */
+  /**
+   * Whether the group has been absent for this long at least twice before. One weekend without consumers does not make it
+   * usual.
+   */
   isUsual(ts: number): boolean {
     const usualMs = this.#past.toSorted((a, b) => b - a)[1]
     return this.#sinceMs !== null && usualMs !== undefined && ts - this.#sinceMs < usualMs * tolerance

@@ -1,4 +1,4 @@
-/** An end of a partition, and the time at which it was first seen. */
+/** An end offset of a partition, and the time at which it was first seen. */
 interface Mark {
   ts: number
   end: number
@@ -6,29 +6,29 @@ interface Mark {
 
 const maxMarks = 40
 
-/** Remembers since when the unread records of a partition have been there, as far as samples of its end can tell. */
+/** Estimates when the unread records of a partition arrived, from samples of its end offset. */
 export class Arrivals {
   #marks: Mark[] = []
 
   /** `unread`: offset of the first unread record. */
   add(ts: number, end: number, unread: number): void {
     const last = this.#marks.at(-1)
-    // The topic was deleted and created again.
+    // The topic was recreated.
     if (last !== undefined && end < last.end) this.#marks = []
     if (last?.end !== end) this.#marks.push({ ts, end })
     const read = this.#marks.findLastIndex(mark => mark.end <= unread)
     if (read > 0) this.#marks.splice(0, read)
-    if (this.#marks.length > maxMarks) this.#marks.splice(mostCrowded(this.#marks), 1)
+    if (this.#marks.length > maxMarks) this.#marks.splice(densestMark(this.#marks), 1)
   }
 
-  /** Time at which the record at this offset was first seen to be there; null if it has not been written yet. */
+  /** Time at which the record at this offset was first seen; null if it has not been written yet. */
   timeOf(offset: number): number | null {
     return this.#marks.find(({ end }) => end > offset)?.ts ?? null
   }
 }
 
 /** Index of the mark whose neighbours are closest to each other, so that without it the marks still cover the time evenly. */
-function mostCrowded(marks: readonly Mark[]): number {
+function densestMark(marks: readonly Mark[]): number {
   const gaps = marks.slice(2).map(({ ts }, index) => ts - marks[index]!.ts)
   return gaps.indexOf(Math.min(...gaps)) + 1
 }

@@ -1,24 +1,24 @@
-/** One sample of a group: records that wait, and records written until then. */
+/** One sample of a group: its lag, and the total of records written until then. */
 export interface Point {
   ts: number
   waiting: number
   written: number
 }
 
-/** Commits within this time are one point, with the fewest records that waited. */
+/** Commits within this time form one point, with the lowest lag. */
 const pointMs = 30_000
 const maxPoints = 20
-/** Records arrive in bursts, and are read in batches, so only the fewest that waited during this time and this many points count. */
+/** Records arrive in bursts and are consumed in batches, so only the lowest lag within this time and this many points counts. */
 const levelMs = 5 * 60_000
 const levelPoints = 3
 /** Share of the arriving records that a group may leave unread without falling behind. */
 const tolerableShare = 0.03
-/** A change of the backlog is clear if it is larger than this share of what arrives while `maxPoints` are collected. */
-const clearShare = 0.05
+/** A change in lag is significant if it is larger than this share of what arrives while `maxPoints` are collected. */
+const significantShare = 0.05
 
 /**
- * Decides whether the backlog of a group grows in the long run: from a clear rise above its lowest level until a clear fall below its
- * highest one. A comparison of two moments would change with each small variation if a group is nearly fast enough.
+ * Decides whether a group's lag is growing in the long run, with hysteresis: from a significant rise above its lowest level until a
+ * significant fall below its highest. Comparing two samples would flap for a group that is nearly fast enough.
  */
 export class Backlog {
   #points: Point[] = []
@@ -40,7 +40,7 @@ export class Backlog {
   add(now: Point): void {
     const last = this.#points.at(-1)
     const arrived = last === undefined ? 0 : now.written - last.written
-    // Only a group that was moved back can have more to read than has arrived.
+    // Lag can grow by more than what has arrived only if the group's offsets were reset backwards.
     if (last === undefined || now.waiting - last.waiting > arrived) this.#begin(now)
     else if (now.ts - last.ts < pointMs) last.waiting = Math.min(last.waiting, now.waiting)
     else {
@@ -62,7 +62,7 @@ export class Backlog {
     )
     const level = Math.min(...recent.map(({ waiting }) => waiting))
     const pace = (now.written - first.written) / (now.ts - first.ts)
-    const clear = clearShare * pace * Math.max(now.ts - first.ts, maxPoints * pointMs)
+    const clear = significantShare * pace * Math.max(now.ts - first.ts, maxPoints * pointMs)
     this.#lowest = Math.min(level, this.#lowest + tolerableShare * arrived)
     this.#highest = Math.max(level, this.#highest)
     if (this.#isGrowing ? level < this.#highest - clear : level > this.#lowest + clear) {

@@ -1,4 +1,4 @@
-/** The usual size of a number, learned from its past. Plain data, so that it can be saved. */
+/** The baseline of a metric, learned from its history. Plain data, so that it can be saved. */
 export interface Baseline {
   mean: number
   /** Mean absolute deviation from the mean. */

@@ -6,15 +6,15 @@ import { increase, type View } from './view.ts'
 const minutes5 = 300
 const minutes10 = 600
 
-/** A rule about a number of each broker that is up, from the broker's own metrics. */
+/** A rule on one metric of each live broker. */
 function brokersWhose(
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
     threshold: number
     read: (name: string, counters: BrokerCounters, view: View) => number | undefined
-    says: (value: number, broker: BrokerStatus) => string
+    summarize: (value: number, broker: BrokerStatus) => string
   },
 ): Rule {
-  const { threshold, read, says, ...rest } = declared
+  const { threshold, read, summarize, ...rest } = declared
   return rule({
     ...rest,
     thresholds: { above: threshold },
@@ -24,7 +24,7 @@ function brokersWhose(
         const name = `broker-${id}`
         const value = isUp ? read(name, counters, view) : undefined
         if (value === undefined || !(value > above)) return []
-        return [{ labels: { broker: name }, summary: `${name} ${says(value, broker)}`, value }]
+        return [{ labels: { broker: name }, summary: `${name} ${summarize(value, broker)}`, value }]
       }),
   })
 }
@@ -49,9 +49,9 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 0,
     read: (name, _, view) => increase(view, name, 'uncleanElections', minutes5),
-    says: count => `made replicas leaders ${times(count)} that were not in sync: records are lost`,
+    summarize: count => `elected an out-of-sync replica as leader ${times(count)}: records were lost`,
     advice:
-      'unclean.leader.election.enable allows it, or somebody asked for it. The log of the controller names the partitions. Write their last records again, if you can.',
+      "Either unclean.leader.election.enable is set, or somebody requested an unclean election. The controller's log names the partitions. Produce their last records again, if you can.",
   }),
   brokersWhose({
     name: 'IsrShrinks',
@@ -59,37 +59,37 @@ export const brokerRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 60,
     threshold: 20,
-    // Replicas leave whenever a broker stops.
+    // ISRs shrink whenever a broker stops.
     read: (name, _, view) =>
       isUnsettled(view, minutes10) ? undefined : increase(view, name, 'isrShrinks', minutes10),
-    says: count => `saw replicas fall behind ${times(count)} in ten minutes, though no broker was down`,
+    summarize: count => `shrank an ISR ${times(count)} in ten minutes, though no broker was down`,
     advice:
-      'A follower is too slow at times: look for long pauses, a busy disk or a busy network. Writes with acks=all wait each time.',
+      'A follower is intermittently too slow: look for long pauses, a busy disk or a busy network. Writes with acks=all wait each time.',
   }),
   brokersWhose({
     name: 'BrokerBusy',
-    when: 'the busy share of the request or network threads of a broker exceeds `above` (0 to 1)',
+    when: 'the utilization of the request handler or network threads of a broker exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 300,
     threshold: 0.7,
-    // Apache's brokers have threads for requests and others for the network.
+    // Apache's brokers have separate request handler and network threads.
     read: (_, { idleRatio, networkIdleRatio = 1 }) =>
       idleRatio === undefined ? undefined : 1 - Math.min(idleRatio, networkIdleRatio),
-    says: ratio => `is busy ${percent(ratio)} of the time`,
+    summarize: ratio => `is busy ${percent(ratio)} of the time`,
     advice:
-      'Requests begin to wait. Move partitions to other brokers (Brokers page, Move partitions), or let clients send larger batches.',
+      'Requests are starting to queue. Reassign partitions to other brokers (*Reassign partitions* on the Brokers page), or have clients send larger batches.',
   }),
   brokersWhose({
     name: 'WritesFail',
-    when: 'a broker has refused at least 10 batches within 5 minutes, and their share exceeds `above` (0 to 1)',
+    when: 'a broker has rejected at least 10 batches within 5 minutes, and their share exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 60,
     threshold: 0.01,
     read: failing('failedWrites', 'writes'),
-    says: (ratio, { failingTopics = [] }) =>
-      `refuses ${percent(ratio)} of the batches that producers send${failingTopics.length === 0 ? '' : `, to ${failingTopics.join(', ')}`}`,
+    summarize: (ratio, { failingTopics = [] }) =>
+      `rejects ${percent(ratio)} of the batches that producers send${failingTopics.length === 0 ? '' : `, to ${failingTopics.join(', ')}`}`,
     advice:
-      'The log of the producers says why: too large, not allowed, or too few replicas in sync. Programs that ignore the error lose records.',
+      "The producers' logs say why: record too large, not authorized, or not enough in-sync replicas. Applications that ignore the error lose records.",
   }),
   brokersWhose({
     name: 'ReadsFail',
@@ -98,8 +98,8 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 0.01,
     read: failing('failedReads', 'reads'),
-    says: ratio => `cannot answer ${percent(ratio)} of the reads`,
-    advice: 'Look at the log of the broker. A disk may fail, or a consumer may ask for deleted records.',
+    summarize: ratio => `fails ${percent(ratio)} of its fetches`,
+    advice: "Check the broker's log. A disk may be failing, or a consumer may be fetching deleted offsets.",
   }),
   brokersWhose({
     name: 'LogCleanerStuck',
@@ -108,8 +108,9 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 0,
     read: (_, { uncleanable }) => uncleanable,
-    says: count => `cannot compact ${count === 1 ? 'a partition' : `${count} partitions`}, which will grow`,
-    advice: 'The log of the broker says why. It tries again after a restart.',
+    summarize: count =>
+      `cannot compact ${count === 1 ? 'a partition' : `${count} partitions`}, which will grow`,
+    advice: "The broker's log says why. It retries after a restart.",
   }),
   brokersWhose({
     name: 'LogCleanerDead',
@@ -118,21 +119,21 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 0,
     read: (_, { deadCleaners }) => deadCleaners,
-    says: count =>
-      `has lost ${count === 1 ? 'a thread' : `${count} threads`} that compacted topics, which grow now`,
+    summarize: count =>
+      `has ${count === 1 ? 'a dead log cleaner thread' : `${count} dead log cleaner threads`}, so compacted topics are growing`,
     advice:
-      'The log of the broker has the error. Restart the broker, or its disk fills up, and consumer groups load slowly: their offsets are in a compacted topic.',
+      "The broker's log has the error. Restart the broker; otherwise its disk fills up, and consumer groups load slowly, because their offsets are in a compacted topic.",
   }),
   brokersWhose({
     name: 'CompactionBehind',
-    when: 'the uncompacted part of a compacted log exceeds `above` percent',
+    when: 'the dirty ratio of a compacted log exceeds `above` percent',
     severity: 'warning',
     forSeconds: 3_600,
     threshold: 90,
     read: (_, { dirtyPercent }) => dirtyPercent,
-    says: share => `has a topic of which ${Math.round(share)} % still has to be compacted`,
+    summarize: share => `has a compacted log with a dirty ratio of ${Math.round(share)} %`,
     advice:
-      'It writes more than it can compact, or has no room for that on its disk. Raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second, or free some space.',
+      'The log cleaner cannot keep up, or has no disk space to work in. Raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second, or free some space.',
   }),
   brokersWhose({
     name: 'TransactionStuck',
@@ -141,10 +142,10 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 0,
     read: (_, { lateTransactions }) => lateTransactions,
-    says: count =>
-      `has ${count === 1 ? 'a partition' : `${count} partitions`} with a transaction that does not end`,
+    summarize: count =>
+      `has ${count === 1 ? 'a partition' : `${count} partitions`} with a hanging transaction`,
     advice:
-      'Consumers of committed records wait behind it. `kafka-transactions.sh find-hanging` names it, and `abort` ends it.',
+      'Consumers with read_committed are blocked behind it. `kafka-transactions.sh find-hanging` identifies it, and `abort` ends it.',
   }),
   brokersWhose({
     name: 'SessionLost',
@@ -153,18 +154,18 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 0,
     read: (name, _, view) => increase(view, name, 'zookeeperExpires', minutes5),
-    says: count => `lost its ZooKeeper session ${times(count)} in five minutes`,
+    summarize: count => `lost its ZooKeeper session ${times(count)} in five minutes`,
     advice:
-      'The cluster took the broker for dead, and its partitions got other leaders. Look for pauses of the broker, and at its network to the ZooKeeper servers.',
+      'The cluster considered the broker dead and elected new leaders for its partitions. Look for pauses of the broker, and check its network connection to ZooKeeper.',
   }),
   rule({
     name: 'TwoControllers',
     when: 'more than one broker reports that it is the active controller',
     severity: 'critical',
-    // A controller that was replaced notices that when it next asks ZooKeeper.
+    // A controller that was replaced notices that on its next ZooKeeper request.
     forSeconds: 60,
     advice:
-      'The brokers may follow different orders. Restart the one that the Brokers page does not show as the controller, and look whether all use the same ensemble (zookeeper.connect).',
+      'The brokers may receive conflicting requests (split brain). Restart the one that the Brokers page does not show as the controller, and check that all use the same ensemble (zookeeper.connect).',
     find: ({ brokers }) => {
       const all = (brokers?.brokers ?? [])
         .filter(({ isUp, counters }) => isUp && counters?.isController === 1)
@@ -173,7 +174,7 @@ export const brokerRules: readonly Rule[] = [
       return [
         {
           labels: {},
-          summary: `${all.join(' and ')} all say that they are the controller`,
+          summary: `${all.join(' and ')} each claim to be the controller`,
           value: all.length,
         },
       ]

@@ -38,9 +38,9 @@ export type Sample =
   /** `ageMs`: how long ago the entry was written. */
   | { kind: 'log'; record: LogRecord; ageMs: number }
 
-/** After a pause, the rules wait this long at most for a sample of every source. */
+/** After a pause, the rules wait at most this long for a sample of every source. */
 const warmUpMs = 10_000
-/** Alerts that were adopted stay open at least this long: enough to sample every consumer group. */
+/** Adopted alerts stay open at least this long: enough to sample every consumer group. */
 const adoptedMs = 30_000
 
 /**
@@ -81,7 +81,7 @@ export class RuleEngine {
     view.wokeMs = now.nowMs
   }
 
-  /** Takes over alerts that an earlier monitor reported, so that they are resolved some day. Returns those that were new. */
+  /** Adopts alerts that an earlier monitor reported, so that they are eventually resolved. Returns those that were new. */
   adopt(reported: readonly AlertRecord[]): AlertRecord[] {
     const { view, open } = this.state
     const unknown = reported.filter(
@@ -93,7 +93,7 @@ export class RuleEngine {
     return unknown
   }
 
-  /** Returns whether the rules should be evaluated soon. Most log entries matter to none. */
+  /** Returns whether the rules should be evaluated soon. Most log entries matter to no rule. */
   observe(sample: Sample): boolean {
     const { view } = this.state
     const ts = view.nowMs
@@ -109,21 +109,21 @@ export class RuleEngine {
     this.state.view.own = own
   }
 
-  /** Returns the transitions; null after a pause, while the view is still that from before it. */
+  /** Returns the transitions; null after a pause, while the view is still stale. */
   evaluate(): AlertRecord[] | null {
     const { view, open } = this.state
     const isWarm = [...sampleTimes(view).values()].every(ts => ts >= view.wokeMs)
     if (!isWarm && view.nowMs - view.wokeMs < warmUpMs) return null
     const found = this.rules.map(rule => ({ rule, findings: rule.find(view, rule.thresholds) }))
-    return step(open, found, view, alert => view.nowMs < this.#adoptedUntilMs || isOutOfSight(view, alert))
+    return step(open, found, view, alert => view.nowMs < this.#adoptedUntilMs || isUnobservable(view, alert))
   }
 }
 
 /**
- * Whether the subject of an alert cannot be examined now. Its alert then stays open: a disk is not less full because its broker has
+ * Whether the subject of an alert cannot be observed now. Its alert then stays open: a disk is not less full because its broker has
  * crashed.
  */
-function isOutOfSight(view: View, { rule, labels: { server, broker, group } }: OpenAlert): boolean {
+function isUnobservable(view: View, { rule, labels: { server, broker, group } }: OpenAlert): boolean {
   if (group !== undefined) return view.groups[group]?.verdict === 'new' && rule !== 'GroupEmpty'
   const name = server ?? broker
   if (name === undefined) return false

@@ -3,8 +3,8 @@ import { type Finding, type Rule, rule } from './rule.ts'
 import { increase, isServing, isSettled, leaders, serving, type View } from './view.ts'
 
 /**
- * Time that a server may be down during a restart. Vivarium's servers log that they are told to stop. Apache's do not, so they
- * always get this time.
+ * How long a server may be down during a restart. Vivarium's servers log a graceful shutdown. Apache's do not, so they always
+ * get this grace period.
  */
 const restartSeconds = 30
 
@@ -12,13 +12,13 @@ const restartSeconds = 30
 export const ensembleRules: readonly Rule[] = [
   rule({
     name: 'ServerDown',
-    when: 'a ZooKeeper server does not answer `srvr` within 2 seconds, unless it was shut down gracefully less than `restartSeconds` seconds ago',
+    when: 'a ZooKeeper server does not respond to `srvr` within 2 seconds, unless it was shut down gracefully less than `restartSeconds` seconds ago',
     severity: 'critical',
-    // Three probes without an answer: a restart that takes a second raises no alert.
+    // Three failed probes, so that a restart that takes a second raises no alert.
     forSeconds: 3,
     thresholds: { restartSeconds },
     advice:
-      'Look at the log of the server. After a crash, `npm start` restarts it by itself; if somebody stopped it, `vivarium restart` does. If the others are up, its data is safe, and it catches up from them.',
+      "Check the server's log. After a crash, `npm start` restarts it automatically; if somebody stopped it, run `vivarium restart`. If the others are up, its data is safe, and it will catch up from them.",
     find: (view, limits) =>
       view.expected
         .filter(server => view.servers[server]?.role === 'down')
@@ -31,13 +31,13 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'LeaderChanged',
-    when: 'another ZooKeeper server has become the leader, unless the former one was restarted gracefully within `restartSeconds` seconds',
+    when: 'another ZooKeeper server has become the leader, unless the previous leader was restarted gracefully within `restartSeconds` seconds',
     severity: 'warning',
-    // The log may show a moment later that the former leader was told to stop.
+    // The log may show a moment later that the previous leader was shut down gracefully.
     forSeconds: 1,
     thresholds: { restartSeconds },
     advice:
-      'The log of the former leader shows the reason. Resolved when the ensemble has been complete for five seconds.',
+      "The log of the former leader shows the reason. The alert resolves when the ensemble has been complete for five seconds.",
     find: (view, limits) => {
       if (view.leaderChange === null) return []
       const { from, to, ts, ledUntilMs = 0 } = view.leaderChange
@@ -73,11 +73,11 @@ export const ensembleRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 30,
     advice:
-      'The servers belong to different ensembles: compare the server lines of their configuration files. While a leader is being replaced, two are normal for a moment.',
+      'The servers belong to different ensembles: compare the server.N lines of their configuration files. While a leader is being replaced, two are normal for a moment.',
     find: view => {
       const all = leaders(view)
       if (all.length < 2) return []
-      return [{ labels: {}, summary: `${all.join(' and ')} all say that they lead`, value: all.length }]
+      return [{ labels: {}, summary: `${all.join(' and ')} each claim to be the leader`, value: all.length }]
     },
   }),
   rule({
@@ -86,12 +86,12 @@ export const ensembleRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 3,
     thresholds: { restartSeconds },
-    advice: 'If one more server fails, all writes stop. Start the missing one.',
+    advice: 'If one more server fails, all writes stop. Start the missing server.',
     find: (view, limits) => {
       const { expected } = view
       const up = expected.filter(server => isServing(view.servers[server])).length
       const sinceMs = view.nowMs - limits.restartSeconds * 1000
-      // A server that has just started looks for its leader first.
+      // A server that has just started first goes through leader election.
       const isReturning = (server: string) =>
         isRestarting(view, server, limits.restartSeconds) ||
         (!isServing(view.servers[server]) && hasRestarted(view.presence, server, sinceMs))
@@ -111,7 +111,7 @@ export const ensembleRules: readonly Rule[] = [
     // Restarting every server one after another causes up to three elections.
     thresholds: { elections: 5, withinSeconds: 900 },
     advice:
-      'Each election stops all writes for a moment. Look for a server that comes and goes, a slow disk, or a network that loses packets.',
+      'Each election stops all writes for a moment. Look for a flapping server, a slow disk, or packet loss.',
     find: (view, { elections, withinSeconds }) => {
       const value = Math.max(
         0,
@@ -128,7 +128,7 @@ export const ensembleRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 120,
     thresholds: { transactions: 10_000 },
-    advice: 'Clients of this server read old data. Its disk or network is slower than that of the others.',
+    advice: 'Clients of this server read stale data. Its disk or network is slower than that of the others.',
     find: (view, { transactions }) => {
       const all = serving(view).filter(({ values }) => values.zxid_epoch !== undefined)
       const epoch = Math.max(...all.map(({ values }) => values.zxid_epoch!))
@@ -146,11 +146,11 @@ export const ensembleRules: readonly Rule[] = [
   }),
   rule({
     name: 'FollowerNotSynced',
-    when: 'all servers answer, but the leader reports fewer synced followers than there are',
+    when: 'all servers respond, but the leader reports fewer synced followers than there are',
     severity: 'warning',
     forSeconds: 120,
     advice:
-      'It is up, but still copies the database, or cannot keep up: it does not count for the quorum yet. Its log says how far it is. If it starts over again and again, raise initLimit.',
+      'The follower is up, but is still syncing with the leader or cannot keep up, so it does not count towards the quorum yet. Its log shows its progress. If it keeps starting over, raise initLimit.',
     find: view => {
       const leader = serving(view).find(({ role }) => role === 'leader')
       const { synced_followers: synced, quorum_size: voters } = leader?.values ?? {}
@@ -170,11 +170,11 @@ export const ensembleRules: readonly Rule[] = [
     forSeconds: 5,
     thresholds: { times: 1, withinSeconds: 300 },
     advice:
-      'Its clients lost their connections. Look in its log for the reason: a slow disk, a long pause, or a network that loses packets. If it goes on, raise syncLimit.',
+      'Its clients lost their connections. Check its log for the reason: a slow disk, a long pause, or packet loss. If it keeps happening, raise syncLimit.',
     find: (view, { times, withinSeconds }) => {
       const [leader, ...others] = leaders(view)
       const left = (server: string) => increase(view, server, 'looking_count', withinSeconds)
-      // All servers look for a leader during an election.
+      // All servers are in the LOOKING state during an election.
       if (leader === undefined || others.length > 0 || left(leader) > 0) return []
       return serving(view)
         .filter(record => record.server !== leader && isSettled(view, record, withinSeconds))
@@ -182,7 +182,7 @@ export const ensembleRules: readonly Rule[] = [
         .filter(({ value }) => value >= times)
         .map(({ server, value }) => {
           const often = value === 1 ? 'once' : `${value} times`
-          const summary = `${server} lost its leader ${often} in ${withinSeconds / 60} minutes, though ${leader} went on leading`
+          const summary = `${server} lost its leader ${often} in ${withinSeconds / 60} minutes, though ${leader} remained the leader`
           return { labels: { server }, summary, value }
         })
     },
@@ -192,7 +192,7 @@ export const ensembleRules: readonly Rule[] = [
     when: 'the servers report different versions',
     severity: 'info',
     forSeconds: 3_600,
-    advice: 'Normal during an upgrade. Afterwards, one server was forgotten.',
+    advice: 'Normal during a rolling upgrade. Afterwards, it means that a server was missed.',
     find: view => {
       const versions = new Set(serving(view).flatMap(({ version }) => version ?? []))
       if (versions.size < 2) return []
@@ -205,7 +205,7 @@ export const ensembleRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 900,
     advice:
-      'Normal while one server after another gets new settings. Afterwards, correct the one that was forgotten: with other voters, it may elect a leader of its own; with another tickTime, it gives up too early or too late.',
+      'Normal during a rolling configuration change. Afterwards, correct the server that was missed: with different voters, it may elect its own leader; with a different tickTime, it times out too early or too late.',
     find: view => {
       const known = serving(view).flatMap(({ server, settings }) =>
         settings === undefined ? [] : [{ server, ...settings }],
@@ -223,7 +223,7 @@ function isComplete(view: View): boolean {
   return view.expected.every(server => view.servers[server] !== undefined)
 }
 
-/** Says who has which value, if not all have the same. */
+/** Lists which server has which value, if they differ. */
 function differing<T extends { server: string }>(
   setting: string,
   servers: readonly T[],

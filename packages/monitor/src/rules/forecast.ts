@@ -8,22 +8,22 @@ const minuteMs = 60_000
 const hourMs = 60 * minuteMs
 const dayMs = 24 * hourMs
 const stepMs = 10 * minuteMs
-/** The pace is measured over this time. */
-const paceMs = 3 * hourMs
-/** A disk that has lost little in this time is no longer filling: a batch job has ended, or files were deleted. */
-const latelyMs = 30 * minuteMs
-/** Enough to compare the pace with that of the same hours yesterday. */
-const keptMs = dayMs + paceMs + stepMs
+/** The fill rate is measured over this time. */
+const rateWindowMs = 3 * hourMs
+/** A disk that has lost little free space in this time is no longer filling: a batch job has ended, or files were deleted. */
+const recentMs = 30 * minuteMs
+/** Enough to compare the fill rate with that of the same hours yesterday. */
+const keptMs = dayMs + rateWindowMs + stepMs
 
-/** The past of a disk, and what follows from it. Plain data, so that it can be saved. */
-export interface DiskPast {
+/** The history of a disk, and its forecast. Plain data, so that it can be saved. */
+export interface DiskHistory {
   points: DiskPoint[]
   /** Hours until it is full; null if it will not be within a day. */
   hoursLeft: number | null
 }
 
 /** Adds a point and makes a new forecast if the last one is ten minutes old. */
-export function followDisk(disks: Record<string, DiskPast>, name: string, point: DiskPoint): void {
+export function followDisk(disks: Record<string, DiskHistory>, name: string, point: DiskPoint): void {
   const disk = disks[name] ?? { points: [], hoursLeft: null }
   disks[name] = disk
   const { points } = disk
@@ -34,9 +34,8 @@ export function followDisk(disks: Record<string, DiskPast>, name: string, point:
 }
 
 /**
- * Expects that what happened in the last day happens again,
- * such as a nightly job and the deletion of old files, and that the disk also goes on filling by as much as it now fills faster than
- * yesterday.
+ * Assumes that the last day's pattern repeats, such as a nightly job and the deletion of old files, plus whatever the current fill
+ * rate exceeds yesterday's by.
  */
 function hoursUntilFull(points: readonly DiskPoint[]): number | null {
   const now = points.at(-1)
@@ -47,14 +46,14 @@ function hoursUntilFull(points: readonly DiskPoint[]): number | null {
     const [then, after] = [freeAt(ts - ms), freeAt(ts)]
     return then === undefined || after === undefined ? undefined : (then - after) / ms
   }
-  const pace = lostBefore(now.ts, paceMs)
-  const lately = lostBefore(now.ts, latelyMs)
+  const pace = lostBefore(now.ts, rateWindowMs)
+  const lately = lostBefore(now.ts, recentMs)
   if (pace === undefined || lately === undefined || pace <= 0 || lately < pace / 2) return null
   const yesterday = now.ts - dayMs
-  const usualPace = lostBefore(yesterday, paceMs)
-  const faster = Math.max(0, pace - (usualPace ?? 0))
+  const usualRate = lostBefore(yesterday, rateWindowMs)
+  const faster = Math.max(0, pace - (usualRate ?? 0))
   for (let ms = stepMs; ms <= dayMs; ms += stepMs) {
-    const usualChange = usualPace === undefined ? 0 : (freeAt(yesterday + ms) ?? 0) - freeAt(yesterday)!
+    const usualChange = usualRate === undefined ? 0 : (freeAt(yesterday + ms) ?? 0) - freeAt(yesterday)!
     if (now.freeBytes + usualChange - faster * ms <= 0) return ms / hourMs
   }
   return null

@@ -3,7 +3,7 @@ import { Absences } from './absences.ts'
 import { Arrivals } from './arrivals.ts'
 import { Progress } from './progress.ts'
 
-/** One sample of a group: its committed offsets and the ends of the partitions. */
+/** One sample of a group: its committed offsets and the end offsets of the partitions. */
 export interface GroupSample {
   ts: number
   members: number
@@ -14,16 +14,16 @@ export interface GroupSample {
 
 export interface PartitionProgress {
   committed: number
-  /** Offset of the first record that still exists. */
+  /** The log start offset. */
   start: number
   end: number
   /** Offset of the first record that consumers get, if transaction markers or aborted records are at `committed`. */
   next?: number | undefined
-  /** Its end at earlier times, oldest first. Only the first sample needs them. */
+  /** Its end offsets at earlier times, oldest first. Only the first sample needs them. */
   earlier?: readonly { ts: number; end: number }[]
 }
 
-interface PartitionPast {
+interface PartitionHistory {
   progress: Progress
   arrivals: Arrivals
 }
@@ -31,20 +31,20 @@ interface PartitionPast {
 /** Consumers commit every five seconds by default, so a shorter silence means nothing. */
 const judgedAfterMs = 25_000
 /**
- * Shortest silence after which a group or a member can count as stuck. Java's consumers may work on one batch for this long
- * (`max.poll.interval.ms`).
+ * Minimum time without a commit before a group or a member can count as stuck. Java's consumers may process one batch for
+ * this long (`max.poll.interval.ms`).
  */
 const minGroupGapMs = 5 * 60_000
 /** The same for one partition: a member may work on one for a long time while its others wait. */
 const minPartitionGapMs = 10 * 60_000
 
 /**
- * Judges a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten thousand records, or a
- * minute without a commit, is normal for one group and a disaster for another.
+ * Evaluates a group by its commits, as Burrow does, so that no threshold needs to be set: a lag of ten thousand records, or
+ * a minute without a commit, is normal for one group and a disaster for another.
  */
 export class GroupHistory {
   readonly #group = new Progress(minGroupGapMs)
-  #partitions = new Map<string, PartitionPast>()
+  #partitions = new Map<string, PartitionHistory>()
   #committed = new Map<string, number>()
   #firstMs: number | null = null
   /** Commits since the group has had no members. Apache Flink, for example, commits without being a member. */
@@ -59,7 +59,7 @@ export class GroupHistory {
     this.#stuck = stuck
   }
 
-  /** The partitions at which the group is stuck. */
+  /** The partitions on which the group is stuck. */
   get stuck(): string[] {
     return [...this.#stuck.keys()]
   }
@@ -72,24 +72,27 @@ export class GroupHistory {
     let written = 0
     let hasMoved = false
     let oldestMs = 0
-    const known = new Map<string, PartitionPast>()
-    for (const [key, place] of partitions) {
-      // Retention may have deleted records that the group never read: these do not count as waiting.
-      const unread = Math.min(place.end, Math.max(place.committed, place.start, place.next ?? 0))
-      const waiting = place.end - unread
+    const known = new Map<string, PartitionHistory>()
+    for (const [key, partition] of partitions) {
+      // Retention may have deleted records that the group never read: these do not count as lag.
+      const unread = Math.min(
+        partition.end,
+        Math.max(partition.committed, partition.start, partition.next ?? 0),
+      )
+      const waiting = partition.end - unread
       const before = this.#committed.get(key)
-      const isCommit = before !== undefined && before !== place.committed
-      const partition = this.#partitions.get(key) ?? {
+      const isCommit = before !== undefined && before !== partition.committed
+      const history = this.#partitions.get(key) ?? {
         progress: new Progress(minPartitionGapMs),
-        arrivals: arrivalsSince(place, unread),
+        arrivals: arrivalsSince(partition, unread),
       }
-      const { progress, arrivals } = partition
-      arrivals.add(ts, place.end, unread)
+      const { progress, arrivals } = history
+      arrivals.add(ts, partition.end, unread)
       oldestMs = Math.max(oldestMs, ts - (arrivals.timeOf(unread) ?? ts))
-      progress.add({ ts, waiting, written: place.end }, isCommit)
-      known.set(key, partition)
+      progress.add({ ts, waiting, written: partition.end }, isCommit)
+      known.set(key, history)
       lag += waiting
-      written += place.end
+      written += partition.end
       hasMoved ||= isCommit
     }
     this.#partitions = known

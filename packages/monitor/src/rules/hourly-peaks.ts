@@ -4,13 +4,13 @@ interface Peak {
   minute: number
 }
 
-/** The highest counts of a minute at each hour of the day, in this week and the last. By hour; plain data, so that it can be saved. */
+/** The highest per-minute counts for each hour of the day, in this week and the last. By hour; plain data, so that it can be saved. */
 export type HourlyPeaks = Record<number, { thisWeek: Peak; lastWeek: Peak | null }>
 
 const hourMinutes = 60
 const dayHours = 24
 const weekMinutes = 7 * dayHours * hourMinutes
-/** A peak counts as usual after this time, so that an incident stays one while it lasts. */
+/** A peak enters the baseline only after this time, so that an ongoing incident stays anomalous. */
 const usualAfterMinutes = 30
 
 export function notePeak(peaks: HourlyPeaks, peak: Peak): void {
@@ -21,7 +21,10 @@ export function notePeak(peaks: HourlyPeaks, peak: Peak): void {
   else if (peak.count > known!.thisWeek.count) known!.thisWeek = peak
 }
 
-/** The highest count at about this time of the day. Jobs do not always start at the same minute, and clocks change in spring. */
+/**
+ * The highest count at about this time of the day. Jobs do not always start at the same minute, and daylight saving time
+ * shifts them.
+ */
 export function peakAround(peaks: HourlyPeaks, minute: number): number {
   const around = [-1, 0, 1].flatMap(step => {
     const { thisWeek, lastWeek } = peaks[hourOf(minute + step * hourMinutes)] ?? {}

@@ -7,22 +7,22 @@ import type { View } from './view.ts'
 /** How long a broker may be down during a restart. */
 const restartSeconds = 60
 
-/** A rule about partitions in trouble: one alert for all, which names some of them. */
+/** A rule about unhealthy partitions: one alert for all, which names some of them. */
 function partitionsIn(
   kind: 'offline' | 'underReplicated' | 'underMinIsr' | 'stalled',
-  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & { says: OneOrMany },
+  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & { summarize: OneOrMany },
 ): Rule {
-  const { says, ...rest } = declared
+  const { summarize, ...rest } = declared
   return rule({
     ...rest,
     thresholds: { restartSeconds },
     find: (view, limits) => {
       const trouble = view.brokers?.[kind]
       if (trouble === undefined || trouble.count === 0) return []
-      // A planned restart explains trouble that begins with it, but does not end an alert.
+      // A planned restart excuses a problem that begins with it, but does not resolve an alert.
       if (isAnyRestarting(view, limits.restartSeconds))
-        return [{ ...findingAbout(trouble, says), isExcused: true }]
-      return [findingAbout(trouble, says)]
+        return [{ ...findingAbout(trouble, summarize), isExcused: true }]
+      return [findingAbout(trouble, summarize)]
     },
   })
 }
@@ -31,18 +31,18 @@ function isAnyRestarting(view: View, seconds: number): boolean {
   return (view.brokers?.brokers ?? []).some(({ id }) => isRestarting(view, `broker-${id}`, seconds))
 }
 
-/** A rule about each broker by itself. */
+/** A rule that is evaluated per broker. */
 function brokersThat(
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
     thresholds?: { above: number }
     measure: (broker: BrokerStatus) => number
     urgentFrom?: number
-    says: (value: number, broker: BrokerStatus) => string
+    summarize: (value: number, broker: BrokerStatus) => string
   },
 ): Rule {
   const {
     measure,
-    says,
+    summarize,
     urgentFrom = Number.POSITIVE_INFINITY,
     thresholds = { above: 0 },
     ...rest
@@ -58,7 +58,7 @@ function brokersThat(
         return [
           {
             labels: { broker: name },
-            summary: `${name} ${says(value, broker)}`,
+            summary: `${name} ${summarize(value, broker)}`,
             value,
             isUrgent: value >= urgentFrom,
           },
@@ -73,7 +73,7 @@ function groupsThat(
   severity: Severity,
   forSeconds: number,
   isSo: (group: GroupRecord) => boolean,
-  says: (group: GroupRecord) => string,
+  summarize: (group: GroupRecord) => string,
   advice: string,
 ): Rule {
   return rule({
@@ -88,7 +88,7 @@ function groupsThat(
         .filter(group => group.lag > records && isSo(group))
         .map(group => ({
           labels: { group: group.group },
-          summary: `Group ${group.group} ${says(group)}`,
+          summary: `Group ${group.group} ${summarize(group)}`,
           value: group.lag,
         })),
   })
@@ -97,12 +97,12 @@ function groupsThat(
 export const kafkaRules: readonly Rule[] = [
   rule({
     name: 'BrokerDown',
-    when: 'a broker does not answer a metadata request within 3 seconds or is not registered, unless it was shut down gracefully less than `restartSeconds` seconds ago',
+    when: 'a broker does not respond to a metadata request within 3 seconds or is not registered, unless it was shut down gracefully less than `restartSeconds` seconds ago',
     severity: 'critical',
     forSeconds: 5,
     thresholds: { restartSeconds },
     advice:
-      'Look at the log of the broker. After a crash, `npm start` restarts it by itself; if somebody stopped it, `vivarium restart` does. Partitions with other in-sync replicas keep working.',
+      "Check the broker's log. After a crash, `npm start` restarts it automatically; if somebody stopped it, run `vivarium restart`. Partitions with other in-sync replicas keep working.",
     find: (view, limits) =>
       (view.brokers?.brokers ?? [])
         .map(broker => ({ ...broker, name: `broker-${broker.id}` }))
@@ -115,7 +115,7 @@ export const kafkaRules: readonly Rule[] = [
   }),
   rule({
     name: 'BrokersUnreachable',
-    when: 'no bootstrap server answers, and the monitor knows no broker yet',
+    when: 'no bootstrap server responds, and the monitor knows no broker yet',
     severity: 'critical',
     // The brokers may be starting together with the monitor.
     forSeconds: 20,
@@ -132,7 +132,7 @@ export const kafkaRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 30,
     advice:
-      'Without a controller, no partition gets a new leader and no topic can be created. The brokers elect one through ZooKeeper: look there first.',
+      'Without a controller, no partition gets a new leader and no topic can be created. The brokers elect one through ZooKeeper: check it first.',
     find: ({ brokers }) =>
       // If all brokers are down, BrokerDown reports it.
       !brokers?.brokers.some(({ isUp }) => isUp) || brokers.brokers.some(({ isController }) => isController)
@@ -144,24 +144,24 @@ export const kafkaRules: readonly Rule[] = [
     when: 'a partition has no leader that is up, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
     forSeconds: 15,
-    says: ['cannot be read or written', 'cannot be read or written'],
+    summarize: ['cannot be read or written', 'cannot be read or written'],
     advice:
-      'No in-sync replica is up. Start the brokers that have them. Allow unclean.leader.election only if losing records is better than waiting.',
+      'No in-sync replica is up. Start the brokers that hold them. Allow an unclean leader election only if losing records is better than waiting.',
   }),
   partitionsIn('underMinIsr', {
     name: 'UnderMinIsr',
     when: 'a partition has fewer live in-sync replicas than `min.insync.replicas`, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
     forSeconds: 10,
-    says: ['refuses writes with acks=all', 'refuse writes with acks=all'],
-    advice: 'Fewer replicas are in sync than min.insync.replicas asks for. Start the missing brokers.',
+    summarize: ['rejects writes with acks=all', 'reject writes with acks=all'],
+    advice: 'Fewer replicas are in sync than min.insync.replicas requires. Start the missing brokers.',
   }),
   partitionsIn('stalled', {
     name: 'WritesStalled',
     when: 'the high watermark of a partition has stayed behind its log end offset, unchanged, for 10 seconds, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'critical',
     forSeconds: 5,
-    says: ['does not acknowledge writes with acks=all', 'do not acknowledge writes with acks=all'],
+    summarize: ['does not acknowledge writes with acks=all', 'do not acknowledge writes with acks=all'],
     advice:
       'A follower that still counts as in sync has stopped fetching. Check the network between the brokers, and ZooKeeper, without which the leader cannot shrink the ISR.',
   }),
@@ -170,8 +170,9 @@ export const kafkaRules: readonly Rule[] = [
     when: 'a replica is down or not in sync, except during a graceful restart of up to `restartSeconds` seconds',
     severity: 'warning',
     forSeconds: 30,
-    says: ['has fewer replicas in sync than it should', 'have fewer replicas in sync than they should'],
-    advice: 'A broker is down or cannot keep up. If it does not come back, move its partitions to another.',
+    summarize: ['is under-replicated', 'are under-replicated'],
+    advice:
+      'A broker is down or cannot keep up. If it does not come back, reassign its partitions to other brokers.',
   }),
   brokersThat({
     name: 'OfflineLogDir',
@@ -179,20 +180,21 @@ export const kafkaRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 0,
     measure: ({ offlineLogDirs }) => offlineLogDirs,
-    says: count => `has given up ${count === 1 ? 'a log directory' : `${count} log directories`}`,
-    advice: 'The disk reported an error. Replace it, then restart the broker: it copies the replicas again.',
+    summarize: count =>
+      `has ${count === 1 ? 'an offline log directory' : `${count} offline log directories`}`,
+    advice:
+      'The disk reported an error. Replace it, then restart the broker, which will replicate its partitions again.',
   }),
   brokersThat({
     name: 'BrokerDiskFull',
-    when: 'the used share of the fullest log directory of a broker exceeds `above` (0 to 1); at once from 0.99',
+    when: 'the disk usage of the fullest log directory of a broker exceeds `above` (0 to 1); immediately from 0.99',
     urgentFrom: fullRatio,
     severity: 'critical',
     forSeconds: 10,
     thresholds: { above: 0.85 },
     measure: ({ disk }) => (disk === null ? 0 : 1 - disk.freeBytes / disk.totalBytes),
-    says: ratio => `has filled ${Math.round(ratio * 100)} % of its disk`,
-    advice:
-      'A broker stops when its disk is full. Shorten retention.ms of large topics, or enlarge the disk.',
+    summarize: ratio => `has filled ${Math.round(ratio * 100)} % of its disk`,
+    advice: 'A broker stops when its disk is full. Lower retention.ms of large topics, or enlarge the disk.',
   }),
   brokersThat({
     name: 'RecordsLost',
@@ -200,9 +202,10 @@ export const kafkaRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 0,
     measure: ({ lostLogs }) => lostLogs,
-    says: count => `came back with an empty disk while it led ${count} partitions: their records are lost`,
+    summarize: count =>
+      `came back with an empty disk while it led ${count} partitions: their records are lost`,
     advice:
-      'The log of the broker names the partitions. Restore what you need from another copy, then restart the broker to end this alert. More replicas protect against it.',
+      "The broker's log names the partitions. Restore what you need from another copy, then restart the broker to clear this alert. A higher replication factor prevents this.",
   }),
   brokersThat({
     name: 'RequestsWait',
@@ -211,9 +214,9 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 120,
     thresholds: { above: 500 },
     measure: ({ queuedMs }) => queuedMs ?? 0,
-    says: ms => `lets one of a hundred reads or writes wait ${Math.round(ms)} ms before it begins with them`,
+    summarize: ms => `has a p99 request queue time of ${Math.round(ms)} ms`,
     advice:
-      'The broker has more work than time. Look for a slow disk, and for clients that send many small batches; then move partitions to other brokers.',
+      'The broker is overloaded. Look for a slow disk, and for clients that send many small batches; then reassign partitions to other brokers.',
   }),
   brokersThat({
     name: 'SlowWrites',
@@ -222,9 +225,9 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 300,
     thresholds: { above: 500 },
     measure: ({ produceMs }) => produceMs ?? 0,
-    says: ms => `takes ${Math.round(ms)} ms for one of a hundred writes`,
+    summarize: ms => `has a p99 produce latency of ${Math.round(ms)} ms`,
     advice:
-      'With acks=all, a write waits for the slowest in-sync replica. Look for a busy disk or network, or move partitions to other brokers.',
+      'With acks=all, a write waits for the slowest in-sync replica. Look for a busy disk or network, or reassign partitions to other brokers.',
   }),
   brokersThat({
     name: 'SlowReads',
@@ -233,9 +236,9 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 300,
     thresholds: { above: 500 },
     measure: ({ fetchMs }) => fetchMs ?? 0,
-    says: ms => `works ${Math.round(ms)} ms on one of a hundred reads, not counting the wait for new records`,
+    summarize: ms => `has a p99 fetch latency of ${Math.round(ms)} ms, not counting the wait for new records`,
     advice:
-      'Consumers that read old records make the disk busy: look for a group whose offsets were reset. Otherwise look for a failing disk, or move partitions to other brokers.',
+      'Consumers that read old records make the disk busy: look for a group whose offsets were reset. Otherwise look for a failing disk, or reassign partitions to other brokers.',
   }),
   groupsThat(
     'ConsumerStuck',
@@ -245,7 +248,7 @@ export const kafkaRules: readonly Rule[] = [
     ({ verdict }) => verdict === 'stuck',
     ({ lag, stuck: [first] = [] }) =>
       `is stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
-    'A member has partitions but commits nothing. Look for a record that it fails on again and again.',
+    'A member has partitions but commits nothing. Look for a poison record that it keeps failing on.',
   ),
   groupsThat(
     'ConsumerFallingBehind',
@@ -254,7 +257,7 @@ export const kafkaRules: readonly Rule[] = [
     // The verdict itself takes minutes.
     60,
     ({ verdict }) => verdict === 'falling-behind',
-    ({ lag }) => `reads more slowly than records arrive; ${lag} wait`,
+    ({ lag }) => `is falling behind, with a lag of ${lag}`,
     'Add members (up to the number of partitions), or make each record cheaper to process.',
   ),
   rule({
@@ -262,7 +265,7 @@ export const kafkaRules: readonly Rule[] = [
     when: 'a group with members has a lag of more than `records` records, or its oldest unread record has waited more than `minutes` minutes',
     severity: 'warning',
     forSeconds: 60,
-    // The backlog of a consumer that reads in batches goes up and down.
+    // The lag of a consumer that reads in batches goes up and down.
     keepSeconds: 300,
     thresholds: { records: 10_000, minutes: 60 },
     advice: 'Harmless while the group catches up; the Groups page shows whether it does.',
@@ -275,7 +278,7 @@ export const kafkaRules: readonly Rule[] = [
           const wait = age < 2 ? '' : `, the oldest of which has waited for ${age} minutes`
           return {
             labels: { group },
-            summary: `Group ${group} has ${lag} records to read${wait}`,
+            summary: `Group ${group} has a lag of ${lag} records${wait}`,
             value: lag,
           }
         }),
@@ -286,7 +289,7 @@ export const kafkaRules: readonly Rule[] = [
     'warning',
     300,
     ({ verdict }) => verdict === 'empty',
-    ({ lag }) => `has no members, and ${lag} records wait for it`,
+    ({ lag }) => `has no members and a lag of ${lag}`,
     'Start its consumers. If nobody needs the group any more, delete it on the Groups page.',
   ),
   rule({
@@ -296,13 +299,13 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 0,
     thresholds: { records: 0, withinSeconds: 300 },
     advice:
-      'Its consumers read those records again. Somebody reset its offsets, or auto.offset.reset applied because an offset no longer existed.',
+      'Its consumers are reprocessing those records. Somebody reset its offsets, or auto.offset.reset applied because an offset no longer existed.',
     find: ({ rewinds, nowMs }, limits) =>
       Object.entries(rewinds)
         .filter(([, { ts, records }]) => records > limits.records && nowMs - ts < limits.withinSeconds * 1000)
         .map(([group, { records }]) => ({
           labels: { group },
-          summary: `Group ${group} was reset backwards by ${records} records`,
+          summary: `The offsets of group ${group} were reset backwards by ${records} records`,
           value: records,
         })),
   }),
@@ -314,7 +317,7 @@ export const kafkaRules: readonly Rule[] = [
     // A deployment replaces each member, which takes up to three rebalances.
     thresholds: { rebalances: 5, perMember: 3, withinSeconds: 600 },
     advice:
-      'Its consumers stop reading each time. Look in their logs for members that crash, or that leave because one batch took longer than max.poll.interval.ms: make it longer, or max.poll.records smaller.',
+      'Its consumers stop consuming during each rebalance. Check their logs for members that crash, or that leave because one batch took longer than max.poll.interval.ms; in that case raise it, or lower max.poll.records.',
     find: ({ rebalances, nowMs }, limits) =>
       Object.entries(rebalances).flatMap(([group, all]) => {
         const recent = all.filter(({ ts }) => nowMs - ts < limits.withinSeconds * 1000)
@@ -328,15 +331,15 @@ export const kafkaRules: readonly Rule[] = [
   }),
   rule({
     name: 'TopicSilent',
-    when: 'a topic gets no record for 10 minutes, but got at least 10 in the same minutes of each of the last 6 days',
+    when: 'a topic receives no records for 10 minutes, but received at least 10 in the same minutes of each of the last 6 days',
     severity: 'info',
     forSeconds: 0,
     advice:
-      'Look whether the programs that write it run, and what they log. On a public holiday, this may be all right.',
+      'Check that its producers are running, and what they log. On a public holiday, this may be expected.',
     find: ({ brokers }) =>
       (brokers?.silentTopics?.names ?? []).map(topic => ({
         labels: { topic },
-        summary: `No record has come to ${topic} for ten minutes, though some came at this time on each of the last six days`,
+        summary: `Topic ${topic} has received no records for ten minutes, though it did at this time on each of the last six days`,
         value: null,
       })),
   }),

@@ -1,10 +1,10 @@
 import type { Trouble } from '../records.ts'
 import { type Finding, type Rule, rule } from './rule.ts'
 
-/** Ends of a sentence about one partition, and about several. */
+/** The singular and plural endings of a sentence about partitions. */
 export type OneOrMany = readonly [one: string, many: string]
 
-/** One finding about all partitions in trouble. It names some of them. */
+/** One finding about all affected partitions, which names some of them. */
 export function findingAbout({ count, names }: Trouble, [one, many]: OneOrMany): Finding {
   const shown = names.slice(0, 5)
   const more = count > shown.length ? ` and ${count - shown.length} more` : ''
@@ -15,7 +15,7 @@ export function findingAbout({ count, names }: Trouble, [one, many]: OneOrMany):
 /** A rule about partitions whose settings are risky, whether or not all brokers are up. */
 function partitionsWith(
   kind: 'singleCopy' | 'needAll',
-  { says, ...rest }: Pick<Rule, 'name' | 'when' | 'advice'> & { says: OneOrMany },
+  { summarize, ...rest }: Pick<Rule, 'name' | 'when' | 'advice'> & { summarize: OneOrMany },
 ): Rule {
   return rule({
     ...rest,
@@ -23,7 +23,7 @@ function partitionsWith(
     forSeconds: 3_600,
     find: ({ brokers }) => {
       const trouble = brokers?.[kind]
-      return trouble === undefined || trouble.count === 0 ? [] : [findingAbout(trouble, says)]
+      return trouble === undefined || trouble.count === 0 ? [] : [findingAbout(trouble, summarize)]
     },
   })
 }
@@ -33,22 +33,22 @@ export const layoutRules: readonly Rule[] = [
   partitionsWith('singleCopy', {
     name: 'SingleCopy',
     when: 'a partition has one replica in a cluster of at least 3 brokers',
-    says: [
+    summarize: [
       'is lost if one disk fails, because it has no second replica',
       'are lost if one disk fails, because they have no second replica',
     ],
     advice:
-      'Give the topics more replicas: *Move partitions* on the Brokers page, or kafka-reassign-partitions. For new topics, set default.replication.factor=3.',
+      "Raise the topics' replication factor with *Reassign partitions* on the Brokers page, or with kafka-reassign-partitions. For new topics, set default.replication.factor=3.",
   }),
   partitionsWith('needAll', {
     name: 'NoSpareReplica',
     when: '`min.insync.replicas` of a replicated partition equals its number of replicas, in a cluster of at least 3 brokers',
-    says: [
-      'refuses writes with acks=all whenever a broker is down: min.insync.replicas is as high as the number of replicas',
-      'refuse writes with acks=all whenever a broker is down: min.insync.replicas is as high as the number of replicas',
+    summarize: [
+      'rejects writes with acks=all whenever a broker is down: min.insync.replicas equals the replication factor',
+      'reject writes with acks=all whenever a broker is down: min.insync.replicas equals the replication factor',
     ],
     advice:
-      'Each restart of a broker stops their producers. Lower min.insync.replicas of the topics to one less than their replicas, or give them one more replica.',
+      'Every broker restart blocks their producers. Lower min.insync.replicas of the topics to one less than their replication factor, or add a replica.',
   }),
   rule({
     name: 'LeadersNotPreferred',
@@ -56,13 +56,19 @@ export const layoutRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 1_800,
     thresholds: { above: 0.1 },
-    advice: 'Some brokers do the work of others. Run kafka-leader-election --election-type PREFERRED.',
+    advice: 'Leadership is imbalanced. Run kafka-leader-election --election-type PREFERRED.',
     find: ({ brokers }, { above }) => {
       if (brokers === null || brokers.partitions === 0) return []
       const value = brokers.notPreferred / brokers.partitions
       const share = Math.round(value * 100)
       return value > above
-        ? [{ labels: {}, summary: `${share} % of the partitions are not led by their first replica`, value }]
+        ? [
+            {
+              labels: {},
+              summary: `${share} % of the partitions are not led by their preferred replica`,
+              value,
+            },
+          ]
         : []
     },
   }),
@@ -73,7 +79,7 @@ export const layoutRules: readonly Rule[] = [
     forSeconds: 1_800,
     thresholds: { timesMean: 1.5, partitions: 30 },
     advice:
-      'Move some partitions to other brokers: *Move partitions* on the Brokers page has a plan, and so has kafka-reassign-partitions.',
+      'Reassign some partitions to other brokers. *Reassign partitions* on the Brokers page and kafka-reassign-partitions can both propose a plan.',
     find: ({ brokers }, { timesMean, partitions }) => {
       const up = brokers?.brokers.filter(({ isUp }) => isUp) ?? []
       const mean = up.reduce((sum, { leads }) => sum + leads, 0) / up.length
@@ -88,12 +94,12 @@ export const layoutRules: readonly Rule[] = [
   }),
   rule({
     name: 'DisksUneven',
-    when: 'the used share of the disk of a broker exceeds `above` (0 to 1), and `timesMean` times the mean',
+    when: 'the disk usage of a broker exceeds `above` (0 to 1), and `timesMean` times the mean',
     severity: 'info',
     forSeconds: 1_800,
     thresholds: { timesMean: 1.5, above: 0.5 },
     advice:
-      'The fullest disk stops its broker while others have room. Move large partitions away from it: the Topics page sorts topics by size, and *Move partitions* on the Brokers page has a plan.',
+      'The fullest disk stops its broker while others have room. Reassign large partitions to other brokers: the Topics page sorts topics by size, and *Reassign partitions* on the Brokers page proposes a plan.',
     find: ({ brokers }, { timesMean, above }) => {
       const disks = (brokers?.brokers ?? []).flatMap(({ id, disk }) =>
         disk === null ? [] : [{ id, used: 1 - disk.freeBytes / disk.totalBytes }],

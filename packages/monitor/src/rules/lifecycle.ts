@@ -11,7 +11,7 @@ export interface Moment {
   wallMs: number
 }
 
-/** An alert that is not over, as it is saved. Optional fields are missing in the state of earlier releases. */
+/** A pending or firing alert, as it is saved. Optional fields are missing in the state of earlier releases. */
 export interface OpenAlert {
   rule: string
   labels: Record<string, string>
@@ -41,7 +41,7 @@ export function sinceOf({ sinceMs, startsAt }: OpenAlert): number {
 
 /**
  * inactive → pending → firing → resolved: compares the findings of the rules with the open alerts. Returns the transitions and
- * updates `open`. A firing alert without a finding stays open while `isUnknown` says that nobody can tell.
+ * updates `open`. A firing alert without a finding stays open while `isUnknown` says that its subject cannot be observed.
  */
 export function step(
   open: OpenAlerts,

@@ -1,19 +1,19 @@
 import type { LogRecord, Severity } from '../records.ts'
 
-/** Raises an alert when a server logs many entries of one kind within a time. */
+/** Raises an alert when a server logs many entries of one kind within a time window. */
 export interface LogPattern {
   /** Describes the entries that match, for the documentation. */
   entry: string
   severity: Severity
-  /** Time for which that must last; zero if missing. */
+  /** How long that must hold; zero if missing. */
   forSeconds?: number
   atLeast: number
   withinSeconds: number
-  /** Entries of a process that has ended do not count. */
+  /** Entries of a process that has exited do not count. */
   isAboutThisRun?: boolean
   matches(record: LogRecord): boolean
   /** Completes a sentence that begins with the server's name. `last` is the newest message. */
-  says(count: number, last: string): string
+  summarize(count: number, last: string): string
   advice: string
 }
 
@@ -21,7 +21,7 @@ const message = (pattern: RegExp) => (record: LogRecord) =>
   statementsOf(record).some(text => pattern.test(text))
 const isError = ({ level }: LogRecord) => level === 'ERROR' || level === 'FATAL'
 
-/** Apache's servers put this frame around messages that they log at a limited rate. */
+/** Apache's servers wrap rate-limited log messages in this. */
 const limited = /^(?:\[\d+ times\] Message: |Message:)(.*?)(?:(?: Last v| V)alue: ?(.*))?$/s
 const exception = /^[\w.$]+(?:Exception|Error): (.*)/
 
@@ -40,9 +40,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/^fsync-ing the write ahead log/),
-    says: count => `waited over a second for its disk, ${times(count)} in the last minute`,
+    summarize: count => `waited over a second for its disk, ${times(count)} in the last minute`,
     advice:
-      'A write to disk took longer than fsync.warningthresholdms, and every client waited for it. Put the transaction log (dataLogDir) on a disk of its own.',
+      'An fsync took longer than fsync.warningthresholdms, and every client waited for it. Put the transaction log (dataLogDir) on a dedicated disk.',
   },
   SessionExpiryBurst: {
     entry: '"Expiring session"',
@@ -50,9 +50,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 3,
     withinSeconds: 60,
     matches: message(/^Expiring session 0x/),
-    says: count => `expired ${count} client sessions in the last minute`,
+    summarize: count => `expired ${count} client sessions in the last minute`,
     advice:
-      'Clients have not been heard from for their session timeout. Either they stall (garbage collection, overload) or the network does.',
+      'Clients sent no heartbeat within their session timeout. Either they are stalling (garbage collection, overload) or the network is.',
   },
   TooManyConnections: {
     entry: '"Too many connections"',
@@ -60,7 +60,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/^(?:Error accepting new connection: )?Too many connections/),
-    says: (_, last) => `refuses a client: ${last}`,
+    summarize: (_, last) => `refuses a client: ${last}`,
     advice:
       'One address has as many connections as maxClientCnxns allows. Look for a client that opens sessions without closing them, or raise the limit.',
   },
@@ -72,23 +72,22 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 30,
     matches: message(/^(Cannot open channel to|Connection broken for id)/),
-    says: (_, last) => `does not reach another server: ${last}`,
+    summarize: (_, last) => `cannot reach another server: ${last}`,
     advice:
-      'Servers need each other at their election and quorum ports. Start the server that is named, or look at the network between the two.',
+      "Servers must reach each other's election and quorum ports. Start the server that is named, or check the network between the two.",
   },
   QuorumLost: {
     entry: '"Shutdown called" for lack of followers',
     severity: 'critical',
-    // When a whole ensemble is stopped, its leader logs this, too, before it ends.
+    // When a whole ensemble is stopped, its leader logs this, too, before it exits.
     isAboutThisRun: true,
     // By then it is known whether the followers were stopped.
     forSeconds: 6,
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/^Shutdown called\..*([Nn]ot sufficient|[Nn]o quorum|quorum is lost)/),
-    says: () => 'stopped leading because too few followers were left',
-    advice:
-      'Writes stopped until another leader was elected. Find out why the followers left: their logs say.',
+    summarize: () => 'stepped down as leader because it lost its quorum of followers',
+    advice: "Writes stopped until another leader was elected. The followers' logs say why they disconnected.",
   },
   ElectionNoise: {
     entry: '"Have smaller server identifier"',
@@ -96,9 +95,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 100,
     withinSeconds: 60,
     matches: message(/^Have smaller server identifier/),
-    says: count => `was turned away ${times(count)} in a minute at the others' election ports`,
+    summarize: count => `dropped an election connection ${times(count)} in a minute`,
     advice:
-      'A few of these belong to every election. So many mean that two servers connect to each other again and again: compare their server lists.',
+      'A few of these are normal in every election. This many mean that two servers keep reconnecting to each other: compare their server lists.',
   },
   ClientAhead: {
     entry: '"Refusing session … as it has seen zxid"',
@@ -108,7 +107,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 3,
     withinSeconds: 60,
     matches: message(/^Refusing session.* as it has seen zxid/),
-    says: count =>
+    summarize: count =>
       `refused clients ${times(count)} in a minute because they have seen newer data than it has`,
     advice:
       'If all servers refuse them, the ensemble has lost data: do not delete anything, and compare the newest zxid of every server. If it is only this one, it is far behind the others.',
@@ -119,7 +118,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 300,
     matches: message(/^Truncating log to get in sync/),
-    says: () => 'cut writes off its log that no quorum had accepted',
+    summarize: () => 'truncated transactions from its log that no quorum had accepted',
     advice: 'Normal after a leader failed in the middle of a write. The writes were never acknowledged.',
   },
   DataUnreadable: {
@@ -130,9 +129,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 300,
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),
-    says: (_, last) => `cannot use its data: ${last}`,
+    summarize: (_, last) => `cannot use its data: ${last}`,
     advice:
-      'A file in dataDir is damaged or missing. Keep a copy, then see "Damaged data" in docs/operations.md.',
+      'A file in dataDir is corrupt or missing. Keep a copy, then see "Damaged data" in docs/operations.md.',
   },
   DigestMismatch: {
     entry: '"Digests are not matching"',
@@ -140,9 +139,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 300,
     matches: message(/^Digests are not matching/),
-    says: () => 'has other data than the leader',
+    summarize: () => "has other data than the leader",
     advice:
-      'The replicas have diverged. Stop this server, move its dataDir away, and start it: it copies everything from the leader.',
+      'The replicas have diverged. Stop this server, move its dataDir aside, and start it again to resync from the leader.',
   },
   ProcessPause: {
     entry: '"Detected pause in JVM or host machine"',
@@ -150,9 +149,8 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/^Detected pause in JVM or host machine/),
-    says: (_, last) => `stood still: ${last}`,
-    advice:
-      'Sessions expire when a server stands still. Look for garbage collection, swapping, or a busy host.',
+    summarize: (_, last) => `stood still: ${last}`,
+    advice: 'Sessions expire when a server is paused. Look for garbage collection, swapping, or a busy host.',
   },
   AuthenticationFailures: {
     entry: '"failed to SASL authenticate"',
@@ -160,7 +158,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 5,
     withinSeconds: 60,
     matches: message(/failed to SASL authenticate/),
-    says: count => `had ${count} authentication failures in the last minute`,
+    summarize: count => `had ${count} authentication failures in the last minute`,
     advice: 'A client has the wrong password or ticket, or somebody is guessing. The log names the address.',
   },
   QuotaExceeded: {
@@ -169,7 +167,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 60,
     matches: message(/quota exceeded/i),
-    says: (_, last) => `reports a quota: ${last}`,
+    summarize: (_, last) => `reports an exceeded quota: ${last}`,
     advice:
       'A path holds more znodes or bytes than its quota allows. Delete some, or raise it with setquota in zkCli.sh.',
   },
@@ -179,9 +177,9 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 10,
     withinSeconds: 60,
     matches: message(/^Len error/),
-    says: count => `got ${count} messages in a minute that are not ZooKeeper's`,
+    summarize: count => `received ${count} messages in a minute that are not valid ZooKeeper requests`,
     advice:
-      'Something else than a ZooKeeper client connects to the client port, such as a port scanner or a misconfigured load balancer.',
+      'Something other than a ZooKeeper client is connecting to the client port, such as a port scanner or a misconfigured load balancer.',
   },
   ErrorBurst: {
     entry: 'an entry of level ERROR or FATAL',
@@ -189,7 +187,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 5,
     withinSeconds: 60,
     matches: isError,
-    says: (count, last) => `logged ${count} errors in the last minute, the last one: ${last}`,
+    summarize: (count, last) => `logged ${count} errors in the last minute, the last one: ${last}`,
     advice: 'The Logs page shows them grouped by kind.',
   },
 }

@@ -9,7 +9,16 @@ export const logRules: readonly Rule[] = Object.entries(logPatterns).map(([name,
 
 /** Returns a rule that fires when enough entries match, and resolves when they are old enough. */
 export function logRule(name: string, pattern: LogPattern): Rule {
-  const { severity, advice, forSeconds = 0, atLeast, withinSeconds, isAboutThisRun, says, matches } = pattern
+  const {
+    severity,
+    advice,
+    forSeconds = 0,
+    atLeast,
+    withinSeconds,
+    isAboutThisRun,
+    summarize,
+    matches,
+  } = pattern
   return rule({
     name,
     when: `a server or broker has logged ${pattern.entry} at least \`atLeast\` times within \`withinSeconds\` seconds`,
@@ -23,12 +32,12 @@ export function logRule(name: string, pattern: LogPattern): Rule {
         const value = countRecent(view, name, server, limits.withinSeconds)
         if (value < limits.atLeast || (isAboutThisRun && hasEnded(view, name, server))) return []
         const last = view.events[`${name} ${server}`]!.last
-        return [{ labels: { server }, summary: `${server} ${says(value, last)}`, value }]
+        return [{ labels: { server }, summary: `${server} ${summarize(value, last)}`, value }]
       }),
   })
 }
 
-/** Whether the process that wrote the newest of these entries has ended. */
+/** Whether the process that wrote the newest of these entries has exited. */
 function hasEnded({ presence: { away, starts }, events }: View, pattern: string, server: string): boolean {
   return server in away || events[`${pattern} ${server}`]!.times.at(-1)! < (starts[server]?.ts ?? 0)
 }

@@ -4,16 +4,18 @@ import { type ReceiverTrouble, sampleTimes } from './view.ts'
 function receiversWith(
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
     measure: (trouble: ReceiverTrouble) => number
-    says: (trouble: ReceiverTrouble) => string
+    summarize: (trouble: ReceiverTrouble) => string
   },
 ): Rule {
-  const { measure, says, ...rest } = declared
+  const { measure, summarize, ...rest } = declared
   return rule({
     ...rest,
     find: ({ own }) =>
       Object.entries(own.receivers).flatMap(([receiver, trouble]): Finding[] => {
         const value = measure(trouble)
-        return value === 0 ? [] : [{ labels: { receiver }, summary: `${receiver} ${says(trouble)}`, value }]
+        return value === 0
+          ? []
+          : [{ labels: { receiver }, summary: `${receiver} ${summarize(trouble)}`, value }]
       }),
   })
 }
@@ -26,8 +28,7 @@ export const monitorRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 0,
     thresholds: { seconds: 30 },
-    advice:
-      'Other alerts about this source cannot be trusted while this one fires. Check the log of the monitor.',
+    advice: "Other alerts about this source cannot be trusted while this one fires. Check the monitor's log.",
     find: (view, { seconds }) => {
       const limitMs = Math.max(seconds * 1000, 3 * view.own.scrapeIntervalMs)
       return [...sampleTimes(view)]
@@ -45,7 +46,7 @@ export const monitorRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 15,
     advice:
-      'Rules about this log cannot fire. Check `logFile` in monitor.json and the permissions of the file. docs/alerts.md lists the supported layouts; the topic monitor-dlq has the lines that were not understood.',
+      'Rules about this log cannot fire. Check `logFile` in monitor.json and the permissions of the file. docs/alerts.md lists the supported layouts; the topic monitor-dlq has the lines that could not be parsed.',
     find: ({ own }) =>
       Object.entries(own.logs).map(([log, problem]) => ({
         labels: { log },
@@ -55,12 +56,12 @@ export const monitorRules: readonly Rule[] = [
   }),
   rule({
     name: 'PublishingStalled',
-    when: 'the brokers have not acknowledged a sample of the monitor for `seconds` seconds',
+    when: 'the brokers have not acknowledged a sample from the monitor for `seconds` seconds',
     severity: 'warning',
     forSeconds: 0,
     thresholds: { seconds: 60 },
     advice:
-      'Alerts still work, but the topics of the monitor and the charts are out of date. The monitor buffers 32 MiB of samples and catches up when the brokers accept writes again. Check the brokers, and the ACLs of the monitor.',
+      "Alerts still work, but the monitor's topics and the charts are out of date. The monitor buffers 32 MiB of samples and catches up when the brokers accept writes again. Check the brokers, and the monitor's ACLs.",
     find: ({ own: { publishing } }, { seconds }) =>
       publishing === null || publishing.stalledMs < seconds * 1000
         ? []
@@ -84,21 +85,23 @@ export const monitorRules: readonly Rule[] = [
   }),
   receiversWith({
     name: 'NotificationRefused',
-    when: 'a receiver has refused a notification for good: an HTTP status of 3xx or 4xx other than 408 and 429, or SMTP 5xx',
+    when: 'a receiver has permanently rejected a notification: an HTTP status of 3xx or 4xx other than 408 and 429, or SMTP 5xx',
     severity: 'critical',
     forSeconds: 0,
     measure: ({ refused }) => refused,
-    says: ({ refused, reason }) => `refuses ${refused === 1 ? 'an alert' : `${refused} alerts`}: ${reason}`,
+    summarize: ({ refused, reason }) =>
+      `refuses ${refused === 1 ? 'an alert' : `${refused} alerts`}: ${reason}`,
     advice:
-      'Nobody there hears of these alerts. Look for a token or address that is no longer valid, and correct it in alerts.json. Alerts that still fire are sent again every 5 minutes.',
+      'These alerts do not reach that receiver. Look for a token or address that is no longer valid, and correct it in alerts.json. Alerts that still fire are retried every 5 minutes.',
   }),
   receiversWith({
     name: 'ReceiverAway',
-    when: 'a receiver with undelivered notifications does not answer, or reports an error of its own',
+    when: 'a receiver with undelivered notifications does not respond, or returns a retriable error',
     severity: 'critical',
     forSeconds: 300,
-    measure: ({ isAway }) => (isAway ? 1 : 0),
-    says: ({ reason }) => `takes no alerts: ${reason}`,
-    advice: 'Alerts wait until it answers. Check the service and the network between it and the monitor.',
+    measure: ({ isUnreachable }) => (isUnreachable ? 1 : 0),
+    summarize: ({ reason }) => `is not accepting alerts: ${reason}`,
+    advice:
+      'Alerts are queued until it responds. Check the service and the network between it and the monitor.',
   }),
 ]

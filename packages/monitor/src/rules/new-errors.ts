@@ -1,7 +1,7 @@
 import type { LogRecord } from '../records.ts'
 import { statementsOf } from './log-patterns.ts'
 
-/** Kinds that are remembered; those that were not seen for the longest time are forgotten. */
+/** Maximum number of kinds that are tracked; the least recently seen are evicted. */
 const maxKinds = 1_000
 
 interface Kind {

@@ -14,7 +14,7 @@ export interface Presence {
   away: Dictionary<Absence>
   /** When the running process logged that it is shutting down. Removed when its successor is up. */
   stops: Dictionary<number>
-  /** When each was last seen to be back, and whether that was a planned restart. */
+  /** When each was last seen to come back, and whether that was a planned restart. */
   starts: Dictionary<{ ts: number; isRestart: boolean }>
   /** Servers and brokers whose log the monitor reads. */
   logged: Dictionary<true>
@@ -35,13 +35,15 @@ export function presenceFrom(saved: Partial<Presence> = {}): Presence {
   }
 }
 
-/** Longest time that a graceful shutdown may take. */
+/** Maximum time that a graceful shutdown may take. */
 const stoppingMs = 5 * 60_000
 /** Grace period of a process that is starting: together with the monitor, or according to its log. */
 const startingMs = 12_000
-/** Grace period while several of a kind are down. */
-const togetherMs = 4_000
-/** Messages of Vivarium's ZooKeeper servers and of all brokers. Apache's ZooKeeper servers log nothing when they stop. */
+/** Grace period while several servers, or several brokers, are down. */
+const concurrentDownGraceMs = 4_000
+/**
+ * Shutdown messages of Vivarium's ZooKeeper servers and of all brokers. Apache's ZooKeeper servers log nothing when they stop.
+ */
 const stopping = /^Stopping: SIG|^shutting down: shutdown$|^\[KafkaServer id=\d+\] shutting down/
 const started = /^\[KafkaServer id=\d+\] started/
 
@@ -60,7 +62,7 @@ export function noteLogEntry(presence: Presence, { server, message, ts }: LogRec
   }
   if (!stopping.test(message)) return false
   presence.stops[server] = ts
-  // The log is read a moment after the probe has failed. An entry from long before belongs to an earlier process.
+  // The log is read a moment after the probe has failed. A much older entry belongs to an earlier process.
   if (absence !== undefined && absence.sinceMs - ts < stoppingMs) absence.isRestart = true
   return true
 }
@@ -138,7 +140,7 @@ export function isRestarting({ presence, nowMs, expected }: Present, name: strin
   if (absence === undefined || !isPlanned(absence)) return false
   const isPeer = (other: string) => other !== name && expected.includes(other) === expected.includes(name)
   const isAlone = !Object.keys(presence.away).some(isPeer)
-  const restartMs = absence.isRestart ? (isAlone ? seconds * 1000 : togetherMs) : 0
+  const restartMs = absence.isRestart ? (isAlone ? seconds * 1000 : concurrentDownGraceMs) : 0
   const graceMs = Math.min(seconds * 1000, Math.max(restartMs, absence.isStarting ? startingMs : 0))
   return nowMs - absence.sinceMs < graceMs
 }

@@ -1,13 +1,13 @@
 import { Backlog, type Point } from './backlog.ts'
 
-/** A gap between commits is unusual if it is longer than the longest usual one by this factor. */
+/** A gap between commits is anomalous if it is longer than the longest usual one by this factor. */
 const tolerance = 3
 /** With fewer gaps between commits, their usual length is unknown. */
 const knownGaps = 3
 /** While that length is unknown, a gap must last this long: a minute more than Java's default `max.poll.interval.ms`. */
 const unknownGapMs = 6 * 60_000
 
-/** Judges a group, or one of its partitions, by the rhythm of its own commits. */
+/** Evaluates a group, or one of its partitions, by the intervals between its own commits. */
 export class Progress {
   readonly #minGapMs: number
   readonly #backlog = new Backlog()
@@ -30,7 +30,7 @@ export class Progress {
     const { ts, waiting } = now
     this.#nowMs = ts
     if (isCommit) {
-      // If nothing waited at the last sample, the new records were read at once.
+      // If there was no lag at the last sample, the new records were consumed immediately.
       this.#learn(ts - (this.waitingSinceMs ?? ts))
       this.committedMs = ts
       this.#backlog.add(now)
@@ -50,7 +50,7 @@ export class Progress {
     if (this.committedMs !== null) this.#gaps++
   }
 
-  /** The longest gap between commits that is no surprise. */
+  /** The longest gap between commits that counts as normal. */
   get usualGapMs(): number {
     return Math.max(this.#gaps < knownGaps ? unknownGapMs : 0, this.#longestGapMs * tolerance)
   }

@@ -1,15 +1,15 @@
 import type { GroupRecord } from '../records.ts'
 
-/** A change of a group's members or of their partitions, and the number of members after it. */
+/** A change in a group's members or assignments, and the number of members after it. */
 export interface Rebalance {
   ts: number
   members: number
 }
 
-/** Longest time that rules look back. */
+/** The longest lookback window of any rule. */
 const keptMs = 15 * 60_000
 
-/** Adds the rebalances between two samples at a group. */
+/** Records the rebalances between two samples of a group. */
 export function noteRebalances(
   known: Record<string, Rebalance[]>,
   { group, ts, members, rebalances = 0 }: GroupRecord,

@@ -8,7 +8,7 @@ export const remoteStorageRules: readonly Rule[] = [
     forSeconds: 0,
     thresholds: { aboveSeconds: 300 },
     advice:
-      'Old segments wait on the disk of the broker until it can copy them. `/health` of the broker says what is wrong. Look at the bucket, its key and the network before the disk is full.',
+      "Old segments stay on the broker's disk until it can copy them. The broker's `/health` says what is wrong. Check the bucket, its credentials and the network before the disk fills up.",
     find: ({ brokers }, { aboveSeconds }) =>
       (brokers?.brokers ?? []).flatMap(({ id, remoteStalledSeconds = 0 }) => {
         if (!(remoteStalledSeconds > aboveSeconds)) return []
@@ -25,7 +25,7 @@ export const remoteStorageRules: readonly Rule[] = [
     forSeconds: 0,
     thresholds: { aboveSeconds: 60 },
     advice:
-      'Consumers of old records are stalled. `/health` of the broker names the partition and the error. Check the credentials, the bucket policy or the mount, and whether objects were deleted.',
+      "Consumers of old records are stalled. The broker's `/health` names the partition and the error. Check the credentials, the bucket policy or the mount, and whether objects were deleted.",
     find: ({ brokers }, { aboveSeconds }) =>
       (brokers?.brokers ?? []).flatMap(({ id, remoteReadFailingSeconds: value = 0 }) => {
         if (!(value > aboveSeconds)) return []
@@ -42,7 +42,7 @@ export const remoteStorageRules: readonly Rule[] = [
     // Only leaders report them, and a new leader needs some time to list the bucket.
     keepSeconds: 600,
     advice:
-      'A lost disk or an unclean leader election has cut these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/tiered-storage.md.',
+      'A lost disk or an unclean leader election has removed these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/tiered-storage.md.',
     find: ({ brokers }) => {
       const orphans = (brokers?.brokers ?? []).flatMap(({ orphanedSegments = [] }) => orphanedSegments)
       return [...Map.groupBy(orphans, ({ topic }) => topic)].map(([topic, parts]) => {

@@ -1,7 +1,7 @@
 import type { LogRecord, Severity } from '../records.ts'
 import type { View } from './view.ts'
 
-/** A problem that a rule finds at the moment. */
+/** A problem that a rule currently finds. */
 export interface Finding {
   /** Distinguishes the findings of one rule; the cluster is added to all. */
   labels: Record<string, string>
@@ -13,10 +13,10 @@ export interface Finding {
   isUrgent?: boolean
 }
 
-/** From this used share on, a disk is not filling up any more, but full. */
+/** At this usage and above, a disk counts as full. */
 export const fullRatio = 0.99
 
-/** Numbers by name, which `alerts.json` may change. */
+/** Named thresholds, which `alerts.json` may override. */
 export type Thresholds = Readonly<Record<string, number>>
 
 export interface Rule {
@@ -26,7 +26,7 @@ export interface Rule {
   readonly severity: Severity
   /** How long a finding must hold before the alert fires. */
   readonly forSeconds: number
-  /** How long the alert stays when there is no finding any more, so that a value near a threshold does not raise it again and again. */
+  /** How long the alert keeps firing after its finding is gone, so that a value near a threshold does not make it flap. */
   readonly keepSeconds?: number
   readonly thresholds: Thresholds
   /** Explains the alert and what to do about it. */

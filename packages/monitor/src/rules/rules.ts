@@ -1,12 +1,12 @@
 import { ConfigError, nearest } from '@vivarium/platform'
 import type { Severity } from '../records.ts'
+import { anomalyRules } from './anomaly-rules.ts'
 import { brokerRules } from './broker-rules.ts'
 import { ensembleRules } from './ensemble-rules.ts'
 import { kafkaRules } from './kafka-rules.ts'
 import { layoutRules } from './layout-rules.ts'
 import { logRules } from './log-rules.ts'
 import { monitorRules } from './monitor-rules.ts'
-import { noveltyRules } from './novelty-rules.ts'
 import { remoteStorageRules } from './remote-storage-rules.ts'
 import type { Rule } from './rule.ts'
 import { serverRules } from './server-rules.ts'
@@ -17,7 +17,7 @@ export const rules: readonly Rule[] = [
   ...ensembleRules,
   ...serverRules,
   ...logRules,
-  ...noveltyRules,
+  ...anomalyRules,
   ...kafkaRules,
   ...layoutRules,
   ...remoteStorageRules,
@@ -36,7 +36,7 @@ export interface RuleChange {
 }
 
 const commonKeys = ['enabled', 'severity', 'forSeconds', 'keepSeconds']
-/** Thresholds that have no effect any more, but may stand in an older `alerts.json`. */
+/** Thresholds that have no effect any more, but may appear in an older `alerts.json`. */
 const retired: Readonly<Record<string, readonly string[]>> = { SingleCopy: ['restartSeconds'] }
 
 /**

@@ -4,15 +4,15 @@ import { increase, isSettled, serving, type View } from './view.ts'
 
 type Reading = (record: MetricsRecord, view: View) => number | undefined
 
-/** A rule about one number of each server: fires while it is above the threshold. */
+/** A rule on one metric of each server, which fires while it is above the threshold. */
 function above(
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'> & {
     threshold: number
     read: Reading
-    says: (value: number) => string
+    summarize: (value: number) => string
   },
 ): Rule {
-  const { threshold, read, says, ...rest } = declared
+  const { threshold, read, summarize, ...rest } = declared
   return rule({
     ...rest,
     thresholds: { above: threshold },
@@ -21,13 +21,13 @@ function above(
         const value = read(record, view)
         if (value === undefined || !(value > limits.above)) return []
         const { server } = record
-        return [{ labels: { server }, summary: `${server} ${says(value)}`, value }]
+        return [{ labels: { server }, summary: `${server} ${summarize(value)}`, value }]
       }),
   })
 }
 
 const minutes5 = 300
-/** Used for servers that do not tell theirs. */
+/** Used for servers that do not report their `tickTime`. */
 const defaultTickTime = 2_000
 const value =
   (name: string): Reading =>
@@ -47,7 +47,7 @@ const recentMean =
 const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
 const percent = (ratio: number) => `${Math.round(ratio * 100)} %`
 
-/** Rules about each server by itself. */
+/** Rules that are evaluated per server. */
 export const serverRules: readonly Rule[] = [
   above({
     name: 'ReadOnlyServer',
@@ -56,8 +56,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 0,
     read: record => (record.role === 'read-only' ? 1 : 0),
-    says: () => 'has no quorum and serves old data to clients that only read',
-    advice: 'The server does not reach a majority of the others. Look at the network between them.',
+    summarize: () => 'has no quorum and serves stale data to read-only clients',
+    advice: 'The server cannot reach a quorum. Check the network between it and the others.',
   }),
   above({
     name: 'OutstandingRequests',
@@ -66,7 +66,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 10,
     threshold: 10,
     read: value('outstanding_requests'),
-    says: count => `has ${count} requests waiting`,
+    summarize: count => `has ${count} requests waiting`,
     advice: 'The server is overloaded, or its disk is slow.',
   }),
   above({
@@ -76,8 +76,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 100,
     read: recentMean('latency'),
-    says: ms => `took ${Math.round(ms)} ms for a request on average in the last minute`,
-    advice: 'Look at the disk first (FsyncSlow, DiskSlow), then at the load and the network.',
+    summarize: ms => `took ${Math.round(ms)} ms for a request on average in the last minute`,
+    advice: 'Check the disk first (FsyncSlow, DiskSlow), then the load and the network.',
   }),
   rule({
     name: 'LatencyPeak',
@@ -92,7 +92,7 @@ export const serverRules: readonly Rule[] = [
       serving(view).flatMap((record): Finding[] => {
         const { server, values, settings } = record
         const value = values.max_latency ?? 0
-        // Servers tell only the longest time since their start, so only a new record has happened lately.
+        // Servers report only the maximum since their start, so only an increase shows a recent slow request.
         const isNew = increase(view, server, 'max_latency', withinSeconds) > 0
         if (!isNew || value <= ticks * (settings?.tickTime ?? defaultTickTime)) return []
         if (!isSettled(view, record, withinSeconds)) return []
@@ -107,8 +107,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 120,
     threshold: 20,
     read: recentMean('fsynctime'),
-    says: ms => `takes ${Math.round(ms)} ms to write to disk`,
-    advice: 'Every write waits for the disk. Put the transaction log (dataLogDir) on a disk of its own.',
+    summarize: ms => `takes ${Math.round(ms)} ms to write to disk`,
+    advice: 'Every write waits for the disk. Put the transaction log (dataLogDir) on a dedicated disk.',
   }),
   above({
     name: 'SnapshotSlow',
@@ -117,7 +117,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 10_000,
     read: value('avg_snapshottime'),
-    says: ms => `takes ${Math.round(ms / 1000)} s to write a snapshot`,
+    summarize: ms => `takes ${Math.round(ms / 1000)} s to write a snapshot`,
     advice: 'A long snapshot makes restarts slow. Delete znodes that nobody needs, or use a faster disk.',
   }),
   above({
@@ -130,8 +130,8 @@ export const serverRules: readonly Rule[] = [
     // The time before the server had started does not count.
     read: ({ server }, view) =>
       increase(view, server, 'sum_unavailable_time', minutes5, view.presence.starts[server]?.ts),
-    says: ms => `could not serve for ${Math.round(ms / 1000)} s within five minutes`,
-    advice: 'Clients had to wait or find another server. The log shows what the server waited for.',
+    summarize: ms => `could not serve for ${Math.round(ms / 1000)} s within five minutes`,
+    advice: 'Clients had to wait or connect to another server. The log shows what the server waited for.',
   }),
   above({
     name: 'PendingSyncs',
@@ -140,8 +140,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 120,
     threshold: 10,
     read: value('pending_syncs'),
-    says: count => `has ${Math.round(count)} syncs waiting`,
-    advice: 'Clients ask the leader for the newest data faster than it can answer.',
+    summarize: count => `has ${Math.round(count)} syncs waiting`,
+    advice: 'Clients send `sync` requests faster than the leader can answer them.',
   }),
   above({
     name: 'ConnectionsHigh',
@@ -150,7 +150,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 10_000,
     read: value('num_alive_connections'),
-    says: count => `has ${count} connections`,
+    summarize: count => `has ${count} connections`,
     advice: 'Look for clients that open a session for each request. Spread the others over more servers.',
   }),
   above({
@@ -160,8 +160,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 3,
     read: rose('connection_rejected'),
-    says: count => `rejected ${count} connections within five minutes`,
-    advice: 'A limit was reached: maxCnxns for all, maxClientCnxns for one address.',
+    summarize: count => `rejected ${count} connections within five minutes`,
+    advice: 'A limit was reached: maxCnxns in total, or maxClientCnxns per address.',
   }),
   above({
     name: 'SessionsExpired',
@@ -170,8 +170,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 20,
     read: rose('stale_sessions_expired'),
-    says: count => `expired ${count} sessions within five minutes`,
-    advice: 'Clients stall, or the network does. Ephemeral znodes of these clients are gone.',
+    summarize: count => `expired ${count} sessions within five minutes`,
+    advice: 'Clients are stalling, or the network is. Their ephemeral znodes have been deleted.',
   }),
   above({
     name: 'LoginFailures',
@@ -181,8 +181,8 @@ export const serverRules: readonly Rule[] = [
     threshold: 5,
     read: (record, view) =>
       rose('auth_failed_count')(record, view)! + rose('ensemble_auth_fail')(record, view)!,
-    says: count => `had ${count} authentication failures within five minutes`,
-    advice: 'A client has the wrong password, or somebody is guessing.',
+    summarize: count => `had ${count} authentication failures within five minutes`,
+    advice: 'A client has the wrong password, or somebody is guessing passwords.',
   }),
   above({
     name: 'FileDescriptors',
@@ -191,7 +191,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 300,
     threshold: 0.85,
     read: ({ values }) => values.open_file_descriptor_count! / values.max_file_descriptor_count!,
-    says: ratio => `uses ${percent(ratio)} of its file descriptors`,
+    summarize: ratio => `uses ${percent(ratio)} of its file descriptors`,
     advice: 'At the limit it accepts no more clients. Raise it (ulimit -n, LimitNOFILE).',
   }),
   above({
@@ -201,8 +201,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 600,
     threshold: 1_000_000,
     read: value('znode_count'),
-    says: count => `holds ${count} znodes`,
-    advice: 'Starts and elections take longer. The ZooKeeper page shows what is in the tree.',
+    summarize: count => `holds ${count} znodes`,
+    advice: 'Startup and elections take longer. The ZooKeeper page shows what is in the tree.',
   }),
   above({
     name: 'DataSize',
@@ -211,8 +211,9 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 600,
     threshold: 512 * 2 ** 20,
     read: value('approximate_data_size'),
-    says: bytes => `holds ${mebibytes(bytes)} of data`,
-    advice: 'ZooKeeper keeps everything in memory. Store large values elsewhere, and their address here.',
+    summarize: bytes => `holds ${mebibytes(bytes)} of data`,
+    advice:
+      'ZooKeeper keeps everything in memory. Store large values elsewhere, and only a reference in the znode.',
   }),
   above({
     name: 'WatchCount',
@@ -221,8 +222,8 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 600,
     threshold: 100_000,
     read: value('watch_count'),
-    says: count => `has ${count} watches`,
-    advice: 'Look for clients that set watches without need.',
+    summarize: count => `has ${count} watches`,
+    advice: 'Look for clients that set unnecessary watches.',
   }),
   above({
     name: 'EphemeralsDrop',
@@ -235,8 +236,8 @@ export const serverRules: readonly Rule[] = [
       const then = before?.values.ephemerals_count ?? 0
       return then < 10 ? 0 : 1 - (values.ephemerals_count ?? then) / then
     },
-    says: ratio => `lost ${percent(ratio)} of its ephemeral znodes within a minute`,
-    advice: 'Many clients went away at once. What they had registered or locked is free.',
+    summarize: ratio => `lost ${percent(ratio)} of its ephemeral znodes within a minute`,
+    advice: 'Many client sessions ended at once. Their registrations and locks have been released.',
   }),
   above({
     name: 'LargeRequests',
@@ -245,7 +246,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 0,
     read: rose('large_requests_rejected'),
-    says: count => `rejected ${count} requests that were too large`,
+    summarize: count => `rejected ${count} requests that were too large`,
     advice:
       'A client sends more than jute.maxbuffer allows. Make its data smaller before you raise the limit.',
   }),
@@ -254,14 +255,14 @@ export const serverRules: readonly Rule[] = [
     when: 'within 5 minutes, the largest response of a server has grown beyond `above` bytes',
     severity: 'warning',
     forSeconds: 0,
-    // Servers tell only the largest answer since their start, so the alert would end when that stops growing.
+    // Servers report only the largest response since their start, so the alert would otherwise resolve when that stops growing.
     keepSeconds: 3_600,
     threshold: 0.8 * 2 ** 20,
     read: (record, view) =>
       rose('max_client_response_size')(record, view) === 0 ? 0 : record.values.max_client_response_size,
-    says: bytes => `sent an answer of ${Math.round(bytes / 1024)} KiB`,
+    summarize: bytes => `sent a response of ${Math.round(bytes / 1024)} KiB`,
     advice:
-      'Clients refuse answers of more than 1024 KiB (jute.maxbuffer) and lose their connection each time. Look on the ZooKeeper page for a znode with very many children, or much data, and delete what nobody needs.',
+      'Clients reject responses larger than 1024 KiB (jute.maxbuffer) and lose their connection each time. On the ZooKeeper page, look for a znode with very many children or a lot of data, and delete what is not needed.',
   }),
   above({
     name: 'ReplicaDiffers',
@@ -272,9 +273,9 @@ export const serverRules: readonly Rule[] = [
     // DigestMismatch reports it if the monitor reads the log.
     read: (record, view) =>
       view.presence.logged[record.server] === true ? 0 : rose('digest_mismatches_count')(record, view),
-    says: () => 'has other data than the leader',
+    summarize: () => "has other data than the leader",
     advice:
-      'The replicas have diverged. Stop this server, move its dataDir away, and start it: it copies everything from the leader.',
+      'The replicas have diverged. Stop this server, move its dataDir aside, and start it again to resync from the leader.',
   }),
   above({
     name: 'UnrecoverableError',
@@ -283,7 +284,7 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 0,
     read: value('unrecoverable_error_count'),
-    says: count => `had ${count} unrecoverable errors`,
+    summarize: count => `had ${count} unrecoverable errors`,
     advice: 'The server will stop. Its log shows the reason.',
   }),
   above({
@@ -293,12 +294,12 @@ export const serverRules: readonly Rule[] = [
     forSeconds: 0,
     threshold: 0.9,
     read: ({ values }) => (values.zxid_counter ?? 0) / 2 ** 32,
-    says: ratio => `has used ${percent(ratio)} of the transaction numbers of this epoch`,
-    advice: 'At 100 % the leader resigns, and an election follows. Restart the leader at a quiet time.',
+    summarize: ratio => `has used ${percent(ratio)} of the zxids of this epoch`,
+    advice: 'At 100 % the leader steps down, and an election follows. Restart the leader at a quiet time.',
   }),
   rule({
     name: 'ServerDiskFull',
-    when: 'the used share of the disk with the `logFile` of a server exceeds `above` (0 to 1); at once from 0.99',
+    when: 'the usage of the disk with the `logFile` of a server exceeds `above` (0 to 1); immediately from 0.99',
     severity: 'critical',
     forSeconds: 10,
     thresholds: { above: 0.85 },

@@ -3,7 +3,7 @@ import { serving, type View } from './view.ts'
 
 const dayMs = 24 * 60 * 60_000
 
-/** The servers and brokers that are up, each with a value. Those without one are left out. */
+/** The servers and brokers that are up, each with a value. Those without one are omitted. */
 function members(
   view: View,
   ofServer: (values: Readonly<Record<string, number>>, name: string) => number | undefined,
@@ -40,9 +40,9 @@ function certificates(view: View, days: number, notBelow = Number.NEGATIVE_INFIN
 }
 
 const renew =
-  'Make a new certificate and put it in the place of the old one. Brokers take it without a restart: docs/security.md shows how.'
+  'Issue a new certificate and replace the old one. Brokers reload it without a restart; see docs/security.md.'
 
-/** Rules about what needs care before it breaks. */
+/** Rules that warn ahead of a failure: certificate expiry, disk space and heap usage. */
 export const upkeepRules: readonly Rule[] = [
   rule({
     name: 'CertificateExpires',
@@ -59,17 +59,17 @@ export const upkeepRules: readonly Rule[] = [
     severity: 'critical',
     forSeconds: 60,
     thresholds: { days: 7 },
-    advice: `${renew} After the last day, no client can connect.`,
+    advice: `${renew} Once it has expired, no client can connect.`,
     find: (view, { days }) => certificates(view, days),
   }),
   rule({
     name: 'DiskFills',
-    when: 'a disk will be full within `hours` hours, by its last 3 hours and the day before',
+    when: 'a disk will be full within `hours` hours, forecast from its last 3 hours and the day before',
     severity: 'warning',
     forSeconds: 600,
     thresholds: { hours: 24 },
     advice:
-      'Find out what grows: the Topics page sorts topics by size. Shorten retention.ms of the largest, enlarge the disk, or add a broker and move partitions to it.',
+      'Find out what is growing: the Topics page sorts topics by size. Lower retention.ms of the largest, enlarge the disk, or add a broker and reassign partitions to it.',
     find: (view, { hours }) => {
       const { disks } = view
       const left = (_: unknown, name: string) => disks[name]?.hoursLeft ?? undefined
@@ -82,18 +82,18 @@ export const upkeepRules: readonly Rule[] = [
         .map(({ labels, name, value }) => ({
           labels,
           value,
-          summary: `The disk of ${name} will be full in ${inWords(value)} if it goes on filling like this`,
+          summary: `The disk of ${name} will be full in ${inWords(value)} at the current rate`,
         }))
     },
   }),
   rule({
     name: 'MemoryHigh',
-    when: 'the used share of the maximum heap of a server or broker exceeds `above` (0 to 1)',
+    when: 'the heap usage of a server or broker exceeds `above` (0 to 1)',
     severity: 'warning',
     forSeconds: 300,
     thresholds: { above: 0.85 },
     advice:
-      'It will become slow, then stop. Start it with a larger heap: NODE_OPTIONS=--max-old-space-size=8192 for 8 GiB, or KAFKA_HEAP_OPTS for an Apache broker.',
+      'It will become slow, then crash. Start it with a larger heap: NODE_OPTIONS=--max-old-space-size=8192 for 8 GiB, or KAFKA_HEAP_OPTS for an Apache broker.',
     find: (view, { above }) =>
       members(
         view,

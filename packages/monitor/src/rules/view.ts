@@ -1,7 +1,7 @@
 import type { BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
-import { type DiskPast, followDisk } from './forecast.ts'
-import { countEntry, countRequests, type Habits } from './habits.ts'
+import { countEntry, countRequests, type EventRates } from './event-rates.ts'
+import { type DiskHistory, followDisk } from './forecast.ts'
 import { statementsOf } from './log-patterns.ts'
 import { type ErrorKinds, noteError } from './new-errors.ts'
 import {
@@ -14,7 +14,7 @@ import {
 } from './presence.ts'
 import { noteRebalances, type Rebalance } from './rebalances.ts'
 
-/** Most times remembered of each kind of log event: more than any threshold needs. */
+/** Maximum number of timestamps kept per kind of log event: more than any threshold needs. */
 const maxTimes = 200
 const historyMs = 15 * 60_000
 const historyStepMs = 10_000
@@ -62,14 +62,14 @@ export interface LogEvents {
 
 /** Reason why a receiver does not get all alerts. */
 export interface ReceiverTrouble {
-  /** Alerts that the receiver refuses. */
+  /** Number of alerts that the receiver has rejected. */
   refused: number
-  /** Whether it does not answer, or reports an error of its own. */
-  isAway: boolean
+  /** Whether it does not respond, or returns a retriable error. */
+  isUnreachable: boolean
   reason: string
 }
 
-/** The state of the monitor itself. */
+/** The health of the monitor itself. */
 export interface OwnHealth {
   scrapeIntervalMs: number
   /** Receivers that do not get all alerts, by name. */
@@ -102,16 +102,16 @@ export interface View {
   /** The last known leader, and the time at which it was last seen to lead. */
   leader: string | null
   leaderSeenMs: number
-  /** The last change of leaders; null once the ensemble has settled. */
+  /** The last leader change; null once the ensemble has settled. */
   leaderChange: { from: string; to: string; ts: number; ledUntilMs?: number } | null
-  /** Time since which the ensemble has been whole: one leader and all servers present. */
+  /** Time since which the ensemble has been complete: one leader and all servers present. */
   wholeSince: number | null
   /** Servers and brokers that are down or have returned. */
   presence: Presence
   /** Log entries that rules count, by `pattern server`. */
   events: Dictionary<LogEvents>
-  /** Numbers that are compared with their own past. */
-  habits: Habits
+  /** The rates under anomaly detection. */
+  habits: EventRates
   errors: ErrorKinds
   brokers: BrokersRecord | null
   groups: Dictionary<GroupRecord>
@@ -120,7 +120,7 @@ export interface View {
   /** Recent rebalances of each group. */
   rebalances: Dictionary<Rebalance[]>
   /** The disk of each server and broker. */
-  disks: Dictionary<DiskPast>
+  disks: Dictionary<DiskHistory>
   own: OwnHealth
   nowMs: number
   wallMs: number
@@ -179,24 +179,24 @@ export type CountingRules = readonly { readonly name: string; counts?(record: Lo
 /** Whether the entry is of a kind that rules count. */
 export function applyLog(view: View, record: LogRecord, rules: CountingRules): boolean {
   const isStop = noteLogEntry(view.presence, record)
-  // When a whole cluster is stopped and started, the monitor reads the complaints about the shutdown afterwards.
+  // When a whole cluster is stopped and started, the monitor reads the errors caused by the shutdown afterwards.
   if (isStop && record.ts < view.wokeMs)
     for (const { name } of rules) delete view.events[`${name} ${record.server}`]
   const isNew = noteError(view.errors, record)
-  let isRemarkable = countEntry(view.habits, record) || isNew
+  let isAnomalous = countEntry(view.habits, record) || isNew
   for (const { name, counts } of rules) {
     if (counts?.(record) !== true) continue
-    isRemarkable = true
+    isAnomalous = true
     const known = view.events[`${name} ${record.server}`]
     view.events[`${name} ${record.server}`] = {
       times: [...(known?.times ?? []), record.ts].slice(-maxTimes),
       last: statementsOf(record).join(': ').slice(0, 300),
     }
   }
-  return isRemarkable
+  return isAnomalous
 }
 
-/** An ensemble that has been whole for this long has settled after a change of leaders. */
+/** An ensemble that has been complete for this long has settled after a leader change. */
 const settledMs = 5_000
 
 export function applyMetrics(view: View, record: MetricsRecord): void {
@@ -282,8 +282,8 @@ export function applyGroup(view: View, id: string, record: GroupRecord | null): 
 }
 
 /**
- * Records that a group will read again. If the ends fell, too, a topic was deleted, and nothing is known. Progress of queues is measured a
- * moment before the ends, so a step back by less than what was written means nothing.
+ * Number of records that a group will consume again. If the end offsets fell, too, a topic was deleted, and nothing is known. A share
+ * group's progress is measured just before the end offsets, so a step back by less than what was written means nothing.
  */
 function rewound(before: GroupRecord, now: GroupRecord): number {
   if (before.written === undefined || now.written === undefined) return 0
@@ -296,7 +296,7 @@ export function isServing(record: MetricsRecord | undefined): boolean {
   return record !== undefined && record.role !== 'down' && record.role !== 'looking'
 }
 
-/** Whether the last `seconds` say something about everyday operation: nothing was down, or started, in them or shortly before. */
+/** Whether the last `seconds` were normal operation: nothing was down, or started, in them or shortly before. */
 export function isSettled(view: View, { values }: MetricsRecord, seconds: number): boolean {
   const uptimeMs = values.uptime ?? Number.POSITIVE_INFINITY
   return uptimeMs > 2 * seconds * 1000 && !isUnsettled(view, 2 * seconds)

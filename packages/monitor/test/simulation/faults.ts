@@ -5,7 +5,7 @@ import type { Site } from './site.ts'
 export interface Scene {
   site: Site
   judge: Judge
-  /** Lets virtual time pass while the judge checks. */
+  /** Advances virtual time while the judge checks. */
   pass(ms: number): Promise<void>
 }
 

@@ -10,7 +10,7 @@ const heartbeatWithinMs = 30_000
 
 type Alert = Notification['alerts'][number]
 
-/** Compares what the receiver hears with what the simulator knows. */
+/** Compares what the receiver receives with what the simulator knows. */
 export class Judge {
   /** Whether a critical alert is justified now. The scenario sets it. */
   isFaulty = false
@@ -29,7 +29,7 @@ export class Judge {
   readonly #downSinceMs = new Map<SimulatedProcess, number>()
   /** The part of its grace period for which each of the planned ones has been down alone. */
   readonly #graceUsed = new Map<SimulatedProcess, number>()
-  /** Processes whose present failure the receiver knows of. */
+  /** Processes whose current failure the receiver knows of. */
   readonly #reported = new Set<SimulatedProcess>()
   /** When the monitor last did not run, when the receiver last did not work, and when a critical alert was last open. */
   #monitorOffMs = 0
@@ -47,7 +47,7 @@ export class Judge {
     return [...this.open.values()].filter(isCritical)
   }
 
-  /** Call it once a second. Throws if a promise of the monitor is broken. */
+  /** Call it once a second. Throws if the monitor violates an invariant. */
   check(): void {
     const { world, members, monitor, receiver, heartbeatMs } = this.#site
     const { nowMs } = world

@@ -59,7 +59,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'counts transaction markers as lag': {
     file: `${source}/rules/group-history.ts`,
-    right: 'place.next ?? 0',
+    right: 'partition.next ?? 0',
     wrong: '0',
   },
   'lets a member retry one record for a quarter of an hour': {
@@ -85,7 +85,7 @@ const mistakes: Readonly<Record<string, Mistake>> = {
   },
   'sends its heartbeat while no receiver can be reached': {
     file: `${source}/alerts/notifier.ts`,
-    right: 'if (isAnyoneThere) this.#heartbeat.beat()',
+    right: 'if (isAnyReachable) this.#heartbeat.beat()',
     wrong: 'this.#heartbeat.beat()',
   },
 }
@@ -94,7 +94,7 @@ export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntr
   Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
 )
 
-/** Bugs whose code has changed since they were written down. */
+/** Bugs that no longer apply, because the code that they replace has changed. */
 export function misplacedMistakes(): string[] {
   return misplaced(mistakes)
 }

@@ -21,7 +21,7 @@ export class SimulatedProcess<T extends Program = Program> {
   program: T | null = null
   state: 'down' | 'starting' | 'running' | 'stopping' = 'down'
   isFrozen = false
-  /** Distance of the times in its log from UTC. */
+  /** The UTC offset of the timestamps in its log. */
   zoneMs = 0
   log = ''
   loggedMs = 0
@@ -55,7 +55,7 @@ export class SimulatedProcess<T extends Program = Program> {
       if (error instanceof AssertionError || error instanceof TypeError || this.name === 'monitor')
         throw error
       log.error(error.message)
-      // As in main.ts, a fatal error ends the process.
+      // As in main.ts, a fatal error exits the process.
       this.kill()
     }
     const start = async () => {

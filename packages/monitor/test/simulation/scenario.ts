@@ -57,7 +57,7 @@ async function start({ site, pass }: Scene, workload: Workload): Promise<void> {
   await pass(site.chance.between(4_000, 8_000))
 }
 
-/** A warning in a log arrives at once, whatever its time zone. Planned restarts and distractions page nobody. */
+/** A warning in a log arrives immediately, whatever its time zone. Planned restarts and distractions page nobody. */
 async function quietTimes(scene: Scene): Promise<void> {
   const { site, judge, pass } = scene
   const { chance } = site
@@ -97,7 +97,7 @@ async function outage(scene: Scene): Promise<void> {
   if (isSimple) assert.ok(judge.pages.length <= 1, `one incident has paged ${judge.pages.length} times`)
 }
 
-/** Ends all faults, and waits until the receiver has heard so. */
+/** Ends all faults, and waits until the receiver has got the resolutions. */
 async function recover({ site, judge, pass }: Scene): Promise<void> {
   const { world, members, monitor } = site
   site.note('recovery')
@@ -150,7 +150,7 @@ async function stuckConsumer(scene: Scene, workload: Workload): Promise<void> {
 async function checkTopics({ site, pass }: Scene, { doneGroup }: Workload): Promise<void> {
   const logs = site.members.map(({ name, log }) => ({ name, count: log.split('\n').length - 1 }))
   const cluster = site.client('10.0.6.2')
-  // Brokers do not sync each write, so a power loss of all replicas can take acknowledged records.
+  // Brokers do not sync each write, so a power loss of all replicas can lose acknowledged records.
   const mayHaveLostRecords = site.events.has('power loss')
   const read = async <T>(...names: string[]) => {
     const from = names.map(topic => ({ topic, last: Number.POSITIVE_INFINITY }))

@@ -17,6 +17,6 @@ test('a monitor that restarts while its last batch waits for a follower publishe
   await live(216_068_895)
 })
 
-test('every planted bug still has its place in the code', () => {
+test('every planted bug still applies to the code', () => {
   assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
 })

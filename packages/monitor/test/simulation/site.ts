@@ -77,7 +77,7 @@ export class Site {
     this.diary.push(`${(this.world.nowMs / 1000).toFixed(1)} s: ${event} ${detail}`)
   }
 
-  /** A Kafka client on a machine of its own, which no fault hits. */
+  /** A Kafka client on its own machine, which no fault hits. */
   client(host: string): Cluster {
     const { clock, network, random } = this.world.machine(host).start()
     const { bootstrapServers } = this
@@ -92,7 +92,7 @@ export class Site {
     })
   }
 
-  /** Advances virtual time until a task has ended. */
+  /** Advances virtual time until a task has finished. */
   async during<T>(what: string, task: Promise<T>): Promise<T> {
     let isOver = false
     const end = () => {

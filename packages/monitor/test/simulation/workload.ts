@@ -5,7 +5,7 @@ import { awkwardNames, type Site } from './site.ts'
 const partitions = 3
 const writeEveryMs = 3_000
 
-/** The programs that use the cluster: they know whether writes fail, and how far their groups are. */
+/** The programs that use the cluster: they know whether writes fail, and their groups' lag. */
 export class Workload {
   /** By partition: since when a write has been waiting for its acknowledgement. */
   readonly failingSinceMs = new Map<number, number>()
@@ -37,7 +37,7 @@ export class Workload {
     for (let partition = 0; partition < partitions; partition++) void this.#write(partition)
   }
 
-  /** Starts a consumer that reads for ten seconds, and then retries one record for ever. */
+  /** Starts a consumer that reads for ten seconds, and then retries one record forever. */
   startFailingConsumer(groupId: string): void {
     const { clock } = this.#cluster
     const failsFromMs = clock.monotonicMs() + 10_000

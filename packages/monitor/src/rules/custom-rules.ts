@@ -16,7 +16,7 @@ const brokerValues = {
 const common = {
   severity: z.enum(['info', 'warning', 'critical']).default('warning'),
   forSeconds: z.number().min(0).default(0),
-  advice: z.string().default('This is a rule of your own, from alerts.json.'),
+  advice: z.string().default('This is a custom rule from alerts.json.'),
 }
 const limits = {
   ...common,
@@ -58,8 +58,8 @@ const kinds = {
 }
 type Kind = keyof typeof kinds
 
-/** A rule that users write themselves, about a value of servers or brokers, the lag of a group, or entries of logs. */
-export const ownRule = z.looseObject({}).transform((given, context): OwnRule => {
+/** A custom rule, about a metric of servers or brokers, the lag of a group, or log entries. */
+export const customRule = z.looseObject({}).transform((given, context): CustomRule => {
   const found = (Object.keys(kinds) as Kind[]).filter(kind => kind in given)
   if (found.length !== 1) {
     const message = `needs one of "${Object.keys(kinds).join('", "')}", and has ${found.length}`
@@ -73,10 +73,10 @@ export const ownRule = z.looseObject({}).transform((given, context): OwnRule => 
 })
 
 type Limits = z.output<typeof kinds.server>
-export type OwnRule = { [K in Kind]: z.output<(typeof kinds)[K]> }[Kind]
+export type CustomRule = { [K in Kind]: z.output<(typeof kinds)[K]> }[Kind]
 
 /** Returns the rule that the settings describe. */
-export function ruleFrom(name: string, own: OwnRule): Rule {
+export function ruleFrom(name: string, own: CustomRule): Rule {
   const { severity, forSeconds, advice } = own
   if ('log' in own) {
     const { log, times: atLeast, withinSeconds } = own
@@ -84,14 +84,14 @@ export function ruleFrom(name: string, own: OwnRule): Rule {
       ...{ severity, forSeconds, advice, atLeast, withinSeconds },
       entry: String(log),
       matches: record => statementsOf(record).some(text => log.test(text)),
-      says: (count, last) =>
+      summarize: (count, last) =>
         `logged this ${count === 1 ? 'once' : `${count} times`} in ${withinSeconds} s: ${last}`,
     })
   }
   const { keepSeconds } = own
   return {
     name,
-    when: 'as alerts.json says',
+    when: 'its condition in alerts.json holds',
     severity,
     forSeconds,
     keepSeconds,
@@ -101,7 +101,7 @@ export function ruleFrom(name: string, own: OwnRule): Rule {
   }
 }
 
-function findIn(view: View, own: Exclude<OwnRule, { log: RegExp }>): Finding[] {
+function findIn(view: View, own: Exclude<CustomRule, { log: RegExp }>): Finding[] {
   if ('server' in own) return inServers(view, own.server, own)
   if ('broker' in own)
     return (view.brokers?.brokers ?? []).flatMap(broker => {
@@ -126,11 +126,11 @@ function findIn(view: View, own: Exclude<OwnRule, { log: RegExp }>): Finding[] {
 function inServers(view: View, name: string, own: Limits): Finding[] {
   const servers = serving(view)
   const isKnown = servers.some(({ values }) => Object.hasOwn(values, name))
-  // A misspelt rule would never fire. Some values only the leader has, so all must be there.
+  // A misspelled metric would never fire. Only the leader has some metrics, so all servers must have been sampled.
   if (servers.length === view.expected.length && !isKnown) {
     const similar = nearest(name, Object.keys(servers[0]!.values))
     const hint = similar === null ? '' : `; did you mean ${similar}?`
-    return [{ labels: { value: name }, summary: `No server has the value ${name}${hint}`, value: null }]
+    return [{ labels: { value: name }, summary: `No server reports the metric ${name}${hint}`, value: null }]
   }
   return servers.flatMap(({ server, values }) =>
     beyond(own, { server }, `${server}: ${name}`, Object.hasOwn(values, name) ? values[name]! : null),

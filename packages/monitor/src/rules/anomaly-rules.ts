@@ -1,9 +1,9 @@
-import { surprises } from './habits.ts'
+import { anomalies } from './event-rates.ts'
 import { isUnsettled } from './presence.ts'
 import { type Rule, rule } from './rule.ts'
 
-/** Rules that compare a cluster with its own past. */
-export const noveltyRules: readonly Rule[] = [
+/** Anomaly detection: rules that compare a cluster with its own history. */
+export const anomalyRules: readonly Rule[] = [
   rule({
     name: 'NewError',
     when: 'after `learnedHours` hours of learning, a new kind of error was logged within `withinSeconds` seconds, and at least `settledSeconds` seconds after the last restart',
@@ -12,7 +12,7 @@ export const noveltyRules: readonly Rule[] = [
     forSeconds: 15,
     thresholds: { learnedHours: 24, withinSeconds: 600, settledSeconds: 180 },
     advice:
-      'Nobody set a threshold for this: no server or broker has logged such an error before. Look at what changed, and at the entries around it on the Logs page.',
+      'Anomaly detection: no server or broker has logged this kind of error before. Check what changed, and the entries around it on the Logs page.',
     find: ({ errors, presence, nowMs }, { learnedHours, withinSeconds, settledSeconds }) => {
       if (errors.sinceMs === null || Object.keys(presence.away).length > 0) return []
       const learnedMs = errors.sinceMs + learnedHours * 3_600_000
@@ -27,7 +27,7 @@ export const noveltyRules: readonly Rule[] = [
         const more = kinds.length === 1 ? '' : `, and ${kinds.length - 1} more`
         return {
           labels: { server },
-          summary: `${server} logged an error that is new here: ${kinds[0]!.message}${more}`,
+          summary: `${server} logged a new kind of error: ${kinds[0]!.message}${more}`,
           value: kinds.length,
         }
       })
@@ -39,12 +39,12 @@ export const noveltyRules: readonly Rule[] = [
     severity: 'info',
     forSeconds: 0,
     advice:
-      'Nobody set a threshold for this: it is far more than lately, and than at this time on earlier days. Look at what else changed.',
+      'Anomaly detection: the rate is far above both its recent level and its level at this time on earlier days. Check what else changed.',
     thresholds: { settledSeconds: 180 },
     find: (view, { settledSeconds }) => {
       const { habits, nowMs, wokeMs } = view
       if (isUnsettled(view, settledSeconds) || nowMs - wokeMs < settledSeconds * 1000) return []
-      return [...surprises(habits, nowMs)].map(([key, { name, count, usualUpTo }]) => ({
+      return [...anomalies(habits, nowMs)].map(([key, { name, count, usualUpTo }]) => ({
         labels: { what: key },
         summary: `${count} times within a minute, usually up to ${Math.ceil(usualUpTo)}: ${name}`,
         value: count,

@@ -14,16 +14,16 @@ import { broker, type Scene, Story } from './scenes.ts'
 const parse = (settings: object) => parseAlertSettings(JSON.stringify(settings), 'alerts.json')
 
 /** Summaries of the alerts that a rule has raised after a minute of this scene. */
-function raised(ownRule: object, scene: Scene): string[] {
+function raised(customRule: object, scene: Scene): string[] {
   const story = new Story()
-  story.engine.rules = parse({ ownRules: { Mine: ownRule } }).rules
+  story.engine.rules = parse({ ownRules: { Mine: customRule } }).rules
   story.play(60, scene)
   return story.alerts
     .filter(({ rule, state }) => rule === 'Mine' && state === 'firing')
     .map(({ annotations }) => annotations.summary)
 }
 
-test('a rule of one’s own compares any value of a server', () => {
+test('a custom rule can compare any metric of a server', () => {
   const scene = { metrics: { 'server-2': { values: { watch_count: 12.345 } } } } as const
   assert.deepEqual(raised({ server: 'watch_count', above: 12 }, scene), [
     'server-2: watch_count is 12.35, above 12',
@@ -32,11 +32,11 @@ test('a rule of one’s own compares any value of a server', () => {
   assert.deepEqual(raised({ server: 'watch_count', below: 13, forSeconds: 50 }, scene).length, 1)
   assert.deepEqual(raised({ server: 'watch_count', below: 13, forSeconds: 70 }, scene), [])
   assert.deepEqual(raised({ server: 'ephemeral_count', above: 13 }, scene), [
-    'No server has the value ephemeral_count; did you mean ephemerals_count?',
+    'No server reports the metric ephemeral_count; did you mean ephemerals_count?',
   ])
 })
 
-test('rules of one’s own watch brokers, groups and logs', () => {
+test('custom rules watch brokers, groups and logs', () => {
   const slow = { brokers: { brokers: [broker(0), { ...broker(1), produceMs: 300 }] } }
   assert.deepEqual(raised({ broker: 'produceMs', above: 200 }, slow), [
     'broker-1: produceMs is 300, above 200',
@@ -63,7 +63,7 @@ test('rules of one’s own watch brokers, groups and logs', () => {
   assert.deepEqual(raised({ log: 'payment \\d+ worked' }, logs), [])
 })
 
-test('a mistake in a rule of one’s own is named with its place', () => {
+test('an invalid custom rule is reported with its key', () => {
   const fails = (ownRules: object, message: RegExp) => assert.throws(() => parse({ ownRules }), message)
   fails({ A: { server: 'x' } }, /ownRules\.A.*neither "above" nor "below"/s)
   fails({ A: { above: 3 } }, /ownRules\.A.*needs one of "server", "broker", "group", "log", and has 0/s)
@@ -71,10 +71,10 @@ test('a mistake in a rule of one’s own is named with its place', () => {
   fails({ A: { broker: 'speed', above: 3 } }, /ownRules\.A\.broker/)
   fails({ A: { log: '(' } }, /ownRules\.A\.log.*Invalid regular expression/s)
   fails({ A: { log: 'a', abov: 3 } }, /abov/)
-  fails({ ServerDown: { group: 'g', above: 3 } }, /has the name of a rule that exists already/)
+  fails({ ServerDown: { group: 'g', above: 3 } }, /has the name of a built-in rule/)
 })
 
-test('the monitor shows a service that it works, at the interval of the settings', async t => {
+test('the monitor sends heartbeats at the configured interval', async t => {
   const bodies: string[] = []
   const server = createServer(async (request, response) => {
     bodies.push(`${request.method} ${request.url} ${await text(request)}`)
