@@ -81,6 +81,8 @@ export interface Fault {
     error?: string;
     delayMs?: number;
     disconnect?: boolean;
+    dropResponse?: boolean;
+    /** @deprecated */
     loseAnswer?: boolean;
     times?: number;
 }

@@ -1,4 +1,4 @@
-/** Repeatable random numbers: the same seed gives the same numbers on every machine. */
+/** A seeded random number generator: the same seed gives the same numbers on every machine. */
 export class Chance {
   #a: number
   #b: number
@@ -37,7 +37,7 @@ export class Chance {
     return Math.floor((this.#next() / 2 ** 32) * bound)
   }
 
-  /** Returns an integer from `from` to `to`, both included. */
+  /** Returns an integer from `from` to `to`, inclusive. */
   between(from: number, to: number): number {
     return from + this.below(to - from + 1)
   }

@@ -12,7 +12,7 @@ export interface Write {
 export class File {
   content: Buffer = Buffer.alloc(0)
   durable: Buffer = Buffer.alloc(0)
-  /** Writes that are not durable yet, oldest first. */
+  /** Dirty writes, which are not durable yet, oldest first. */
   #dirty: Write[] = []
 
   static holding(content: string | Uint8Array): File {
@@ -34,7 +34,7 @@ export class File {
     return write
   }
 
-  /** Makes these writes durable, and with them earlier ones to the same place. */
+  /** Makes these writes durable, and with them earlier ones to the same range. */
   settle(writes: readonly Write[]): void {
     const meant = new Set(writes)
     const isWhole = this.#dirty.every(write => meant.has(write))
@@ -50,8 +50,8 @@ export class File {
   }
 
   /**
-   * Handles a failed sync. As in Linux, the system still shows these writes but never tries again. Each may be on the drive or not,
-   * even if a later sync succeeds.
+   * Handles a failed sync. As in Linux, the page cache still shows these writes but never retries them. Each may be on the drive or
+   * not, even if a later sync succeeds.
    */
   giveUp(writes: readonly Write[], chance: Chance): void {
     for (const { position, bytes } of writes)
@@ -64,7 +64,7 @@ export class File {
     this.#dirty = this.#dirty.filter(write => !gone.has(write))
   }
 
-  /** Truncates the file. For simplicity this is durable at once, although a real disk needs a sync. */
+  /** Truncates the file. For simplicity this is durable immediately, although a real disk needs a sync. */
   truncate(sizeBytes: number): void {
     this.content = resized(this.content, sizeBytes)
     this.durable = resized(this.durable, Math.min(sizeBytes, this.durable.length))
@@ -88,10 +88,10 @@ export class File {
 
 export type Node = File | Folder
 
-/** Names that change together. null removes a name. */
+/** Directory entries that change atomically. null removes an entry. */
 export type NameChange = ReadonlyMap<string, Node | null>
 
-/** A folder, with its current names and those that survive a power loss. */
+/** A folder, with its current entries and those that survive a power loss. */
 export class Folder {
   readonly names = new Map<string, Node>()
   readonly #durable = new Map<string, Node>()
@@ -103,13 +103,13 @@ export class Folder {
     this.#pending.push(names)
   }
 
-  /** Makes all names durable. */
+  /** Makes all entries durable. */
   settle(): void {
     for (const names of this.#pending) apply(this.#durable, names)
     this.#pending = []
   }
 
-  /** Makes the name of `folder` durable, and all earlier changes too, since file systems keep a journal. */
+  /** Makes the entry of `folder` durable, and all earlier changes too, since file systems keep a journal. */
   settleNameOf(folder: Folder): void {
     const last = this.#pending.findLastIndex(names => [...names.values()].includes(folder))
     for (const names of this.#pending.splice(0, last + 1)) apply(this.#durable, names)

@@ -4,7 +4,7 @@ import { SimulatedDisk } from './disk.ts'
 import type { SimulatedNetwork } from './network.ts'
 import type { Timeline } from './timeline.ts'
 
-/** The lifetime of a process. Its timers and callbacks do not run after it has ended. */
+/** The lifetime of a process. Its timers and callbacks do not run after it has exited. */
 export class ProcessLifetime {
   readonly #timeline: Timeline
   readonly #onEnd: (() => void)[] = []
@@ -34,7 +34,7 @@ export class ProcessLifetime {
     }
   }
 
-  /** Handles input at once, or when the process is no longer frozen. */
+  /** Handles input immediately, or when the process is no longer frozen. */
   handle(task: () => void): void {
     if (this.#deferred === null) task()
     else this.#deferred.input.push(task)
@@ -81,7 +81,7 @@ export class Machine {
   readonly #network: SimulatedNetwork
   readonly #chance: Chance
   #life: ProcessLifetime | null = null
-  /** The clocks of different machines show different times. */
+  /** Clock skew: each machine's wall clock has its own offset. */
   #clockOffsetMs: number
   #isBooted = false
   #boots = 0

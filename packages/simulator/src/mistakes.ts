@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readFileSync } from 'node:fs'
 import { registerHooks } from 'node:module'
 
-/** A piece of code, and the wrong one that replaces it. */
+/** A piece of correct code, and the buggy code that replaces it. */
 interface Change {
   /** Path below `packages/`. */
   file: string
@@ -10,13 +10,13 @@ interface Change {
   wrong: string
 }
 
-/** A bug to insert into the code, which shows whether a simulation would find it. */
+/** A bug to plant in the code, to check that a simulation finds it (mutation testing). */
 export interface Mistake extends Change {
   /** Further changes that belong to the bug. */
   also?: readonly Change[]
 }
 
-/** Inserts a bug into every module that is loaded from now on. */
+/** Plants a bug into every module that is loaded from now on. */
 export function plant(mistake: Mistake): void {
   for (const { file, right, wrong } of changesOf(mistake))
     registerHooks({
@@ -30,7 +30,7 @@ export function plant(mistake: Mistake): void {
     })
 }
 
-/** Returns the bugs whose code has changed since they were written down. */
+/** Returns the bugs that no longer apply, because the code that they replace has changed. */
 export function misplaced(mistakes: Readonly<Record<string, Mistake>>): string[] {
   return Object.entries(mistakes).flatMap(([name, mistake]) =>
     changesOf(mistake)

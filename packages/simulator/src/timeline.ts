@@ -1,6 +1,6 @@
 interface Event {
   atMs: number
-  /** Events at the same time happen in the order in which they were planned. */
+  /** Events at the same time happen in the order in which they were scheduled. */
   number: number
   task: () => void
   isCancelled: boolean
@@ -9,7 +9,7 @@ interface Event {
 /** Number of events per turn of the real event loop, which costs more than most events. */
 const realTurnEvery = 64
 
-/** Virtual time. It jumps from one planned event to the next. */
+/** Virtual time. It jumps from one scheduled event to the next. */
 export class Timeline {
   nowMs = 0
   /** Number of past events. */
@@ -18,7 +18,7 @@ export class Timeline {
   /** A binary heap with the next event first. */
   readonly #heap: Event[] = []
 
-  /** Plans a task, and returns a function that cancels it. */
+  /** Schedules a task, and returns a function that cancels it. */
   after(delayMs: number, task: () => void): () => void {
     const event = {
       atMs: this.nowMs + Math.max(0, delayMs),

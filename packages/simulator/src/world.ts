@@ -35,18 +35,21 @@ export class World {
     return this.timeline.steps
   }
 
-  /** Lets virtual time pass. */
+  /** Advances virtual time. */
   pass(ms: number): Promise<void> {
     return this.timeline.run(this.nowMs + ms)
   }
 
-  /** Lets virtual time pass until `isSo` returns true. Rejects after `limitMs`. */
+  /** Advances virtual time until `isSo` returns true. Rejects after `limitMs`. */
   async until(what: string, limitMs: number, isSo: () => boolean): Promise<void> {
     await this.timeline.run(this.nowMs + limitMs, isSo)
-    if (!isSo()) throw new Error(`not within ${limitMs} virtual ms: ${what}`)
+    if (!isSo()) throw new Error(`timed out after ${limitMs} virtual ms waiting until ${what}`)
   }
 
-  /** Separates two groups of hosts. With `isOneWay`, only data from the first to the second is blocked. */
+  /**
+   * Creates a network partition between two groups of hosts. With `isOneWay`, only data from the first to the second is
+   * blocked.
+   */
   partition(some: readonly string[], others: readonly string[], isOneWay: boolean): void {
     for (const a of some) {
       for (const b of others) {

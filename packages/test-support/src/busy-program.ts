@@ -1,14 +1,14 @@
 /**
- * Stands for a program that computes for a long time with each record, and never waits. While it does, no timer fires and no
+ * Simulates a CPU-bound program that never yields while it processes a record. While it does, no timer fires and no
  * heartbeat is sent, unless the library lets the event loop run between the records.
  */
 export class BusyProgram {
   records = 0
-  /** The most records that it has got in one turn of the event loop. */
+  /** The largest number of records that it has received in one turn of the event loop. */
   mostInOneTurn = 0
   #inThisTurn = 0
 
-  /** Blocks the thread for longer than a library may keep the event loop waiting. */
+  /** Blocks the thread for longer than a library may block the event loop. */
   compute(): void {
     if (this.#inThisTurn === 0)
       setImmediate(() => {

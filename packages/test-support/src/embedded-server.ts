@@ -12,7 +12,7 @@ export interface EmbeddedServer extends AsyncDisposable {
   readonly folder: string
   /** The lines it has logged. */
   readonly lines: string[]
-  /** Errors that would have ended its process. */
+  /** Errors that would have crashed its process. */
   readonly failures: Error[]
   stop(): Promise<void>
 }
@@ -94,7 +94,7 @@ export class ManualClock implements Clock {
     return this.#nowMs
   }
 
-  /** Runs at once: writes to a real disk must complete although the clock stands still. */
+  /** Runs immediately: writes to a real disk must complete although the clock is stopped. */
   soon(task: () => void): void {
     setImmediate(task)
   }

@@ -9,15 +9,15 @@ import { type TestCluster as Ensemble, startCluster } from '@vivarium/testing'
 import { BrokerChannels } from '../../broker/src/cluster/broker-channels.ts'
 import { until } from './until.ts'
 
-/** Tests write records with old times. With the default, a broker removes those 30 seconds after its start. */
+/** Tests write records with old timestamps. With the default retention, a broker removes those 30 seconds after its start. */
 export function keepingOldRecords(settings: readonly string[]): readonly string[] {
   const hasOwn = settings.some(line => line.startsWith('log.retention.'))
   return hasOwn ? settings : ['log.retention.ms=-1', ...settings]
 }
 
 /**
- * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of `startCluster`, they have the defaults
- * of production, and tests can inspect their parts.
+ * Brokers in this process, beside the ZooKeeper server of `startCluster`. Unlike the brokers of `startCluster`, they have production
+ * defaults, and tests can inspect their parts.
  */
 export class InspectableCluster implements AsyncDisposable {
   readonly folder: string
@@ -26,7 +26,7 @@ export class InspectableCluster implements AsyncDisposable {
   readonly #ensemble: Ensemble
   readonly #lines: string[] = []
   readonly #settings: readonly string[]
-  /** Difference by which the brokers' wall clocks are ahead of the machine's. */
+  /** How far the brokers' wall clocks are ahead of the machine's. */
   aheadMs = 0
 
   private constructor(folder: string, ensemble: Ensemble, settings: readonly string[]) {
@@ -36,7 +36,7 @@ export class InspectableCluster implements AsyncDisposable {
     this.client = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'test', () => null)
   }
 
-  /** `settings`: further lines of every broker's server.properties. */
+  /** `settings`: extra lines of every broker's server.properties. */
   static async start(count: number, settings: readonly string[] = []): Promise<InspectableCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'broker-'))
     const cluster = new InspectableCluster(folder, await startCluster({ brokers: 0 }), settings)
@@ -49,7 +49,7 @@ export class InspectableCluster implements AsyncDisposable {
     return cluster
   }
 
-  /** Writes a broker's server.properties and returns its path. `more` are further lines. */
+  /** Writes a broker's server.properties and returns its path. `more` are extra lines. */
   async writeSettings(id: number, more: readonly string[] = []): Promise<string> {
     const path = join(this.folder, `server-${id}.properties`)
     const lines = [
@@ -69,7 +69,7 @@ export class InspectableCluster implements AsyncDisposable {
     return path
   }
 
-  /** Resolves when the new broker and the others know each other. `settings`: further lines of its server.properties. */
+  /** Resolves when the new broker and the others know each other. `settings`: extra lines of its server.properties. */
   async startBroker(id: number, settings: readonly string[] = []): Promise<KafkaBroker> {
     const path = await this.writeSettings(id, settings)
     const log = createLog({

@@ -2,7 +2,7 @@ import { Kafka, logLevel } from 'kafkajs'
 
 // Helpers for kafkajs, an independent client.
 
-const patienceMs = 90_000
+const timeoutMs = 90_000
 
 function connect(brokers: readonly string[]): Kafka {
   return new Kafka({
@@ -35,7 +35,7 @@ export class RecordWriter implements AsyncDisposable {
         await this.#producer.send({ topic, acks: -1, messages: [{ value }] })
         this.acknowledged.add(value)
       } catch {
-        // Without an acknowledgement, it may exist or not.
+        // Without an acknowledgement, the record may or may not have been written.
       }
     }
   }
@@ -67,8 +67,8 @@ export async function readTopic(
     await consumer.subscribe({ topic, fromBeginning: true })
     await new Promise<void>((resolve, reject) => {
       const timer = setTimeout(
-        () => reject(new Error(`${topic} does not get there: ${values.length} records`)),
-        patienceMs,
+        () => reject(new Error(`timed out reading ${topic} after ${values.length} records`)),
+        timeoutMs,
       )
       consumer.on(consumer.events.CRASH, ({ payload }) => {
         if (!payload.restart) reject(payload.error)
@@ -87,7 +87,7 @@ export async function readTopic(
   return values
 }
 
-/** Reads a topic until it has shown all these values. Rejects after a timeout. */
+/** Reads a topic until it has returned all these values. Rejects after a timeout. */
 export async function readValues(
   brokers: readonly string[],
   topic: string,

@@ -4,7 +4,7 @@ import { type CryptoKey, exportJWK, generateKeyPair, SignJWT } from 'jose'
 
 /** An OAuth provider on this machine. It publishes its keys at `/keys`, and gives programs tokens at `/tokens`. */
 export class OAuthProvider implements Disposable {
-  /** Number of tokens that each program has got. */
+  /** Number of tokens that each program has received. */
   readonly issued = new Map<string, number>()
   /** Lifetime of the tokens that programs get. */
   lifetimeSeconds = 3600
@@ -29,7 +29,7 @@ export class OAuthProvider implements Disposable {
     })
   }
 
-  /** `secrets`: the password of each program. */
+  /** `secrets`: the client secret of each program. */
   static async start(secrets: Readonly<Record<string, string>> = {}): Promise<OAuthProvider> {
     const { privateKey, publicKey } = await generateKeyPair('ES256')
     const keys = [{ ...(await exportJWK(publicKey)), kid: 'k', alg: 'ES256' }]
@@ -73,10 +73,10 @@ export class OAuthProvider implements Disposable {
   }
 }
 
-/** Returns the program that sent the request, if its password is right. */
+/** Returns the program that sent the request, if its secret is correct. */
 function clientOf({ headers }: IncomingMessage, secrets: Readonly<Record<string, string>>): string | null {
   const [, login = ''] = /^Basic (.+)$/.exec(headers.authorization ?? '') ?? []
-  // Both are encoded as in a form (RFC 6749).
+  // Both are form-encoded (RFC 6749).
   const [clientId = '', secret] = Buffer.from(login, 'base64')
     .toString()
     .split(':')

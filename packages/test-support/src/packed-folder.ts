@@ -6,7 +6,7 @@ import { gunzipSync, gzipSync } from 'node:zlib'
 export async function pack(folder: string, survey: unknown): Promise<Buffer> {
   const files: Record<string, string> = {}
   for (const entry of await readdir(folder, { recursive: true, withFileTypes: true })) {
-    // The files at the top are settings with paths of this machine, and are written anew at each start.
+    // The files at the top are settings with paths of this machine, and are rewritten at each start.
     if (!entry.isFile() || entry.parentPath === folder) continue
     const path = join(entry.parentPath, entry.name)
     files[path.slice(folder.length + 1)] = (await readFile(path)).toString('base64')

@@ -4,15 +4,15 @@ import { makeCertificate } from '@vivarium/platform/certificates'
 import { type EmbeddedServer, startServer, temporaryFolder } from './embedded-server.ts'
 
 /**
- * Files with which a server refuses clients without a login and without a certificate, and those with which clients can
- * connect.
+ * Files with which a server rejects clients that have neither credentials nor a certificate, and those with which clients
+ * can connect.
  */
 export interface Protection {
   /** Settings in `zoo.cfg`. `secureClientPort` is missing. */
   readonly config: Record<string, string>
-  /** A user who may log in. */
+  /** A user who can authenticate. */
   readonly login: { username: string; password: string }
-  /** The flag with which Apache's clients log in as this user. */
+  /** The flag with which Apache's clients authenticate as this user. */
   readonly loginFlag: string
   /** PEM texts for clients. */
   readonly tls: { ca: string; cert: string; key: string }

@@ -100,7 +100,7 @@ export class Processes implements AsyncDisposable {
     return this.clientPorts.map((_, index) => index + 1)
   }
 
-  /** The addresses of all servers, as clients take them. */
+  /** The connect string for clients. */
   get connect(): string {
     return this.clientPorts.map(port => `127.0.0.1:${port}`).join(',')
   }
@@ -172,7 +172,7 @@ export class Processes implements AsyncDisposable {
 
   /** `leader`, `follower`, `observer` or `standalone`; null while it serves no clients. */
   async mode(id: number): Promise<string | null> {
-    // At a certain moment of its start, Apache's server never answers a four-letter word.
+    // At one point during startup, Apache's server never answers a four-letter word.
     const text = await fourLetterWord(this.port(id), 'srvr', 2_000).catch(() => '')
     return /^Mode: (\w+)$/m.exec(text)?.[1] ?? null
   }

@@ -1,4 +1,4 @@
-/** Settings of a single broker that keeps old segments in a folder, and looks after them all the time. */
+/** Settings of a single broker that keeps old segments in a folder, and runs its tiering tasks at short intervals. */
 export function remoteStorageIn(folder: string): string[] {
   return [
     'remote.log.storage.system.enable=true',

@@ -4,7 +4,7 @@ import { fileURLToPath } from 'node:url'
 
 const keptOutput = 200_000
 
-/** A server in a process of its own, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
+/** A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
 export class ServerProcess {
   readonly #child: ChildProcess
   #output = ''
@@ -27,7 +27,7 @@ export class ServerProcess {
     return new ServerProcess(process.execPath, ['--conditions=source', main, configFile], env)
   }
 
-  /** The end of what the server has printed. */
+  /** The tail of the server's output. */
   get output(): string {
     return this.#output
   }

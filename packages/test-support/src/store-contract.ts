@@ -12,7 +12,7 @@ import {
 } from '@vivarium/log-storage'
 import { nodeClock } from '@vivarium/platform/node'
 
-/** `lost`: the step is carried out, and then aborted. `hanging`: it never ends. */
+/** `lost`: the step takes effect, and is then aborted. `hanging`: it never completes. */
 export const storeFaults = ['refused', 'lost', 'delayed', 'hanging', 'corrupted'] as const
 export type StoreFault = (typeof storeFaults)[number]
 
@@ -23,7 +23,7 @@ export interface StoreUnderTest {
    * HTTP requests. `wasReached` is false once `step` is past the last.
    */
   withFault(fault: StoreFault, step: number): { store: ObjectStore; wasReached: () => boolean }
-  /** Lets simulated time pass until the task has ended. */
+  /** Advances simulated time until the task has finished. */
   run?<T>(task: Promise<T>): Promise<T>
 }
 
@@ -46,7 +46,9 @@ function contentOf(bytes: Buffer, beforePiece: (index: number) => unknown = () =
   }
 }
 
-/** Declares the tests that every ObjectStore must pass. `open` may return the same store each time; the tests use names of their own. */
+/**
+ * Declares the tests that every ObjectStore must pass. `open` may return the same store each time; the tests use distinct object names.
+ */
 export function storeContract(kind: string, open: () => StoreUnderTest | Promise<StoreUnderTest>): void {
   const declare = (title: string, body: (subject: StoreUnderTest) => Promise<void>) =>
     test(`${kind}: ${title}`, async () => {
@@ -94,7 +96,10 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
   })
 
   for (const fault of storeFaults) {
-    /** Runs `check` with the fault in each step. `attempt` returns the result of an operation, or null if it has failed as it may. */
+    /**
+     * Runs `check` with the fault in each step. `attempt` returns the result of an operation, or null if it failed in a permitted
+     * way.
+     */
     const inEachStep = (
       title: string,
       check: (
@@ -114,7 +119,7 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
             if (fault === 'delayed' || !wasReached) throw result.reason
             assert.ok(
               !(result.reason instanceof MissingObjectError),
-              `a failure is no missing object: ${result.reason}`,
+              `a failure must not be reported as a missing object: ${result.reason}`,
             )
             return null
           }

@@ -40,7 +40,7 @@ export interface ConnectOptions {
   sessionId?: bigint
   password?: Buffer
   lastZxidSeen?: bigint
-  /** Clients before 3.4 leave the readOnly byte out. */
+  /** Clients before 3.4 omit the readOnly byte. */
   isLegacy?: boolean
 }
 
@@ -222,7 +222,7 @@ export class WireClient implements AsyncDisposable {
     return { ...reply, results: reply.err === 0 ? readMultiResponse(new ByteReader(reply.body)) : [] }
   }
 
-  /** Pings, so that all earlier events have arrived. Returns these events and removes them from the list.. */
+  /** Pings, so that all earlier events have arrived. Returns these events and removes them from the list. */
   async heard(): Promise<(WatcherEvent & { zxid: bigint })[]> {
     await this.call(opCode.ping, Buffer.alloc(0), -2)
     return this.events.splice(0)
@@ -242,11 +242,11 @@ export class WireClient implements AsyncDisposable {
   }
 }
 
-/** Returns the complete answer of a server to a four-letter word. */
-export async function fourLetterWord(port: number, word: string, patienceMs = 30_000): Promise<string> {
+/** Returns the complete response of a server to a four-letter word. */
+export async function fourLetterWord(port: number, word: string, timeoutMs = 30_000): Promise<string> {
   const socket = connectSocket(port, '127.0.0.1')
-  socket.setTimeout(patienceMs, () =>
-    socket.destroy(new Error(`the server on port ${port} leaves ${word} unanswered for ${patienceMs} ms`)),
+  socket.setTimeout(timeoutMs, () =>
+    socket.destroy(new Error(`the server on port ${port} did not respond to ${word} within ${timeoutMs} ms`)),
   )
   socket.end(word)
   const chunks: Buffer[] = []

@@ -33,21 +33,24 @@ export interface ClusterOptions {
   secure?: boolean
   /** Start a schema registry, too. Its address is in `schemaRegistry`. */
   schemaRegistry?: boolean
-  /** More settings for every broker, as in `server.properties`. */
+  /** Additional settings for every broker, as in `server.properties`. */
   brokerSettings?: Settings
-  /** More settings for every ZooKeeper server, as in `zoo.cfg`. */
+  /** Additional settings for every ZooKeeper server, as in `zoo.cfg`. */
   serverSettings?: Settings
-  /** The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. This object uses them, too. */
+  /**
+   * The variable KAFKA_OPTS of every broker, which can name credentials for ZooKeeper. The test cluster's own client uses
+   * them, too.
+   */
   kafkaOpts?: string
 }
 
-/** `elapse` runs all timers for at most this time. The rest only changes the time of day. */
-const longestElapseMs = 3 * 60_000
+/** `elapse` runs all timers for at most this time. The rest only changes the wall clock. */
+const maxElapseMs = 3 * 60_000
 /**
- * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not end sessions between brokers and servers.
+ * Time advances in steps shorter than any heartbeat interval, so that `elapse` does not expire sessions between brokers and servers.
  */
 const stepMs = 400
-const readyWithinMs = 30_000
+const readyTimeoutMs = 30_000
 const graceForClientsMs = 100
 /** A cluster without requests for this long is probably forgotten. */
 const forgottenAfterMs = 30_000
@@ -56,7 +59,7 @@ const forgottenAfterMs = 30_000
 function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 2_000,
-    'zookeeper.connection.timeout.ms': readyWithinMs,
+    'zookeeper.connection.timeout.ms': readyTimeoutMs,
     'group.initial.rebalance.delay.ms': 0,
     'group.min.session.timeout.ms': 100,
     'offsets.topic.num.partitions': 1,
@@ -91,7 +94,7 @@ export async function startCluster(options: ClusterOptions = {}): Promise<TestCl
   }
 }
 
-/** A cluster for tests. `startCluster` makes one. */
+/** A cluster for tests. `startCluster` creates one. */
 export class TestCluster implements AsyncDisposable {
   /** All brokers, the one with id 1 first. */
   readonly brokers: EmbeddedBroker[] = []
@@ -151,7 +154,9 @@ export class TestCluster implements AsyncDisposable {
     for (const [index, ports] of ensemble.entries())
       this.servers.push(new EmbeddedServer(index + 1, this.#surroundings, { ports, ensemble, settings }))
     await Promise.all(this.servers.map(server => server.start()))
-    await this.#until('the ZooKeeper servers serve', () => this.servers.every(({ role }) => role !== null))
+    await this.#until('the ZooKeeper servers are serving', () =>
+      this.servers.every(({ role }) => role !== null),
+    )
   }
 
   async #startBrokers(count: number, settings: Settings): Promise<void> {
@@ -171,7 +176,7 @@ export class TestCluster implements AsyncDisposable {
     await this.#startTogether()
   }
 
-  /** Returns the settings that protect a broker at an address. */
+  /** Returns the settings that secure a broker at an address. */
   async #protectionOf(): Promise<(address: string) => Settings> {
     const protection = this.#protection
     if (protection === null) return () => ({})
@@ -190,10 +195,10 @@ export class TestCluster implements AsyncDisposable {
   }
 
   async #until(what: string, isSo: () => boolean): Promise<void> {
-    const deadlineMs = performance.now() + readyWithinMs
+    const deadlineMs = performance.now() + readyTimeoutMs
     while (!isSo()) {
       if (performance.now() > deadlineMs)
-        throw new Error(`not within ${readyWithinMs / 1000} s: ${what}\n${this.#logs()}`)
+        throw new Error(`timed out after ${readyTimeoutMs / 1000} s waiting until ${what}\n${this.#logs()}`)
       await sleep(nodeClock, 1)
     }
   }
@@ -224,31 +229,31 @@ export class TestCluster implements AsyncDisposable {
     return { username: 'admin', password, ca }
   }
 
-  /** Addresses of all ZooKeeper servers, as clients take them: `host:port,host:port`. */
+  /** The ZooKeeper connect string: `host:port,host:port`. */
   get zookeeperConnect(): string {
     return this.#zookeeper
   }
 
-  /** The broker with this id. Ids count from 1. */
+  /** The broker with this id. Ids start at 1. */
   broker(id: number): EmbeddedBroker {
     const broker = this.brokers[id - 1]
     if (broker === undefined)
-      throw new RangeError(`there is no broker ${id}; there are ${this.brokers.length}`)
+      throw new RangeError(`there is no broker ${id}; the cluster has ${this.brokers.length}`)
     return broker
   }
 
-  /** The ZooKeeper server with this id. Ids count from 1. */
+  /** The ZooKeeper server with this id. Ids start at 1. */
   server(id: number): EmbeddedServer {
     const server = this.servers[id - 1]
     if (server === undefined)
-      throw new RangeError(`there is no server ${id}; there are ${this.servers.length}`)
+      throw new RangeError(`there is no server ${id}; the cluster has ${this.servers.length}`)
     return server
   }
 
-  /** The ZooKeeper server that leads the others. */
+  /** The current ZooKeeper leader. */
   get leader(): EmbeddedServer {
     const leader = this.servers.find(({ role }) => role === 'leader' || role === 'standalone')
-    if (leader === undefined) throw new Error('no ZooKeeper server leads at the moment')
+    if (leader === undefined) throw new Error('ZooKeeper has no leader at the moment')
     return leader
   }
 
@@ -292,7 +297,7 @@ export class TestCluster implements AsyncDisposable {
     return this.#kafka.consume(topic, options)
   }
 
-  /** All topics except Kafka's own, and that of the schema registry. */
+  /** All topics except Kafka's internal ones and the schema registry's. */
   async topics(): Promise<TopicState[]> {
     const topics = await this.#kafka.topics()
     return this.#registry === null ? topics : topics.filter(({ name }) => name !== schemasTopic)
@@ -307,7 +312,10 @@ export class TestCluster implements AsyncDisposable {
     return this.#znodes.read(path)
   }
 
-  /** Waits until a consumer group has committed all records of its topics, or a share group has done all jobs. Rejects after `timeoutMs`. */
+  /**
+   * Waits until a consumer group has committed all records of its topics, or a share group has acknowledged all records. Rejects after
+   * `timeoutMs`.
+   */
   untilCaughtUp(
     group: string,
     options: {
@@ -333,7 +341,7 @@ export class TestCluster implements AsyncDisposable {
    */
   async moveCoordinator(id: string, kind: CoordinatedKind = 'group'): Promise<number> {
     const running = this.brokers.find(({ isRunning }) => isRunning)
-    if (running === undefined) throw new Error('no broker runs')
+    if (running === undefined) throw new Error('no broker is running')
     // Kafka creates the coordinators' topics when a client first looks for a coordinator.
     await this.#kafka.untilCoordinated(kind, id)
     return this.#kafka.moveLeader(running.coordinatorPartition(kind, id))
@@ -343,12 +351,12 @@ export class TestCluster implements AsyncDisposable {
 
   /**
    * Advances the time of all brokers and servers without waiting. Sessions expire, groups rebalance and old records are deleted
-   * as if the time had passed. The clients' time does not change, so a long step ends their sessions and group memberships.
+   * as if the time had passed. The clients' time does not change, so a long step expires their sessions and group memberships.
    */
   async elapse(ms: number): Promise<void> {
     const { clock, activity, wiring } = this.#surroundings
-    clock.setForward(Math.max(0, ms - longestElapseMs))
-    for (let leftMs = Math.min(ms, longestElapseMs); leftMs > 0; leftMs -= stepMs) {
+    clock.setForward(Math.max(0, ms - maxElapseMs))
+    for (let leftMs = Math.min(ms, maxElapseMs); leftMs > 0; leftMs -= stepMs) {
       clock.step(Math.min(stepMs, leftMs))
       await activity.rest(() => wiring.hasBytesUnderWay)
     }
@@ -356,8 +364,8 @@ export class TestCluster implements AsyncDisposable {
   }
 
   /**
-   * Restores the cluster for the next test: members that were killed, paused or disconnected work again, faults end, and
-   * topics, groups, schemas and your znodes are deleted.
+   * Resets the cluster for the next test: members that were killed, paused or disconnected work again, injected faults are
+   * removed, and topics, groups, schemas and your znodes are deleted.
    */
   async reset(): Promise<void> {
     await this.#registry?.stop()

@@ -6,7 +6,7 @@ import { escaped, type Settings, textOf } from './embedded-server.ts'
 import { KafkaDialect, kafkaErrors, kafkaRequests } from './kafka-dialect.ts'
 import { Member, type Surroundings, type World } from './member.ts'
 
-/** Coordinators manage groups, or the transactions of a transactional id. */
+/** A coordinator manages either a group or the transactions of a transactional id. */
 export type CoordinatedKind = 'group' | 'transaction'
 
 /** A Kafka broker of an embedded cluster. */
@@ -44,7 +44,7 @@ export class EmbeddedBroker extends Member {
 
   /** The partition whose leader coordinates a group or transactional id. */
   coordinatorPartition(kind: CoordinatedKind, id: string): { topic: string; partition: number } {
-    if (!this.isRunning || this.#running === null) throw new Error(`${this.name} does not run`)
+    if (!this.isRunning || this.#running === null) throw new Error(`${this.name} is not running`)
     const { groups, transactions } = this.#running
     return kind === 'group'
       ? { topic: '__consumer_offsets', partition: groups.partitionFor(id) }

@@ -8,7 +8,7 @@ const host = '127.0.0.1'
 
 /** Topic in which the registry keeps its schemas. */
 export const schemasTopic = '_schemas'
-/** Group in which registries elect the one that writes. */
+/** Group in which registries elect their leader. */
 export const registryGroup = 'schema-registry'
 
 /** A schema registry inside the test's process. */
@@ -50,13 +50,14 @@ export class EmbeddedRegistry {
     this.#takeBack = announceRegistry(this.#url, request => this.#answer(request))
   }
 
-  /** Answers the formats of `@vivarium/kafka-client`, for which this thread waits. */
+  /** Serves the formats of `@vivarium/kafka-client`, whose synchronous requests block this thread. */
   #answer({ url, method, headers, body = '' }: Parameters<LocalAnswer>[0]): ReturnType<LocalAnswer> {
     if (this.#server === null) return { problem: 'it has stopped' }
     const login = `admin:${this.#protection?.adminPassword}`
-    const isWelcome =
+    const isAuthenticated =
       this.#protection === null || headers.authorization === `Basic ${Buffer.from(login).toString('base64')}`
-    if (!isWelcome) return { status: 401, body: 'Unauthorized: log in as the user of `cluster.access`' }
+    if (!isAuthenticated)
+      return { status: 401, body: 'Unauthorized: authenticate as the user of `cluster.access`' }
     return this.#server.answerDirectly({ method, path: url.slice(new URL(url).origin.length), body })
   }
 

@@ -93,7 +93,7 @@ export class EmbeddedServer extends Member {
   }
 }
 
-/** A path as a settings file needs it, where a backslash begins an escape. */
+/** Escapes a path for a properties file, in which a backslash starts an escape sequence. */
 export function escaped(path: string): string {
   return path.replaceAll('\\', '\\\\')
 }

@@ -1,7 +1,7 @@
 /** Bytes of a frame that are kept, besides its length. */
 const headBytes = 12
 
-/** Finds the beginnings of frames in a stream. Keeps no reference to the bytes, because a server may reuse their memory. */
+/** Finds the first bytes of each frame in a stream. Keeps no reference to the bytes, because a server may reuse their memory. */
 export class FrameHeads {
   /** Length and first bytes of the current frame. */
   readonly #head = Buffer.alloc(4 + headBytes)

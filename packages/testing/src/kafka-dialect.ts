@@ -41,7 +41,7 @@ export class KafkaDialect implements Dialect {
 type Struct = Readonly<Record<string, unknown>>
 
 /**
- * Builds the response that refuses a whole request with an error code. In Kafka's responses, the code is repeated for each
+ * Builds the response that fails a whole request with an error code. In Kafka's responses, the code is repeated for each
  * topic, partition or group of the request, or occurs only once.
  */
 export function refuse(api: Api, request: Struct, code: number): Struct {

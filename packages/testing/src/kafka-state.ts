@@ -39,7 +39,7 @@ export interface NewTopic {
 export interface TopicState {
   name: string
   partitions: {
-    /** Id of the leading broker; −1 while there is no leader. */
+    /** Broker id of the leader; −1 while there is no leader. */
     leader: number
     replicas: number[]
     isr: number[]
@@ -55,15 +55,15 @@ export interface GroupState {
   state: string
   /** Client ids of its members. */
   members: string[]
-  /** Records that the group has not committed yet. For a share group: jobs that are not done. */
+  /** Consumer lag: records that the group has not committed yet. For a share group: unacknowledged records. */
   lag: number
 }
 
 /** A group cannot be deleted, because it has members. */
 export class GroupInUseError extends Error {}
 
-const pauseMs = 5
-const agreeWithinMs = 10_000
+const pollMs = 5
+const propagationTimeoutMs = 10_000
 
 /** Reads and changes topics and groups. */
 export class KafkaState {
@@ -96,11 +96,11 @@ export class KafkaState {
 
   /** Brokers learn of new and deleted topics one after another, and clients may query any of them. */
   async #untilAllBrokersAgree(isSo: (topics: ReadonlySet<string>) => boolean): Promise<void> {
-    const deadlineMs = performance.now() + agreeWithinMs
+    const deadlineMs = performance.now() + propagationTimeoutMs
     for (const id of this.#cluster.brokers.keys())
       for (;;) {
         if (performance.now() > deadlineMs)
-          throw new Error(`broker ${id} has not heard of the change within ${agreeWithinMs} ms`)
+          throw new Error(`broker ${id} has not seen the change within ${propagationTimeoutMs} ms`)
         const answer = await this.#cluster.broker(id, metadata, {
           topics: null,
           allowAutoTopicCreation: false,
@@ -112,12 +112,12 @@ export class KafkaState {
 
   async topics(): Promise<TopicState[]> {
     const topics = (await this.#cluster.refresh(null)).filter(({ isInternal }) => !isInternal)
-    const places = topics.flatMap(({ name, partitions }) =>
+    const topicPartitions = topics.flatMap(({ name, partitions }) =>
       partitions.map((_, partition) => ({ topic: name, partition })),
     )
     const [first, next] = await Promise.all([
-      this.#offsets(places, 'earliest'),
-      this.#offsets(places, 'written'),
+      this.#offsets(topicPartitions, 'earliest'),
+      this.#offsets(topicPartitions, 'written'),
     ])
     return topics.map(({ name, partitions }) => ({
       name,
@@ -128,7 +128,7 @@ export class KafkaState {
     }))
   }
 
-  /** `except`: a group whose members are no consumers. */
+  /** `except`: a group whose members are not consumers. */
   async groups(except: string | null): Promise<GroupState[]> {
     const ids = await listGroups(this.#cluster)
     return Promise.all(
@@ -155,50 +155,58 @@ export class KafkaState {
           `group ${group} has not caught up within ${withinMs} ms: ${lags || 'it has no member and has committed nothing'}`,
         )
       }
-      await sleep(nodeClock, pauseMs)
+      await sleep(nodeClock, pollMs)
     }
   }
 
-  /** Counts the uncommitted records of each partition that a group reads, or the unfinished jobs. */
+  /** Returns the lag of each partition that a group consumes. */
   async #behind(group: string): Promise<Map<string, number>> {
     const { type, members } = await describeGroup(this.#cluster, group)
     if (type === 'share') {
       const progress = await shareGroupProgress(this.#cluster, group)
-      return new Map(progress.map(place => [keyOf(place), place.lag ?? 0]))
+      return new Map(progress.map(topicPartition => [keyOf(topicPartition), topicPartition.lag ?? 0]))
     }
     const committed = new Map(
-      (await committedOffsets(this.#cluster, group, null)).map(place => [keyOf(place), place]),
+      (await committedOffsets(this.#cluster, group, null)).map(topicPartition => [
+        keyOf(topicPartition),
+        topicPartition,
+      ]),
     )
     const subscribed = members.flatMap(({ metadata }) =>
       metadata.length === 0 ? [] : decodeStored(consumerProtocolSubscription, metadata).value.topics,
     )
     const names = new Set([...subscribed, ...[...committed.values()].map(({ topic }) => topic)])
     const topics = await this.#cluster.refresh([...names])
-    const places = topics.flatMap(({ name, partitions }) =>
+    const topicPartitions = topics.flatMap(({ name, partitions }) =>
       partitions.map((_, partition) => ({ topic: name, partition })),
     )
     const [first, next] = await Promise.all([
-      this.#offsets(places, 'earliest'),
-      this.#offsets(places, 'written'),
+      this.#offsets(topicPartitions, 'earliest'),
+      this.#offsets(topicPartitions, 'written'),
     ])
     return new Map(
-      places.map(place => {
-        const key = keyOf(place)
+      topicPartitions.map(topicPartition => {
+        const key = keyOf(topicPartition)
         return [key, Math.max(0, next.get(key)! - (committed.get(key)?.offset ?? first.get(key)!))]
       }),
     )
   }
 
   async #offsets(
-    places: readonly TopicPartition[],
+    topicPartitions: readonly TopicPartition[],
     at: 'earliest' | 'written',
   ): Promise<Map<string, number>> {
-    if (places.length === 0) return new Map()
-    return new Map((await offsetsOf(this.#cluster, places, at)).map(place => [keyOf(place), place.offset]))
+    if (topicPartitions.length === 0) return new Map()
+    return new Map(
+      (await offsetsOf(this.#cluster, topicPartitions, at)).map(topicPartition => [
+        keyOf(topicPartition),
+        topicPartition.offset,
+      ]),
+    )
   }
 
-  moveLeader(place: TopicPartition): Promise<number> {
-    return moveLeader(this.#cluster, place)
+  moveLeader(topicPartition: TopicPartition): Promise<number> {
+    return moveLeader(this.#cluster, topicPartition)
   }
 
   /** Resolves when a group or transactional id has a coordinator. Brokers create the necessary topics at the first request. */

@@ -8,28 +8,30 @@ import {
 import { errorCode } from '@vivarium/kafka-protocol'
 
 /** Makes another in-sync replica the leader of a partition. Returns the id of its broker. */
-export async function moveLeader(cluster: Cluster, place: TopicPartition): Promise<number> {
-  const { topic, partition } = place
+export async function moveLeader(cluster: Cluster, topicPartition: TopicPartition): Promise<number> {
+  const { topic, partition } = topicPartition
   const what = `moving the leader of ${topic}-${partition}`
-  const { leader, replicas } = await placeOf(cluster, place)
+  const { leader, replicas } = await partitionOf(cluster, topicPartition)
   if (replicas.length < 2)
-    throw new Error(`${topic}-${partition} has no other replica: create the topic with a replicationFactor`)
+    throw new Error(
+      `${topic}-${partition} has no other replica: create the topic with a replicationFactor of 2 or more`,
+    )
   return cluster.retry(async () => {
-    const { leader: now, isr } = await placeOf(cluster, place)
+    const { leader: now, isr } = await partitionOf(cluster, topicPartition)
     if (now >= 0 && now !== leader) return now
     const next = isr.find(id => id !== leader)
     if (next === undefined) throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, what)
-    // Controllers prefer the first replica.
+    // The first replica is the preferred leader.
     const order = [next, ...replicas.filter(id => id !== next)]
     await moveReplicas(cluster, [{ topic, partition, replicas: order }])
-    await electPreferredLeaders(cluster, [place])
+    await electPreferredLeaders(cluster, [topicPartition])
     throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, what)
   })
 }
 
-async function placeOf(cluster: Cluster, { topic, partition }: TopicPartition) {
+async function partitionOf(cluster: Cluster, { topic, partition }: TopicPartition) {
   const [found] = await cluster.refresh([topic])
-  const place = found?.partitions[partition]
-  if (place === undefined) throw new Error(`there is no partition ${topic}-${partition}`)
-  return place
+  const topicPartition = found?.partitions[partition]
+  if (topicPartition === undefined) throw new Error(`there is no partition ${topic}-${partition}`)
+  return topicPartition
 }

@@ -35,7 +35,7 @@ export interface World {
 
 /** A running broker or ZooKeeper server. */
 export interface Server {
-  /** Stops it cleanly. */
+  /** Shuts it down gracefully. */
   stop(): Promise<void>
 }
 
@@ -103,7 +103,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
     }
   }
 
-  /** Ends this member after a fatal error, as its process would end. The log contains the error. */
+  /** Terminates this member after a fatal error, as its process would exit. The log contains the error. */
   #fail(life: ProcessLife, error: Error): void {
     if (life.isOver) return
     this.#lines.push(`${this.name} has ended: ${error.stack}\n`)
@@ -111,7 +111,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
     void life.end()
   }
 
-  /** Stops this member cleanly: a broker first hands over its partitions. */
+  /** Shuts this member down gracefully: a broker first hands over its partitions. */
   async stop(): Promise<void> {
     await this.#server?.stop()
     await this.kill()
@@ -136,7 +136,7 @@ export abstract class Member<Request extends string = string> implements Endpoin
     await rm(this.folder, { recursive: true, force: true })
   }
 
-  /** Freezes this member, like `kill -STOP`: connections stay open, but it answers no requests until `resume`. */
+  /** Freezes this member, like `kill -STOP`: connections stay open, but it responds to no requests until `resume`. */
   pause(): void {
     this.#life?.pause()
   }
@@ -156,16 +156,16 @@ export abstract class Member<Request extends string = string> implements Endpoin
 
   /**
    * Makes clients' requests fail or wait, or breaks the connection before or after processing them. Returns a function that
-   * ends the fault.
+   * removes the fault.
    *
    *     cluster.broker(1).inject('Produce', { error: 'NOT_ENOUGH_REPLICAS', times: 2 })
    */
   inject(request: Request, fault: Fault): () => void {
     const { requests, errors } = this.known
     if (!requests.has(request))
-      throw new Error(`there is no request ${request}; there are ${[...requests].join(', ')}`)
+      throw new Error(`unknown request ${request}; use one of ${[...requests].join(', ')}`)
     if (fault.error !== undefined && !errors.has(fault.error))
-      throw new Error(`there is no error ${fault.error}; there are ${[...errors].join(', ')}`)
+      throw new Error(`unknown error ${fault.error}; use one of ${[...errors].join(', ')}`)
     return this.#faults.add(request, fault)
   }
 

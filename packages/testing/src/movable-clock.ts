@@ -3,7 +3,7 @@ import type { Clock, Timer } from '@vivarium/platform'
 /** Interval at which this clock reads the machine's time. */
 const beatMs = 50
 /** At most this much time counts between two readings, so that the clock stops while the process does. */
-const longestBeatMs = 200
+const maxBeatMs = 200
 
 interface Planned {
   dueMs: number
@@ -20,8 +20,8 @@ interface Planned {
 export class MovableClock implements Clock {
   /** Monotonic time at the last reading. */
   #passedMs = 0
-  #lookedAtMs = performance.now()
-  /** The difference between the time of day and the monotonic time. */
+  #readAtMs = performance.now()
+  /** The difference between the wall-clock time and the monotonic time. */
   #wallOffsetMs = Date.now()
   readonly #planned = new Set<Planned>()
   readonly #beat: NodeJS.Timeout
@@ -32,7 +32,7 @@ export class MovableClock implements Clock {
   }
 
   monotonicMs(): number {
-    return this.#passedMs + Math.min(performance.now() - this.#lookedAtMs, longestBeatMs)
+    return this.#passedMs + Math.min(performance.now() - this.#readAtMs, maxBeatMs)
   }
 
   wallMs(): number {
@@ -71,12 +71,12 @@ export class MovableClock implements Clock {
     for (const planned of due.sort((a, b) => a.dueMs - b.dueMs)) if (this.#forget(planned)) planned.task()
   }
 
-  /** Moves only the time of day forward, as if the machine's clock had been set. */
+  /** Moves only the wall clock forward, as if the machine's clock had been set. */
   setForward(ms: number): void {
     this.#wallOffsetMs += ms
   }
 
-  /** Sets the machine's timers again after `step` has moved the time. */
+  /** Reschedules the real timers after `step` has moved the time. */
   rearm(): void {
     for (const planned of this.#planned) this.#arm(planned)
   }
@@ -88,7 +88,7 @@ export class MovableClock implements Clock {
 
   #look(): void {
     this.#passedMs = this.monotonicMs()
-    this.#lookedAtMs = performance.now()
+    this.#readAtMs = performance.now()
   }
 
   #arm(planned: Planned): void {

@@ -12,7 +12,7 @@ export interface NewRecord {
   timestampMs?: number
 }
 
-/** A record that was read. Of headers with the same name, it has the last. */
+/** A record that was read. If several headers have the same name, the last one wins. */
 export interface StoredRecord<T = string> {
   partition: number
   offset: number

@@ -2,18 +2,20 @@ import { FrameDecoder, MalformedBytesError } from '@vivarium/bytes'
 import { background, type Clock, sleep } from '@vivarium/platform'
 import { FrameHeads } from './frame-heads.ts'
 
-/** A fault to inject into requests. With only a delay, requests are then answered as usual. */
+/** A fault to inject into requests. With only a delay, requests are then served as usual. */
 export interface Fault {
-  /** The server answers with this error without processing the request. Example: `NOT_LEADER_OR_FOLLOWER`. */
+  /** The server responds with this error without processing the request. Example: `NOT_LEADER_OR_FOLLOWER`. */
   error?: string
-  /** The server answers this much later. Later requests of the same connection wait, too. */
+  /** The server responds this much later. Later requests on the same connection wait, too. */
   delayMs?: number
   /** The connection breaks before the request is served. */
   disconnect?: boolean
   /**
-   * The server serves the request, but the connection breaks before the answer. The client cannot know whether its write
+   * The server serves the request, but the connection breaks before the response. The client cannot know whether its write
    * succeeded.
    */
+  dropResponse?: boolean
+  /** @deprecated Use `dropResponse`. */
   loseAnswer?: boolean
   /** Number of requests to affect. Default: all until the fault is removed. */
   times?: number
@@ -50,7 +52,7 @@ export class Faults {
 export interface SeenRequest {
   name: string
   isAnswered: boolean
-  /** Builds the response that refuses the request, with its length prefix. */
+  /** Builds the response that fails the request, with its length prefix. */
   refusal: (error: string) => Uint8Array
 }
 
@@ -76,7 +78,7 @@ export interface Ends {
 /** Longer than any request or response. */
 const maxFrameBytes = 512 * 1024 * 1024
 
-/** Stands between a client and a server, and applies the faults to requests. */
+/** Sits between a client and a server, and applies the faults to requests. */
 export class RequestGate {
   readonly #dialect: Dialect
   readonly #faults: Faults
@@ -86,11 +88,11 @@ export class RequestGate {
   readonly #answers = new FrameHeads()
   /** Requests that wait behind one with a fault; null while no request has a fault. */
   #queue: Buffer[] | null = null
-  /** Requests that the server has not answered yet. */
+  /** Requests in flight. */
   #unanswered = 0
   #onAllAnswered: (() => void) | null = null
-  /** Whether the next answer gets lost. */
-  #losesAnswer = false
+  /** Whether the next response is dropped. */
+  #dropsResponse = false
   /** The client uses another protocol, or sent one of ZooKeeper's four-letter words. */
   #isForeign = false
 
@@ -128,7 +130,7 @@ export class RequestGate {
       this.#unanswered--
       isAnswer = true
     })
-    if (isAnswer && this.#losesAnswer) {
+    if (isAnswer && this.#dropsResponse) {
       this.#ends.cut()
       return false
     }
@@ -156,9 +158,9 @@ export class RequestGate {
     this.#queue = []
     if (fault.delayMs !== undefined) await sleep(this.#clock, fault.delayMs)
     if (fault.disconnect) return this.#ends.cut()
-    if (fault.loseAnswer && request.isAnswered) {
+    if ((fault.dropResponse ?? fault.loseAnswer) && request.isAnswered) {
       await this.#allAnswered()
-      this.#losesAnswer = true
+      this.#dropsResponse = true
       return this.#pass(frame, request)
     }
     if (fault.error === undefined) this.#pass(frame, request)

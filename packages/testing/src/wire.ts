@@ -14,7 +14,7 @@ export interface WireOptions {
 }
 
 /**
- * A member's end of a connection. It closes when the member ends, and transfers no data while the member is paused or
+ * A member's end of a connection. It closes when the member exits, and transfers no data while the member is paused or
  * disconnected.
  */
 export class Wire implements Connection {
@@ -25,7 +25,7 @@ export class Wire implements Connection {
   onData: (chunk: Buffer) => void = () => {}
   onClose: (error: Error | null) => void = () => {}
   onDrain: () => void = () => {}
-  /** Called when the connection has closed, also after the end of the member's process. */
+  /** Called when the connection has closed, even after the member's process has exited. */
   onEnd: () => void = () => {}
   sentBytes = 0
   receivedBytes = 0
@@ -111,7 +111,7 @@ export class Wire implements Connection {
     if (!this.#isCut) this.#connection.resume()
   }
 
-  /** Holds bytes back while the link is cut, and delivers them afterwards, as TCP would. */
+  /** Buffers bytes while the link is cut, and delivers them afterwards, as TCP would. */
   setCut(isCut: boolean): void {
     if (isCut === this.#isCut) return
     this.#isCut = isCut

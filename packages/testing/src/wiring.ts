@@ -30,14 +30,14 @@ export class Wiring {
     this.#network = network
   }
 
-  /** Takes a free port for the member with this name. Connections wait there until its server listens for the first time. */
+  /** Reserves a free port for the member with this name. Connections wait there until its server listens for the first time. */
   async reserve(owner: string): Promise<number> {
     const port = await Port.reserve(owner, this.#network)
     this.#ports.set(port.address.port, port)
     return port.address.port
   }
 
-  /** Returns the network for a member, from its start to its end. */
+  /** Returns the network for a member, for the lifetime of its process. */
   network(owner: Endpoint, life: ProcessLife, clock: Clock): Network {
     return {
       listen: async (address, onConnection, options) => {
@@ -120,7 +120,7 @@ export class Wiring {
   }
 }
 
-/** A port of a member. While its server does not run, connections are refused. */
+/** A port of a member. While its server is not running, connections are refused. */
 class Port {
   /** Name of the member. */
   readonly owner: string
@@ -139,7 +139,7 @@ class Port {
     this.#listener = listener
   }
 
-  /** Takes a free port below the range that systems use for outgoing connections, so that it is still free after a restart. */
+  /** Reserves a free port below the ephemeral port range, so that it is still free after a restart. */
   static async reserve(owner: string, network: Network): Promise<Port> {
     for (;;) {
       const port = new Port(owner, network, { host, port: 10_000 + Math.floor(Math.random() * 15_000) }, null)

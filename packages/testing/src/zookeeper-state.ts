@@ -44,7 +44,7 @@ export class ZooKeeperState {
     return Object.fromEntries(Object.entries(found).sort(([a], [b]) => (a < b ? -1 : 1)))
   }
 
-  /** Names of all topics except Kafka's own. A broker that has just started may not know them yet. */
+  /** Names of all topics except Kafka's internal ones. A broker that has just started may not know them yet. */
   async topics(): Promise<string[]> {
     const { children } = await this.#client.getChildren('/brokers/topics')
     return children.filter(name => !name.startsWith('__'))

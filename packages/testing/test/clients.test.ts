@@ -1,7 +1,7 @@
 import { test } from 'node:test'
 import { Consumer, Producer, stringDeserializers, stringSerializers } from '@platformatic/kafka'
 import { Kafka, logLevel } from 'kafkajs'
-import { type Client, kafkaJs, longestFetchMs, writeReadAndLoseABroker } from './foreign-clients.ts'
+import { type Client, kafkaJs, maxFetchWaitMs, writeReadAndLoseABroker } from './foreign-clients.ts'
 
 test('kafkajs writes, reads as a group, and survives the loss of a broker', () =>
   writeReadAndLoseABroker(brokers => kafkaJs(new Kafka({ brokers, logLevel: logLevel.NOTHING }))))
@@ -22,7 +22,7 @@ function platformatic(bootstrapBrokers: string[]): Client {
         ...common,
         groupId,
         deserializers: stringDeserializers,
-        maxWaitTime: longestFetchMs,
+        maxWaitTime: maxFetchWaitMs,
       })
       const stream = await consumer.consume({ topics: [topic], mode: 'committed', fallbackMode: 'earliest' })
       stream.on('data', message => onValue(message.value))

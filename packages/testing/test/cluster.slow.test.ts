@@ -50,17 +50,17 @@ test('a cluster stores records and shows its state', async () => {
 
 test('records can be read as soon as their leader has them', async () => {
   // The leader waits for its follower, and does not commit the record without it.
-  const patience = { 'replica.lag.time.max.ms': 60_000, 'zookeeper.session.timeout.ms': 60_000 }
-  await using cluster = await startCluster({ brokers: 2, brokerSettings: patience })
+  const settings = { 'replica.lag.time.max.ms': 60_000, 'zookeeper.session.timeout.ms': 60_000 }
+  await using cluster = await startCluster({ brokers: 2, brokerSettings: settings })
   await cluster.createTopic('orders')
   const { leader } = (await cluster.topics())[0]!.partitions[0]!
   cluster.broker(3 - leader).pause()
   await using kafka = new Cluster({ bootstrapServers: [cluster.broker(leader).address] })
   const producer = new Producer(kafka, { acks: 1 })
   await producer.send([{ topic: 'orders', value: 'a' }])
-  const place = { topic: 'orders', partition: 0 }
-  assert.deepEqual(await offsetsOf(kafka, [place], 'written'), [{ ...place, offset: 1 }])
-  assert.deepEqual(await offsetsOf(kafka, [place], 'latest'), [{ ...place, offset: 0 }])
+  const topicPartition = { topic: 'orders', partition: 0 }
+  assert.deepEqual(await offsetsOf(kafka, [topicPartition], 'written'), [{ ...topicPartition, offset: 1 }])
+  assert.deepEqual(await offsetsOf(kafka, [topicPartition], 'latest'), [{ ...topicPartition, offset: 0 }])
   await producer.close()
 })
 

@@ -74,10 +74,10 @@ test('requests of a chosen kind fail, wait or lose their connection', async () =
   await cluster.createTopic('orders')
   const broker = cluster.broker(1)
   await using patient = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  const place = { topic: 'orders', partition: 0, offset: 7 }
-  await commitOffsets(patient, [{ ...place, offset: 1 }], { groupId: 'billing' })
+  const partitionOffset = { topic: 'orders', partition: 0, offset: 7 }
+  await commitOffsets(patient, [{ ...partitionOffset, offset: 1 }], { groupId: 'billing' })
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 0 })
-  const commit = () => commitOffsets(kafka, [place], { groupId: 'billing' })
+  const commit = () => commitOffsets(kafka, [partitionOffset], { groupId: 'billing' })
 
   broker.inject('OffsetCommit', { error: 'GROUP_AUTHORIZATION_FAILED', times: 1 })
   await assert.rejects(commit(), { code: errorCode.GROUP_AUTHORIZATION_FAILED })
@@ -91,26 +91,29 @@ test('requests of a chosen kind fail, wait or lose their connection', async () =
   await commit()
   assert.ok(performance.now() - startMs >= 59)
   stopDelay()
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, place.offset)
+  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, partitionOffset.offset)
 
-  assert.throws(() => broker.inject('Comit', {}), /there is no request Comit; there are Produce, Fetch/)
+  assert.throws(() => broker.inject('Comit', {}), /unknown request Comit; use one of Produce, Fetch/)
 })
 
-test('a request can be processed although its answer gets lost', async () => {
+test('a request can be processed although its response is lost', async () => {
   await using cluster = await startCluster()
   await cluster.createTopic('orders')
   const broker = cluster.broker(1)
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  const place = { topic: 'orders', partition: 0, offset: 7 }
-  await commitOffsets(kafka, [{ ...place, offset: 1 }], { groupId: 'billing' })
+  const partitionOffset = { topic: 'orders', partition: 0, offset: 7 }
+  await commitOffsets(kafka, [{ ...partitionOffset, offset: 1 }], { groupId: 'billing' })
   await using impatient = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 0 })
   broker.inject('OffsetCommit', { loseAnswer: true, times: 1 })
-  await assert.rejects(commitOffsets(impatient, [place], { groupId: 'billing' }), /closed|ECONNRESET/)
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, place.offset)
+  await assert.rejects(
+    commitOffsets(impatient, [partitionOffset], { groupId: 'billing' }),
+    /closed|ECONNRESET/,
+  )
+  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, partitionOffset.offset)
 
   const [careful, careless] = [new Producer(kafka), new Producer(kafka, { isIdempotent: false })]
   for (const producer of [careful, careless]) {
-    broker.inject('Produce', { loseAnswer: true, times: 1 })
+    broker.inject('Produce', { dropResponse: true, times: 1 })
     await producer.send([{ topic: 'orders', value: 'a' }])
     await producer.close()
   }
@@ -131,8 +134,8 @@ test('leaders and coordinators move on request', async () => {
   await producer.send([{ topic: 'orders', value: 'b' }])
   assert.equal(await cluster.moveLeader('orders'), leader)
 
-  const place = { topic: 'orders', partition: 0, offset: 1 }
-  await commitOffsets(kafka, [place], { groupId: 'billing' })
+  const partitionOffset = { topic: 'orders', partition: 0, offset: 1 }
+  await commitOffsets(kafka, [partitionOffset], { groupId: 'billing' })
   const first = await cluster.moveCoordinator('billing')
   assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, 1)
   assert.equal(await cluster.moveCoordinator('billing'), 3 - first)
@@ -160,7 +163,7 @@ test('faults also apply to ZooKeeper requests, which keep their order', async ()
   assert.equal((answers[3] as PromiseFulfilledResult<string>).value, '3')
 })
 
-test('every Kafka request can be refused in all its versions', () => {
+test('every Kafka request can be made to fail in all its versions', () => {
   for (const api of apis.values()) {
     const [oldest, newest] = api.versions
     for (let version = oldest; version <= newest; version++) {
@@ -173,7 +176,7 @@ test('every Kafka request can be refused in all its versions', () => {
   }
 })
 
-test('a producer drops a record whose time is up, and still writes the next one', async t => {
+test('a producer drops a record whose delivery timeout has expired, and still writes the next one', async t => {
   await using cluster = await startCluster()
   await cluster.createTopic('orders')
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
@@ -181,7 +184,7 @@ test('a producer drops a record whose time is up, and still writes the next one'
   await producer.send([{ topic: 'orders', value: 'before' }])
   let nowMs = performance.now()
   t.mock.method(performance, 'now', () => nowMs)
-  // A refused producer looks for the new leader before it tries again.
+  // After an error, a producer looks up the new leader before it retries.
   const refused = Promise.withResolvers<void>()
   t.mock.method(kafka, 'refresh', function (this: Cluster, names: string[] | null) {
     refused.resolve()

@@ -4,7 +4,7 @@ import type { Kafka, Producer as KafkaJsProducer } from 'kafkajs'
 import { startCluster } from '../src/index.ts'
 
 /** Clients wait for their last fetch before they stop. */
-export const longestFetchMs = 100
+export const maxFetchWaitMs = 100
 
 export interface Client {
   send(topic: string, values: readonly string[]): Promise<void>
@@ -26,7 +26,7 @@ export function kafkaJs(kafka: Pick<Kafka, 'producer' | 'consumer'>): Client {
       await producer.disconnect()
     },
     async read(topic, groupId, onValue) {
-      const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: longestFetchMs })
+      const consumer = kafka.consumer({ groupId, maxWaitTimeInMs: maxFetchWaitMs })
       await consumer.connect()
       await consumer.subscribe({ topics: [topic], fromBeginning: true })
       await consumer.run({ eachMessage: async ({ message }) => onValue(String(message.value)) })

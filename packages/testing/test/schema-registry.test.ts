@@ -17,7 +17,7 @@ test('a cluster has a schema registry, which forgets its schemas with a reset', 
   assert.equal(await registry.register('orders-value', { schema }), 1)
 })
 
-test('serialisers in the same thread as the registry get their answers, and their schemas are stored', async () => {
+test('serialisers in the same thread as the registry get their responses, and their schemas are stored', async () => {
   await using cluster = await startCluster({ schemaRegistry: true })
   const order = avro(schemaRegistry(cluster.schemaRegistry), 'orders-value', JSON.parse(schema))
   const client = new RegistryClient(cluster.schemaRegistry)
@@ -30,7 +30,7 @@ test('serialisers in the same thread as the registry get their answers, and thei
   assert.deepEqual(await client.versions('orders-value'), [1])
 })
 
-test('the registry of a secure cluster asks for the login of a broker’s user', async () => {
+test('the registry of a secure cluster requires the credentials of a broker’s user', async () => {
   await using cluster = await startCluster({ schemaRegistry: true, secure: true })
   const { username, password, ca } = cluster.access!
   const withLogin = (given: string) =>

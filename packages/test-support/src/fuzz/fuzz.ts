@@ -3,7 +3,7 @@ import type { TargetKind } from './target.ts'
 
 const stallMs = 50
 const memoryFactor = 8
-/** A busy machine, the compiler or the garbage collector can cause an excess, but not this many times in a row. */
+/** Contention, the JIT compiler or the garbage collector can push one run over a limit, but not this many in a row. */
 const repetitions = 8
 
 interface Usage {
@@ -13,13 +13,13 @@ interface Usage {
 
 function usage(): Usage {
   const { user, system } = process.threadCpuUsage()
-  // Unlike process.memoryUsage, this does not ask the system, which takes longer than most inputs.
+  // Unlike process.memoryUsage, this makes no system call, which takes longer than most inputs.
   const { used_heap_size, external_memory } = getHeapStatistics()
   return { cpuMs: (user + system) / 1000, bytes: used_heap_size + external_memory }
 }
 
 /**
- * Feeds a new target with inputs that follow from the seed, and checks it at the end. Resolves with the number of inputs;
+ * Feeds a new target with inputs derived from the seed, and checks it at the end. Resolves with the number of inputs;
  * rejects with the failure and how to reproduce it. With `isTimed`, excessive use of CPU or memory is a failure, too.
  */
 export async function fuzz(
@@ -52,13 +52,13 @@ export async function fuzz(
 }
 
 /** Returns the limit that was exceeded, or null. */
-async function excessOf(feed: () => Promise<void>, mostBytes: number): Promise<string | null> {
+async function excessOf(feed: () => Promise<void>, maxBytes: number): Promise<string | null> {
   const before = usage()
   await feed()
   const after = usage()
   const cpuMs = after.cpuMs - before.cpuMs
   if (cpuMs > stallMs) return `it took ${Math.round(cpuMs)} ms of CPU`
   const bytes = after.bytes - before.bytes
-  if (bytes > mostBytes) return `it took ${bytes} bytes of memory`
+  if (bytes > maxBytes) return `it took ${bytes} bytes of memory`
   return null
 }

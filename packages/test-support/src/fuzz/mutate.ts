@@ -2,7 +2,7 @@ import type { Chance } from '@vivarium/simulator'
 
 const lengths = [0, 1, -1, -2, 16, 1000, 65_535, 1 << 20, (1 << 20) + 1, 64 << 20, 2 ** 31 - 1, -(2 ** 31)]
 
-/** Ways to damage bytes. Each returns the changed bytes. */
+/** Mutations of bytes. Each returns the mutated bytes. */
 const changes: readonly ((bytes: Buffer, chance: Chance, others: readonly Buffer[]) => Buffer)[] = [
   function flipBit(bytes, chance) {
     if (bytes.length > 0) bytes[chance.below(bytes.length)]! ^= 1 << chance.below(8)
@@ -52,7 +52,7 @@ const changes: readonly ((bytes: Buffer, chance: Chance, others: readonly Buffer
   },
 ]
 
-/** Applies up to four changes to `bytes`. */
+/** Applies up to four mutations to `bytes`. */
 export function mutated(bytes: Buffer, chance: Chance, others: readonly Buffer[] = [bytes]): Buffer {
   let result: Buffer = Buffer.from(bytes)
   for (let left = 1 + chance.below(4); left > 0; left--) result = chance.pick(changes)(result, chance, others)

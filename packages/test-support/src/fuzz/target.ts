@@ -3,7 +3,7 @@ import type { Connection } from '@vivarium/platform'
 import { soundDisk, World } from '@vivarium/simulator'
 import type { Member } from '../simulation/ensemble.ts'
 
-/** A part of the product that reads bytes from outside, in its own simulated world. */
+/** A part of the product that reads untrusted bytes, in its own simulated world. */
 export interface Target {
   /** Returns the next input. */
   input(): Buffer

@@ -1,7 +1,7 @@
 import type { World } from '@vivarium/simulator'
 import { ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
 
-/** Advances virtual time until a task has ended. */
+/** Advances virtual time until a task has finished. */
 export async function during<T>(world: World, task: Promise<T>): Promise<T> {
   let isOver = false
   const watched = task.finally(() => {

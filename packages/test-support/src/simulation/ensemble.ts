@@ -14,7 +14,7 @@ export class Member {
   #server: ZooKeeperServer | null = null
   #boot: { isOver: boolean } | null = null
   readonly #lines: string[] = []
-  /** The error that ended its process. */
+  /** The error that crashed its process. */
   failure: Error | null = null
 
   constructor(id: number, host: string, world: World) {
@@ -64,7 +64,7 @@ export class Member {
       log.error(error.message, error)
       if (error instanceof AssertionError) throw error
       this.failure = error
-      // As in main.ts, a server that cannot continue ends its process.
+      // As in main.ts, a server that cannot continue exits.
       this.kill()
     }
     const start = async () => {

@@ -18,10 +18,10 @@ export class Process {
   /** Resolves when the program is asked to stop. */
   readonly stopping: Promise<void>
   #stop!: () => void
-  /** Whether the program hangs, and will never end by itself. */
+  /** Whether the program hangs, and will never exit on its own. */
   isHanging = false
   isKilled = false
-  /** Whether the program sends a record next that the brokers refuse. */
+  /** Whether the program's next record is one that the brokers reject. */
   mustErr = false
   readonly #access: ReturnType<ReturnType<World['machine']>['start']>
 
@@ -69,7 +69,7 @@ export class Process {
     return new Promise(() => {})
   }
 
-  /** Reports an error of the library. */
+  /** Reports a bug in the library. */
   blame(problem: string): void {
     this.site.problems.push(`${this.site.world.nowMs.toFixed()} ms, ${this.name}: ${problem}`)
   }
@@ -106,12 +106,12 @@ export class Host {
       if (this.#process === process) this.#process = null
     }
     this.#program(process).then(end, (error: Error) => {
-      process.blame(`it ended with ${error.stack}`)
+      process.blame(`it crashed with ${error.stack}`)
       end()
     })
   }
 
-  /** Makes the program send a record that the brokers refuse. */
+  /** Makes the program send a record that the brokers reject. */
   err(): void {
     if (this.#process !== null) this.#process.mustErr = true
   }
@@ -121,7 +121,7 @@ export class Host {
     this.#process?.stop()
   }
 
-  /** Ends the process at once, as kill -9 does. */
+  /** Kills the process immediately, as kill -9 does. */
   kill(): void {
     if (this.#process !== null) this.#process.isKilled = true
     this.#process = null
@@ -134,5 +134,5 @@ export async function ended({ world, problems }: Site, hosts: readonly Host[]): 
   for (const host of hosts) host.stop()
   const isOver = () => hosts.every(({ isRunning }) => !isRunning)
   await world.until('all programs have ended', recoveryMs, isOver).catch(() => {})
-  for (const { isRunning, name } of hosts) if (isRunning) problems.push(`${name} does not end`)
+  for (const { isRunning, name } of hosts) if (isRunning) problems.push(`${name} does not exit`)
 }

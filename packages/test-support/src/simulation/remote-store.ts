@@ -2,17 +2,17 @@ import { MissingObjectError, type ObjectStore } from '@vivarium/log-storage'
 import type { MachineAccess, World } from '@vivarium/simulator'
 
 export interface StoreFaults {
-  /** Whether no request is answered. */
+  /** Whether the store is unreachable. */
   isAway: boolean
-  /** Probability that a request fails. Half of those have been carried out all the same. */
+  /** Probability that a request fails. Half of those take effect anyway. */
   errorRate: number
-  /** Shortest and longest duration of a request. */
+  /** Minimum and maximum latency of a request. */
   latencyMs: readonly [number, number]
   /** Probability that a bit of an upload or a download flips in transit. */
   corruptionRate?: number
 }
 
-/** The fate of one request. `lost`: it is carried out, but its answer never arrives. */
+/** The fault of one request. `lost`: it takes effect, but its response never arrives. */
 export type RequestFault = 'refused' | 'lost' | 'delayed' | 'hanging' | 'corrupted'
 
 const soundStore: StoreFaults = { isAway: false, errorRate: 0, latencyMs: [2, 30] }
@@ -48,7 +48,7 @@ export class SimulatedStore {
     return corruptionRate > 0 && chance.happens(corruptionRate) ? 'corrupted' : null
   }
 
-  /** The store as a process sees it. Requests that have left the process are carried out, even if it dies meanwhile. */
+  /** The store as a process sees it. Requests that have left the process take effect, even if it dies meanwhile. */
   from({ clock }: Pick<MachineAccess, 'clock'>): ObjectStore {
     const { timeline, chance } = this.#world
     const request = <T>(

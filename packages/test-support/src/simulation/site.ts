@@ -5,8 +5,8 @@ import { clusterOf, type SimulatedCluster } from './cluster.ts'
 /** After the last fault, all programs must have finished their work within this time. */
 export const recoveryMs = 60_000
 const replicas = 2
-const ignorantMs = 500
-/** Time until a member that was cut off has heard that others have its partitions: a heartbeat, and a new connection. */
+const unknownTopicMs = 500
+/** Time until a member that was cut off learns that its partitions were reassigned: a heartbeat, and a new connection. */
 const newsMs = 500
 
 /** Small limits, so that a run needs little virtual time. */
@@ -35,16 +35,16 @@ const limits = {
 export class Site {
   readonly world: World
   readonly cluster: SimulatedCluster
-  /** Number of requests of the administrator without an answer. */
+  /** Number of admin requests in flight. */
   requests = 0
   /** Names of the faults and other events that occurred, so that a test can check that all kinds do. */
   readonly events = new Set<string>()
-  /** All behaviour that a user would call an error of the library. */
+  /** All behaviour that a user would call a bug in the library. */
   readonly problems: string[] = []
   /** Time at which all faults had ended. After that, handlers no longer hang. */
   recoveredMs = Number.POSITIVE_INFINITY
   readonly #topics: readonly string[]
-  readonly #diary: string[] = []
+  readonly #history: string[] = []
   readonly #troubles: { fromMs: number; toMs: number }[] = []
 
   constructor(world: World, topics: readonly string[]) {
@@ -55,31 +55,31 @@ export class Site {
   }
 
   /**
-   * Our brokers let clients wait until they know all topics. Apache's answer at first that a topic does not exist, so these do it, too,
-   * for a shorter time than a client needs to believe it.
+   * Our brokers hold client requests until they know all topics. Apache's at first respond that a topic does not exist, so these do
+   * too, but not for long enough that a client believes it.
    */
   #answerEarly({ earlyRequests }: Pick<KafkaBroker, 'earlyRequests'>): void {
     let untilMs: number | null = null
     const wait = earlyRequests.wait.bind(earlyRequests)
     earlyRequests.wait = sizeBytes => {
-      untilMs ??= this.world.nowMs + ignorantMs
+      untilMs ??= this.world.nowMs + unknownTopicMs
       return this.world.nowMs < untilMs ? Promise.resolve() : wait(sizeBytes)
     }
   }
 
-  /** Notes an event. */
+  /** Records an event. */
   note(name: string, detail = ''): void {
     this.events.add(name)
-    this.#diary.push(`${this.world.nowMs.toFixed()} ms: ${name}${detail}`)
+    this.#history.push(`${this.world.nowMs.toFixed()} ms: ${name}${detail}`)
   }
 
-  /** Notes that something has failed. Its effects last until `recover`. */
+  /** Records that something has failed. Its effects last until `recover`. */
   trouble(name: string, detail = ''): void {
     this.note(name, detail)
     this.#troubles.push({ fromMs: this.world.nowMs, toMs: Number.POSITIVE_INFINITY })
   }
 
-  /** Notes a failure whose effects are over, after which only records handled since `fromMs` may be handled twice. */
+  /** Records a failure whose effects are over, after which only records handled since `fromMs` may be handled twice. */
   mishap(name: string, fromMs: number): void {
     this.note(name)
     this.#troubles.push({ fromMs, toMs: this.world.nowMs })
@@ -141,7 +141,7 @@ export class Site {
   /** Prints the logs of the brokers and all events. */
   tell(): void {
     for (const { id, log } of this.cluster.brokers) console.error(`---- broker ${id}\n${log}`)
-    console.error(['---- events', ...this.#diary, '---- problems', ...this.problems].join('\n'))
+    console.error(['---- events', ...this.#history, '---- problems', ...this.problems].join('\n'))
   }
 }
 
