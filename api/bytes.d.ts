@@ -51,7 +51,7 @@ export declare class ByteWriter {
     patchInt64(position: number, value: bigint): void;
     truncate(length: number): void;
     written(from?: number): $node_buffer.Buffer;
-    reset(mostBytes?: number): void;
+    reset(maxBytes?: number): void;
 }
 export declare class FrameDecoder {
     constructor(maxFrameBytes: number, oversized?: Oversized | null);

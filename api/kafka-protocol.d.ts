@@ -215,7 +215,9 @@ export interface OAuthAccount {
     readonly scope?: string | undefined;
     readonly isFormEncoded?: boolean;
 }
-export interface OAuthPatience {
+/** @deprecated */
+export type OAuthPatience = OAuthRefreshOptions;
+export interface OAuthRefreshOptions {
     readonly refreshWindowFactor: number;
     readonly refreshWindowJitter: number;
     readonly refreshBufferMs: number;
@@ -1948,7 +1950,7 @@ export declare const metadata: Api<{
     readonly errorCode: Field<number>;
 }>;
 export declare function murmur2(data: Uint8Array): number;
-export declare function oauthTokens(account: OAuthAccount, patience?: Partial<OAuthPatience>): () => Promise<string>;
+export declare function oauthTokens(account: OAuthAccount, options?: Partial<OAuthRefreshOptions>): () => Promise<string>;
 export declare const offsetCommit: Api<{
     readonly groupId: Field<string>;
     readonly generationIdOrMemberEpoch: Field<number>;

@@ -1,7 +1,7 @@
 import { commonText } from './common-texts.ts'
 import { readInt64 } from './int64-words.ts'
 
-/** Data from outside is malformed. The message names the field and the position. */
+/** Untrusted input is malformed. The message names the field and the position. */
 export class MalformedBytesError extends Error {
   override name = 'MalformedBytesError'
 }
@@ -89,7 +89,7 @@ export class ByteReader {
     return high * 0x1_0000_0000 + this.buffer.readUInt32BE(at + 4)
   }
 
-  /** Reads an int64 and limits it to ±(2⁵³−1). For fields in which larger values mean "no limit". */
+  /** Reads an int64 and clamps it to ±(2⁵³−1). For fields in which larger values mean "no limit". */
   clampedInt64(): number {
     const at = this.advance(8, 'int64')
     const high = this.buffer.readInt32BE(at)
@@ -150,7 +150,7 @@ export class ByteReader {
     return this.buffer.toString('utf8', start, start + length)
   }
 
-  /** Like `utf8`, but faster for text that comes often, such as paths: it returns a string made earlier. */
+  /** Like `utf8`, but faster for frequently repeated text, such as paths: it returns an interned string. */
   commonUtf8(length: number): string {
     const start = this.advance(length, 'string')
     return commonText(this.buffer, start, start + length)

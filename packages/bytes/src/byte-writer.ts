@@ -165,11 +165,11 @@ export class ByteWriter {
     return this.#buffer.subarray(from, this.#length)
   }
 
-  /** Empties the writer for reuse. Memory beyond `mostBytes` is released. */
-  reset(mostBytes: number = Number.POSITIVE_INFINITY): void {
+  /** Empties the writer for reuse. Memory beyond `maxBytes` is released. */
+  reset(maxBytes: number = Number.POSITIVE_INFINITY): void {
     this.#length = 0
-    if (this.#buffer.length <= mostBytes) return
-    this.#buffer = Buffer.allocUnsafe(mostBytes)
+    if (this.#buffer.length <= maxBytes) return
+    this.#buffer = Buffer.allocUnsafe(maxBytes)
     this.#view = viewOf(this.#buffer)
   }
 }

@@ -1,21 +1,21 @@
 import type { Buffer } from 'node:buffer'
 
 /** Longer texts are not cached. */
-const mostBytes = 96
+const maxBytes = 96
 /** Number of cached texts, a power of two. */
 const slots = 4096
 const prime = 0x0100_0193
 
-/** For each slot, the hash of the latest text, and the latest text that came twice in a row. */
+/** For each slot, the hash of the latest text, and the latest text that was seen twice in a row. */
 const hashes = new Int32Array(slots)
 const texts: string[] = new Array(slots).fill('')
 
 /**
- * Decodes UTF-8 text. Text that comes often is returned from a cache, which costs a fraction of decoding it again, and gives the
- * garbage collector less to do. Text that comes only once does not enter the cache.
+ * Decodes UTF-8 text. Frequently repeated text is interned in a cache, which costs a fraction of decoding it again, and gives
+ * the garbage collector less to do. Text that is seen only once does not enter the cache.
  */
 export function commonText(bytes: Buffer, start: number, end: number): string {
-  if (end - start > mostBytes) return bytes.toString('utf8', start, end)
+  if (end - start > maxBytes) return bytes.toString('utf8', start, end)
   let hash = 0
   for (let at = start; at < end; at++) hash = Math.imul(hash ^ bytes[at]!, prime)
   const slot = (hash ^ (hash >>> 15)) & (slots - 1)

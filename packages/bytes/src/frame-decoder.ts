@@ -23,7 +23,7 @@ export class FrameDecoder {
   readonly #oversized: Oversized | null
   #chunks: Buffer[] = []
   #buffered = 0
-  /** Bytes still to be discarded of a frame that is too long. */
+  /** Bytes of an oversized frame that are still to be discarded. */
   #unwanted = 0
 
   constructor(maxFrameBytes: number, oversized: Oversized | null = null) {

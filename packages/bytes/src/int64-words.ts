@@ -1,11 +1,11 @@
 /**
- * Memory for one 64-bit number, seen as a whole and as two halves. Node's readBigInt64BE creates three bigints for each number;
- * this way it is one.
+ * Memory for one 64-bit number, viewed as a whole and as two halves. Node's readBigInt64BE creates three bigints for each
+ * number; this way creates only one.
  */
 const int64: BigInt64Array = new BigInt64Array(1)
 const int64Words: Uint32Array = new Uint32Array(int64.buffer)
 
-/** Whether this machine stores the lowest byte of a number first. */
+/** Whether this machine is little-endian. */
 export const isLittleEndian: boolean = new Uint8Array(new Uint16Array([1]).buffer)[0] === 1
 const highWord: 0 | 1 = isLittleEndian ? 1 : 0
 const lowWord: 0 | 1 = isLittleEndian ? 0 : 1

@@ -10,21 +10,24 @@ function framed(payload: Uint8Array): Buffer {
   return frame
 }
 
-/** Pushes a stream in pieces of the lengths in `cuts`, repeated. Returns the most bytes that the decoder held at any time. */
+/**
+ * Pushes a stream in pieces of the lengths in `cuts`, repeated. Returns the largest number of bytes that the decoder held
+ * at any time.
+ */
 function pushInPieces(
   decoder: FrameDecoder,
   stream: Buffer,
   cuts: readonly number[],
   onFrame: (frame: Buffer) => void,
 ): number {
-  let mostHeld = 0
+  let maxHeld = 0
   for (let at = 0, i = 0; at < stream.length; i++) {
     const end = at + cuts[i % cuts.length]!
     decoder.push(stream.subarray(at, end), onFrame)
-    mostHeld = Math.max(mostHeld, decoder.bufferedBytes)
+    maxHeld = Math.max(maxHeld, decoder.bufferedBytes)
     at = end
   }
-  return mostHeld
+  return maxHeld
 }
 
 test('frames are complete, however the stream is divided into chunks', () => {
@@ -47,7 +50,7 @@ test('frames are complete, however the stream is divided into chunks', () => {
   )
 })
 
-test('only the beginning of a too long frame is delivered, and the next frame is complete', () => {
+test('only the head of an oversized frame is delivered, and the next frame is complete', () => {
   fc.assert(
     fc.property(
       fc.array(fc.uint8Array({ maxLength: 40 })),
@@ -60,8 +63,8 @@ test('only the beginning of a too long frame is delivered, and the next frame is
           headBytes: 8,
           onFrame: (head, length) => came.push(`${head.toString('hex')} of ${length}`),
         })
-        const mostHeld = pushInPieces(decoder, stream, cuts, frame => came.push(frame.toString('hex')))
-        assert.ok(mostHeld <= 14)
+        const maxHeld = pushInPieces(decoder, stream, cuts, frame => came.push(frame.toString('hex')))
+        assert.ok(maxHeld <= 14)
         const expected = payloads
           .map(payload => Buffer.from(payload))
           .map(bytes =>
@@ -79,7 +82,7 @@ test('a frame that arrives in one chunk is not copied', () => {
   decoder.push(chunk, frame => assert.equal(frame.buffer, chunk.buffer))
 })
 
-test('a negative or too large length is refused before any memory is allocated', () => {
+test('a negative or oversized length is rejected before any memory is allocated', () => {
   for (const length of [-1, 101, 0x7fffffff, -0x80000000]) {
     const head = Buffer.alloc(4)
     head.writeInt32BE(length)

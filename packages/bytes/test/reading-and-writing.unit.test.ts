@@ -60,7 +60,7 @@ test('a truncated value is an error, never a wrong value', () => {
   }
 })
 
-test('a varint longer than its type is refused', () => {
+test('a varint longer than its type is rejected', () => {
   assert.throws(
     () => new ByteReader(Buffer.from('ffffffffff01', 'hex')).unsignedVarint(),
     MalformedBytesError,
@@ -72,13 +72,13 @@ test('a varint longer than its type is refused', () => {
   )
 })
 
-test('an int64 that does not fit into a number is refused', () => {
+test('an int64 that does not fit into a number is rejected', () => {
   assert.throws(() => new ByteReader(Buffer.from('0020000000000000', 'hex')).safeInt64(), MalformedBytesError)
   assert.equal(new ByteReader(Buffer.from('001fffffffffffff', 'hex')).safeInt64(), Number.MAX_SAFE_INTEGER)
   assert.equal(new ByteReader(Buffer.from('ffffffffffffffff', 'hex')).safeInt64(), -1)
 })
 
-test('a negative length is refused', () => {
+test('a negative length is rejected', () => {
   assert.throws(() => new ByteReader(Buffer.alloc(8)).slice(-1), MalformedBytesError)
 })
 

@@ -287,7 +287,7 @@ function arrayCodec(element: ValueCodec, isFlexible: boolean, isNullable: boolea
         if (isNullable) return null
         throw new MalformedBytesError(`array at position ${reader.position} is null`)
       }
-      // Each element takes at least one byte, so a larger count is false. Check it before allocating memory.
+      // Each element takes at least one byte, so a larger count is invalid. Check it before allocating memory.
       if (count < -1 || count > reader.remaining) {
         throw new MalformedBytesError(
           `array at position ${reader.position} has ${count} elements, but only ${reader.remaining} bytes are left`,

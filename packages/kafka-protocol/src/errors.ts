@@ -150,7 +150,7 @@ export function errorName(code: number): ErrorName | `ERROR_${number}` {
   return names.get(code) ?? `ERROR_${code}`
 }
 
-/** Errors a client may meet by trying again. */
+/** Errors that may go away on a retry. */
 export const retriableErrors: ReadonlySet<number> = new Set([
   2, 3, 5, 6, 7, 9, 13, 14, 15, 16, 19, 20, 41, 51, 56, 70, 71, 72, 74, 75, 78, 80, 83, 84, 88, 89, 100, 103,
   106, 122, 123, 133,

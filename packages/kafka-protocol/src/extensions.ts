@@ -2,7 +2,7 @@ import { api, array, float64, int16, int32, int64, string, uuid } from './schema
 
 // Requests that only Vivarium's brokers serve. Their keys are far above Apache's, and those of other vendors.
 
-/** Describes what remote storage holds of the topics that have had a name. Any broker answers, from the store alone. */
+/** Describes the remote logs of all topics, past and present, with a given name. Any broker can respond, from the store alone. */
 export const describeRemoteLogs = api(
   { key: 20_000, name: 'DescribeRemoteLogs', versions: [0, 0], flexibleFrom: 0 },
   {
@@ -78,7 +78,7 @@ export const describeProducerTraffic = api(
       /** Acknowledged records, and the size of their batches. */
       records: int64(),
       bytes: int64(),
-      /** Means of the last 15 to 30 seconds. */
+      /** Averages over the last 15 to 30 seconds. */
       recordsPerSecond: float64(),
       bytesPerSecond: float64(),
       /** Time since the last write. */

@@ -62,7 +62,7 @@ function responseHeaderIsFlexible(api: Api, version: number): boolean {
   return api.key !== apiVersionsKey && isFlexible(api, version)
 }
 
-/** Most array elements in a request: enough to tell a broker about 200,000 partitions with three replicas each. */
+/** Maximum number of array elements in a request: enough to tell a broker about 200,000 partitions with three replicas each. */
 const maxRequestElements = 2_000_000
 
 /** Decodes a request, given without its length prefix. Throws an UnsupportedVersionError or MalformedBytesError. */
@@ -166,7 +166,7 @@ export function decodeResponse<Q extends Fields, R extends Fields>(
   }
 }
 
-/** Encodes a record for an internal topic. It begins with its version. */
+/** Encodes a record for an internal topic. It is prefixed with its version. */
 export function encodeStored<F extends Fields>(
   schema: StoredRecord<F>,
   version: number,
@@ -209,7 +209,7 @@ export function decodeStored<F extends Fields>(
 /** Version of the frame around typed records. */
 const typedFrameVersion = 1
 
-/** Encodes a record behind its type and version. */
+/** Encodes a record prefixed with its type and version. */
 export function encodeTyped<F extends Fields>(
   schema: TypedRecord<F>,
   version: number,

@@ -98,6 +98,7 @@ export {
   isPrivateUrl,
   type OAuthAccount,
   type OAuthPatience,
+  type OAuthRefreshOptions,
   OAuthRefusal,
   oauthTokens,
 } from './sasl/oauth-tokens.ts'

@@ -143,7 +143,7 @@ export function stored<const F extends Fields>(
   return { ...head, fields }
 }
 
-/** A record that is stored behind its type and version, as KRaft's records are. */
+/** A record that is stored prefixed with its type and version, as KRaft's records are. */
 export interface TypedRecord<F extends Fields = Fields> extends StoredRecord<F> {
   readonly type: number
 }

@@ -1,4 +1,4 @@
-/** Stands for "no id". */
+/** Means "no id". */
 export const ZERO_UUID = 'AAAAAAAAAAAAAAAAAAAAAA'
 
 /** Formats 16 bytes as a uuid. */
@@ -13,7 +13,7 @@ export function uuidBytes(text: string): Buffer {
   return bytes
 }
 
-/** Creates a random uuid. It never begins with `-`, which tools would take for an option. */
+/** Creates a random uuid. It never begins with `-`, which tools would mistake for an option. */
 export function randomUuid(bytes: (count: number) => Buffer): string {
   for (;;) {
     const text = uuidText(bytes(16))

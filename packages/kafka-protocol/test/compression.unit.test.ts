@@ -12,14 +12,14 @@ for (const [type, name] of codecs) {
   })
 
   // CVE-2026-111073: only the compressed size was limited, so that a small request could use up the memory.
-  test(`${name} refuses a few bytes that would expand to more than the limit, before it takes the memory`, () => {
+  test(`${name} rejects a few bytes that would expand to more than the limit, before it allocates the memory`, () => {
     const bomb = compress(type, Buffer.alloc(64 * 1024 * 1024))
     const before = process.memoryUsage.rss()
     assert.throws(() => decompress(type, bomb, 8 * 1024 * 1024), MalformedBytesError)
     assert.ok(process.memoryUsage.rss() - before < 32 * 1024 * 1024, 'the memory was taken')
   })
 
-  test(`${name} refuses damaged bytes`, () => {
+  test(`${name} rejects corrupt bytes`, () => {
     const damaged = compress(type, Buffer.from('tea, '.repeat(1000))).subarray(0, -9)
     assert.throws(() => decompress(type, damaged, 100_000_000), MalformedBytesError)
   })

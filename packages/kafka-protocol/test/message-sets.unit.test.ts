@@ -88,7 +88,7 @@ test('a set ends before the limit, but never before its first message', () => {
   assert.deepEqual([1, 126, 160, 10_000].map(set), [1, 1, 2, 3])
 })
 
-test('a batch survives the way to a message set and back', () => {
+test('a batch survives a round trip through a message set', () => {
   const set = messageSetFromBatches([batch(0, ['a', 'b', null])], {
     format: 1,
     fromOffset: 0,
@@ -105,7 +105,7 @@ test('a batch survives the way to a message set and back', () => {
   )
 })
 
-test('a truncated or altered message set is refused', () => {
+test('a truncated or altered message set is rejected', () => {
   const set = messageSetFromBatches([batch(0, ['a', 'b'])], { format: 1, fromOffset: 0, maxBytes: 10_000 })
   for (let length = 1; length < set.length; length++) {
     const cut = set.subarray(0, length)

@@ -9,7 +9,7 @@ function check(batch: Buffer): number {
   return checkRecords(batch.subarray(batchHeaderBytes), cursor.recordCount)
 }
 
-test('sound records pass the check, with their largest timestamp', () => {
+test('valid records pass the check, with their largest timestamp', () => {
   const [newest, oldest] = [1_700_000_123_456, -1]
   const record = { key: null, value: Buffer.alloc(200), headers: [{ key: 'a', value: null }] }
   const times = [1_700_000_000_000, newest, oldest, 1_700_000_000_001]
@@ -33,7 +33,7 @@ test('records that no consumer could read are found without decoding them', () =
   for (const [what, batch] of uncompressed) assert.throws(() => check(batch), /record/, what)
 })
 
-test('damaged numbers in a record are refused, and never cause endless reading', () => {
+test('malformed varints in a record are rejected, and never cause an infinite loop', () => {
   const record = { key: Buffer.from('key'), value: Buffer.alloc(90), timestampMs: 1 }
   const sound = buildBatch({ records: [record, record] }).subarray(batchHeaderBytes)
   const numbers = [0, 1, 2, 3, 4, 8, 10]

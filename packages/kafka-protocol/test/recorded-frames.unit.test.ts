@@ -66,7 +66,7 @@ test('every truncation of a recorded frame is a clean error', () => {
 })
 
 // CVE-2026-111115: a request of 100 MB took gigabytes of memory.
-test('a request with millions of tiny elements is refused', () => {
+test('a request with millions of tiny elements is rejected', () => {
   const member = {
     groupId: 'g',
     sessionTimeoutMs: 1,

@@ -55,7 +55,7 @@ test('records about remote segments have the bytes that Apache’s brokers write
     assert.deepEqual(decodeTyped(schemas, Buffer.from(hex, 'hex'))?.value, value)
 })
 
-test('a record of another type is none of ours, and damage is an error', () => {
+test('a record of another type is ignored, and a corrupt one is an error', () => {
   assert.equal(decodeTyped(schemas, Buffer.from('010300', 'hex')), null)
   for (const hex of ['', '020000', '010001', started.hex.slice(0, 60)])
     assert.throws(() => decodeTyped(schemas, Buffer.from(hex, 'hex')), MalformedBytesError, hex)

@@ -10,7 +10,7 @@ import {
   saslLogin,
   scramCredential,
 } from '../src/index.ts'
-import { defaultPatience, refreshTime } from '../src/sasl/oauth-tokens.ts'
+import { defaultRefreshOptions, refreshTime } from '../src/sasl/oauth-tokens.ts'
 
 const mechanism = 'SCRAM-SHA-256'
 const salt = Buffer.from('salt')
@@ -24,7 +24,7 @@ function scram(): ScramServer {
   })
 }
 
-/** Lets the client's side log in, after `change` has changed its messages and the replies. */
+/** Runs the client's side of an authentication, after `change` has altered its messages and the replies. */
 async function logIn(
   server: SaslServerExchange,
   sasl: Partial<Sasl> = {},
@@ -45,7 +45,7 @@ async function logIn(
   return `logged in as ${user}`
 }
 
-test('a SCRAM login proves that both sides know the password', async () => {
+test('SCRAM authentication proves that both sides know the password', async () => {
   assert.equal(await logIn(scram()), 'logged in as an=n,a')
   assert.match(await logIn(scram(), { password: 'wrong' }), /invalid credentials/)
   assert.match(await logIn(scram(), { username: 'stranger' }), /invalid credentials/)
@@ -54,7 +54,7 @@ test('a SCRAM login proves that both sides know the password', async () => {
 })
 
 // CVE-2024-56128: the last message's nonce was not compared.
-test('a SCRAM server refuses messages of another login', async () => {
+test('a SCRAM server rejects messages from another exchange', async () => {
   const change = (from: RegExp, to: string) => ({ message: (text: string) => text.replace(from, to) })
   assert.match(
     await logIn(scram(), {}, change(/fromServer,p=/, 'ofBefore,p=')),
@@ -68,19 +68,19 @@ test('a SCRAM server refuses messages of another login', async () => {
   assert.match(await logIn(scram(), {}, change(/^n,,/, 'p=tls-unique,,')), /first SCRAM message is invalid/)
 })
 
-test('a client refuses a server that repeats its nonce, or asks for endless work', async () => {
+test('a client rejects a server that repeats its nonce, or asks for too many iterations', async () => {
   const reply = (from: RegExp, to: string) => ({ reply: (text: string) => text.replace(from, to) })
   assert.match(await logIn(scram(), {}, reply(/fromServer/, '')), /invalid SCRAM challenge/)
   assert.match(await logIn(scram(), {}, reply(/i=4096/, 'i=999999999')), /999999999 SCRAM iterations/)
 })
 
-test('a client refuses a server that asks for less work than a safe password needs', async () => {
+test('a client rejects a server that asks for too few iterations', async () => {
   const weak = { reply: (text: string) => text.replace(/i=4096/, 'i=4095') }
   assert.match(await logIn(scram(), {}, weak), /4095 SCRAM iterations; safe are 4096 to/)
 })
 
 // Listing topics seemed to work then, and found none.
-test('a refused OAuth token ends the login, though the first reply of Apache’s brokers is no error', async () => {
+test('a rejected OAuth token fails the authentication, although the first reply of Apache’s brokers has no error code', async () => {
   const sent: string[] = []
   const login = saslLogin({ mechanism: 'OAUTHBEARER', token: () => 'old' }, async message => {
     sent.push(String(message))
@@ -91,8 +91,8 @@ test('a refused OAuth token ends the login, though the first reply of Apache’s
   assert.deepEqual(sent, ['n,,\x01auth=Bearer old\x01\x01', '\x01'])
 })
 
-// CVE-2017-12610: users could log in as others.
-test('a user cannot authenticate as another one', async () => {
+// CVE-2017-12610: users could impersonate others.
+test('a user cannot impersonate another', async () => {
   const as = { message: (text: string) => text.replace(/^n,,/, 'n,a=admin,') }
   assert.match(await logIn(scram(), {}, as), /different from username/)
   const plain = plainServer(user => (user === 'anna' ? 'secret' : null))
@@ -110,7 +110,7 @@ test('a password with an umlaut is accepted, even if Java has read it from a UTF
   assert.deepEqual(['schön', 'schÃ¶n', 'schon', 'sch'].map(isRefused), [false, false, true, true])
 })
 
-test('damaged login messages are refused, whatever they contain', () => {
+test('malformed SASL messages are rejected, whatever they contain', () => {
   const property = fc.property(fc.uint8Array({ maxLength: 200 }), fc.string(), (bytes, text) => {
     for (const message of [Buffer.from(bytes), Buffer.from(`n,,n=a,r=${text}`), Buffer.from(text)]) {
       assert.ok('refused' in plainServer(() => null).take(message))
@@ -121,9 +121,9 @@ test('damaged login messages are refused, whatever they contain', () => {
   fc.assert(property, { numRuns: 2_000 })
 })
 
-test('an OAuth token is replaced when it nears its end, as sasl.login.refresh.* say', () => {
+test('an OAuth token is refreshed before it expires, as sasl.login.refresh.* say', () => {
   const minutes = (untilMinute: number, chance = 0) =>
-    Math.round(refreshTime(0, untilMinute * 60_000, defaultPatience, chance) / 60_000)
+    Math.round(refreshTime(0, untilMinute * 60_000, defaultRefreshOptions, chance) / 60_000)
   assert.equal(minutes(60), 48)
   assert.equal(minutes(60, 1), 51)
   assert.equal(minutes(10), 5, 'five minutes before the end')

@@ -1,4 +1,4 @@
-/** A failed assertion is a bug in this program. It must end the process; never catch it. */
+/** A failed assertion is a bug in this program. It must crash the process; never catch it. */
 export class AssertionError extends Error {
   override name = 'AssertionError'
 }

@@ -13,6 +13,6 @@ export interface Clock {
 }
 
 export interface Timer {
-  /** Prevents further calls of the task. Does nothing if the timer has ended. */
+  /** Prevents further calls of the task. Does nothing if the timer has already fired. */
   cancel(): void
 }

@@ -19,16 +19,16 @@ export class ConfigError extends Error {
     fix: string
     cause?: unknown
   }) {
-    const place = e.where === undefined ? '' : `${e.where}: `
+    const location = e.where === undefined ? '' : `${e.where}: `
     const setting = e.value === undefined ? e.key : `${e.key}=${showHidden(String(e.value))}`
-    super(`${place}${setting} ${e.problem}. Fix: ${e.fix}`, { cause: e.cause })
+    super(`${location}${setting} ${e.problem}. Fix: ${e.fix}`, { cause: e.cause })
     this.key = e.key
   }
 }
 
 /**
  * The error for a file that lacks a key. `example` is a value. Keys are case-sensitive, as in Java, so the message names a line
- * that has the key in other letters, such as `DataDir`.
+ * whose key differs only in case, such as `DataDir`.
  */
 export function missingKey(
   key: string,
@@ -52,11 +52,11 @@ export interface ConfigKey<T> {
   readonly default: T
   /** Describes the key in one sentence. */
   readonly about: string
-  /** Why the key has no effect. If it is set, the server warns with this reason at its start. */
+  /** Why the key has no effect. If it is set, the server warns with this reason at startup. */
   readonly unsupported?: string
   /** Whether Kafka can change the key at run time, for one broker or for all. */
   readonly dynamic?: 'per-broker' | 'cluster-wide'
-  /** The topic setting that overrides this key. */
+  /** The topic configuration key that overrides this key. */
   readonly topicKey?: string
 }
 
@@ -79,7 +79,7 @@ export function int<D extends number | null>(
   return { type: 'int', parse: text => parseInteger(text, min, max), ...rest }
 }
 
-/** A 64-bit integer. Numbers beyond ±(2⁵³−1), such as Java's Long.MAX_VALUE, become that. */
+/** A 64-bit integer. Numbers beyond ±(2⁵³−1), such as Java's Long.MAX_VALUE, are clamped to that range. */
 export function long<D extends number | null>(
   extra: Extra<D> & { min?: number; max?: number },
 ): ConfigKey<number | D> {
@@ -132,9 +132,9 @@ export function list(
         .split(',')
         .map(entry => entry.trim())
         .filter(entry => entry !== '')
-      const stranger = oneOf && entries.find(entry => !oneOf.includes(entry))
-      if (stranger !== undefined)
-        throw new Error(`contains ${stranger}, which is not one of ${oneOf!.join(', ')}`)
+      const unknown = oneOf && entries.find(entry => !oneOf.includes(entry))
+      if (unknown !== undefined)
+        throw new Error(`contains ${unknown}, which is not one of ${oneOf!.join(', ')}`)
       return entries
     },
     ...rest,
@@ -170,9 +170,9 @@ export interface ReadConfig<K extends ConfigKeys> {
   warnings: string[]
 }
 
-/** More unknown keys than this are not typing errors: the file is of another kind. */
-const mostSuggestions = 100
-const mostLettersShown = 120
+/** More unknown keys than this are not typos: the file is of a different kind. */
+const maxSuggestions = 100
+const maxCharactersShown = 120
 
 /** Converts `properties` to typed values, as declared in `keys`. Throws a ConfigError for the first invalid value. */
 export function readConfig<K extends ConfigKeys>(
@@ -193,18 +193,18 @@ export function readConfig<K extends ConfigKeys>(
     ([name]) => !Object.hasOwn(keys, name) && !options.isKnownOtherwise?.(name),
   )
   for (const [at, [name, { where }]] of unknown.entries()) {
-    const near = at < mostSuggestions ? nearestName(name, Object.keys(keys)) : null
+    const near = at < maxSuggestions ? nearestName(name, Object.keys(keys)) : null
     const hint = near === null ? '' : `; did you mean ${near}?`
     warnings.push(`${where}: ${shown(name)} is unknown and has no effect${hint}`)
   }
   return { values: values as ConfigValues<K>, given: properties, warnings }
 }
 
-/** A damaged file can have a name of any length, such as a block of zeros. */
+/** A corrupt file can have a name of any length, such as a block of zeros. */
 function shown(name: string): string {
-  const start = showHidden(name.slice(0, mostLettersShown))
-  return start.length > mostLettersShown || name.length > mostLettersShown
-    ? `${start.slice(0, mostLettersShown)}… (${name.length} characters)`
+  const start = showHidden(name.slice(0, maxCharactersShown))
+  return start.length > maxCharactersShown || name.length > maxCharactersShown
+    ? `${start.slice(0, maxCharactersShown)}… (${name.length} characters)`
     : start
 }
 
@@ -235,7 +235,7 @@ function parseBoolean(text: string): boolean {
   return word === 'true'
 }
 
-/** Rounds an integer that JavaScript's numbers cannot hold. Returns other texts, also those beyond 64 bits, as they are. */
+/** Rounds an integer that JavaScript's numbers cannot hold. Returns other text unchanged, including integers beyond 64 bits. */
 function nearestSafe(text: string): string {
   if (text.length < 16 || !/^[+-]?\d+$/.test(text) || BigInt.asIntN(64, BigInt(text)) !== BigInt(text))
     return text

@@ -4,7 +4,7 @@ const keptCapacity = 4096
 
 /** A queue as a ring buffer. All operations take constant time, however long it is, unlike `shift` of a long array. */
 export class Fifo<T> implements Iterable<T> {
-  /** Their number is a power of two. */
+  /** The capacity is a power of two. */
   #slots: (T | undefined)[] = []
   #head = 0
   #length = 0

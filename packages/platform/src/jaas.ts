@@ -11,7 +11,7 @@ export interface JaasEntry {
   readonly options: ReadonlyMap<string, string>
 }
 
-/** Reads `org.apache…PlainLoginModule required username="a" password="b";`. Errors continue the sentence "setting …". */
+/** Reads `org.apache…PlainLoginModule required username="a" password="b";`. Error messages continue the sentence "setting …". */
 export function parseJaas(text: string): JaasEntry {
   const tokens = tokensOf(text)
   const entry = readEntry(tokens)
@@ -20,8 +20,8 @@ export function parseJaas(text: string): JaasEntry {
 }
 
 /**
- * Reads a file of sections, such as `KafkaServer { …PlainLoginModule required …; };`. Java replaces `${name}` in a value by a property of
- * its JVM; `properties` has those.
+ * Reads a file of sections, such as `KafkaServer { …PlainLoginModule required …; };`. Java replaces `${name}` in a value with a system
+ * property; `properties` has those.
  */
 export function parseJaasFile(
   text: string,
@@ -80,7 +80,7 @@ export async function readLoginFile(
   }
 }
 
-/** A sign, which has no quote, or a word. */
+/** A punctuation mark, which has no quote, or a word. */
 interface Token {
   readonly text: string
   readonly quote: '"' | "'" | '' | null
@@ -115,7 +115,7 @@ function expect(tokens: Fifo<Token>, sign: string): void {
   if (!isSign(tokens.shift(), sign)) throw new Error(`is not in JAAS format: "${sign}" is missing`)
 }
 
-/** Matches spaces or a comment, a sign, quoted text, or a word. The address in `a=https://b` is no comment. */
+/** Matches spaces or a comment, a punctuation mark, quoted text, or a word. The address in `a=https://b` is not a comment. */
 const next =
   /[\0- ]+|\/\/[^\r\n]*|\/\*.*?(?:\*\/|$)|(?<=(?:^|[\r\n])[\t ]*)#[^\r\n]*|([{};=])|(["'])((?:\\.|(?!\2)[^\\])*)\2|((?::\/\/|(?!\/[/*])[^\0- {};="'])+)/sy
 

@@ -1,7 +1,7 @@
 /** `error`: someone must act. `warn`: someone may have to. `info`: a state has changed. `debug`: everything else. */
 export type Level = 'error' | 'warn' | 'info' | 'debug'
 
-/** The logger above all others, as in log4j. */
+/** The ancestor of all loggers, as in log4j. */
 export const rootLogger = 'root'
 
 const ranks = { debug: 0, info: 1, warn: 2, error: 3 } as const
@@ -12,8 +12,8 @@ export interface Threshold {
 }
 
 /**
- * The levels of a program's loggers, which can change while it runs. A logger without a level of its own has that of the nearest
- * one above it: `kafka.server` is above `kafka.server.KafkaServer`, and `root` above all.
+ * The levels of a program's loggers, which can change while it runs. A logger without its own level inherits that of its nearest
+ * ancestor: `kafka.server` is the parent of `kafka.server.KafkaServer`, and `root` the ancestor of all.
  */
 export class LogLevels {
   readonly #given = new Map<string, Level>()
@@ -24,12 +24,12 @@ export class LogLevels {
     this.thresholdOf(rootLogger)
   }
 
-  /** Loggers that are in use, with their levels in force. */
+  /** Loggers that are in use, with their effective levels. */
   all(): Map<string, Level> {
     return new Map([...this.#thresholds.keys()].sort().map(name => [name, this.#levelOf(name)]))
   }
 
-  /** Sets a logger's level, or (null) removes it, so that the one above it counts again. */
+  /** Sets a logger's level, or (null) removes it, so that it inherits its parent's again. */
   set(name: string, level: Level | null): void {
     if (level === null) this.#given.delete(name)
     else this.#given.set(name, level)

@@ -3,7 +3,7 @@ export type Labels = Readonly<Record<string, string | number>>
 /** A metric's value for one combination of labels. */
 export type Sample = readonly [labels: Labels, value: number]
 
-/** Declares a metric: its name, its meaning, and how its values are read from `S` when someone asks. */
+/** Declares a metric: its name, its meaning, and how its values are read from `S` at each scrape. */
 export interface Metric<S> {
   readonly name: string
   /** The same values under another name that dashboards use. */
@@ -14,10 +14,10 @@ export interface Metric<S> {
   readonly read: (source: S) => number | Iterable<Sample>
 }
 
-/** Samples in a piece of text. The reader can let other work go first between two pieces. */
-const samplesPerPiece = 500
+/** Samples per chunk of text. The consumer can yield to other work between chunks. */
+const samplesPerChunk = 500
 
-/** Writes metrics in Prometheus' text format, in pieces. `only` names the metrics to write; null: all. */
+/** Writes metrics in Prometheus' text format, in chunks. `only` names the metrics to write; null: all. */
 export function* prometheusText<S>(
   metrics: Iterable<Metric<S>>,
   source: S,
@@ -36,7 +36,7 @@ export function* prometheusText<S>(
       }
       for (const [labels, number] of value) {
         text += `${written}${labelsText(labels)} ${numberText(number)}\n`
-        if (++count % samplesPerPiece > 0) continue
+        if (++count % samplesPerChunk > 0) continue
         yield text
         text = ''
       }

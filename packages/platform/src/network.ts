@@ -29,7 +29,7 @@ export function formatAddress({ host, port }: Address): string {
 
 const wildcards: ReadonlySet<string> = new Set(['0.0.0.0', '::', '0:0:0:0:0:0:0:0'])
 
-/** Whether the host means "all addresses of this machine", such as 0.0.0.0. */
+/** Whether the host is a wildcard address, such as 0.0.0.0. */
 export function isWildcard(host: string): boolean {
   return wildcards.has(host)
 }
@@ -40,7 +40,7 @@ export interface Listener {
   readonly ip?: string
   /** Accepts no more connections. Existing ones stay open. */
   close(): Promise<void>
-  /** Uses another key and other certificates for new connections. Only listeners with TLS have it. */
+  /** Uses a new key and certificates for new connections. Only listeners with TLS have it. */
   replaceIdentity?(identity: TlsIdentity): void
 }
 
@@ -49,11 +49,14 @@ export interface Connection {
   readonly remote: Address
   readonly local: Address
   /**
-   * Name in the client's certificate, such as `CN=app,O=Example`, if it was signed by a trusted authority. Undefined without TLS, or
+   * Name in the client's certificate, such as `CN=app,O=Example`, if it was signed by a trusted CA. Undefined without TLS, or
    * without a certificate.
    */
   readonly peerName?: string | undefined
-  /** Time of the monotonic clock from which another connection should be used, because the login of this one ends soon. */
+  /**
+   * Time of the monotonic clock from which another connection should be used, because the authentication of this one is
+   * about to expire.
+   */
   replaceAfterMs?: number
   /** Called with each received chunk, which the receiver may keep. */
   onData: (chunk: Buffer) => void
@@ -67,26 +70,29 @@ export interface Connection {
   /** Called when writing is possible again after `write` returned false. */
   onDrain: () => void
   /**
-   * Sends bytes, together with all others written in this turn of the event loop. Returns false if the receiver is slow. `onDone` is
-   * called once the connection does not refer to the bytes any more: they have been sent, or never will be.
+   * Sends bytes, together with all others written in this turn of the event loop. Returns false on backpressure. `onDone` is called
+   * once the connection does not refer to the bytes any more: they have been sent, or never will be.
    */
   write(bytes: Uint8Array, onDone?: () => void): boolean
-  /** Sends bytes at once. Costs less than `write` if the caller has already collected everything that belongs together. */
+  /** Sends bytes immediately. Costs less than `write` if the caller has already collected everything that belongs together. */
   writeNow(bytes: Uint8Array): boolean
   /**
-   * Sends `head` and then a part of a file, as much as the system takes at once and can send without reading from a disk. Returns the
-   * number of bytes, which may be 0; send the rest with `write`. The file may be removed at once, but this part of it must not change
-   * before the receiver has it. Some networks lack this.
+   * Sends `head` and then a part of a file, as much as the kernel accepts without blocking and can send from the page cache. Returns
+   * the number of bytes, which may be 0; send the rest with `write`. The file may be removed immediately, but this part of it must
+   * not change before the receiver has it. Some networks lack this.
    */
   sendFile?(head: Uint8Array, part: FilePart): number
-  /** Number of bytes that the system has not taken yet. */
+  /** Number of bytes that the kernel has not accepted yet. */
   readonly pendingBytes: number
-  /** Stops reading until `resume`, so that TCP slows the peer down. Writing stays possible, even if the peer has half-closed. */
+  /**
+   * Stops reading until `resume`, so that TCP applies backpressure to the peer. Writing stays possible, even if the peer has
+   * half-closed.
+   */
   pause(): void
   resume(): void
   /** Closes the connection after all written bytes have been sent. */
   end(): void
-  /** Closes the connection at once. Unsent bytes are lost. */
+  /** Closes the connection immediately. Unsent bytes are lost. */
   destroy(): void
 }
 

@@ -4,8 +4,8 @@ import { promisify } from 'node:util'
 const derive = promisify<string, Buffer, number, ScryptOptions, Buffer>(scrypt)
 
 /** 2¹⁵ rounds over 32 MB, three times: about a fifth of a second, once for each login. */
-const usual = { ln: 15, r: 8, p: 3 }
-/** Most memory that a hash from a file may ask for. */
+const defaultCost = { ln: 15, r: 8, p: 3 }
+/** Maximum memory that a hash from a file may require. */
 const maxMemoryBytes = 256 * 1024 * 1024
 const hashBytes = 32
 
@@ -15,17 +15,17 @@ const hashBytes = 32
  */
 export async function hashPassword(password: string): Promise<string> {
   const salt = randomBytes(16)
-  const { ln, r, p } = usual
-  const hash = await derived(password, salt, { ...usual, length: hashBytes })
+  const { ln, r, p } = defaultCost
+  const hash = await derived(password, salt, { ...defaultCost, length: hashBytes })
   return `$scrypt$ln=${ln},r=${r},p=${p}$${unpadded(salt)}$${unpadded(hash)}`
 }
 
-/** Whether a text is such a hash, and asks for no more memory than this program gives. */
+/** Whether a text is such a hash, and asks for no more memory than this program allows. */
 export function isPasswordHash(text: string): boolean {
   return parsed(text) !== null
 }
 
-/** Whether a hash was made from this password. False if the text is no hash. */
+/** Whether a hash was made from this password. False if the text is not a hash. */
 export async function isPassword(password: string, hash: string): Promise<boolean> {
   const expected = parsed(hash)
   if (expected === null) return false
@@ -49,7 +49,7 @@ function parsed(text: string): (Cost & { salt: Buffer; bytes: Buffer }) | null {
 }
 
 function derived(password: string, salt: Buffer, { ln, r, p, length }: Cost & { length: number }) {
-  // The same letters can be typed in several ways.
+  // The same text can have several Unicode representations.
   const text = password.normalize('NFKC')
   return derive(text, salt, length, { N: 2 ** ln, r, p, maxmem: 2 * memoryOf({ ln, r, p }) })
 }

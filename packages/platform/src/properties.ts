@@ -27,7 +27,7 @@ export function parseProperties(content: string | Buffer, fileName: string): Map
   return properties
 }
 
-/** Writes a properties file from which `parseProperties` reads these values, also paths with backslashes. */
+/** Writes a properties file from which `parseProperties` reads these values, including paths with backslashes. */
 export function formatProperties(values: Readonly<Record<string, string | number | boolean>>): string {
   const escaped = (value: string) =>
     value

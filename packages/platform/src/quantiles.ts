@@ -4,7 +4,7 @@ const windowMs = 60_000
 /** Eight buckets for each power of two, so that a quantile is wrong by at most 7 %. The smallest step is 1 µs. */
 const bucketCount = 232
 
-/** How long something takes, as count, sum and quantiles. Recording a duration costs a few additions. */
+/** A summary of durations: count, sum and quantiles. Recording a duration costs a few additions. */
 export class Quantiles {
   #count = 0
   #sumMs = 0

@@ -22,7 +22,7 @@ export interface BackoffPolicy {
   readonly maxMs: number
 }
 
-/** The share by which a delay may deviate, as in Kafka's clients (KIP-580). */
+/** The fraction by which a delay may deviate, as in Kafka's clients (KIP-580). */
 const jitter = 0.2
 
 /**

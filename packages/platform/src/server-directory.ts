@@ -9,7 +9,7 @@ export interface DirectorySetting {
   where: string
 }
 
-/** Problems with a disk that a person can solve, by the code of the error. */
+/** Disk problems that an operator can fix, by error code. */
 const problems: Readonly<Record<string, readonly [problem: string, fix: string]>> = {
   ENOSPC: ['has no room left on its disk', 'free some space, or move the directory to a larger disk'],
   EDQUOT: ['has used up its quota', 'raise the quota, or free some space'],
@@ -20,7 +20,7 @@ const problems: Readonly<Record<string, readonly [problem: string, fix: string]>
 }
 
 /**
- * Takes a server's directory for this server alone, before anything in it is read. Creates it if it is missing.
+ * Locks a server's directory exclusively, before anything in it is read. Creates it if it is missing.
  *
  * The lock is Kafka's: a record lock on the file `.lock`. Apache's brokers and ours therefore exclude each other.
  */
@@ -44,9 +44,10 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
 }
 
 /**
- * Refuses a directory without data if there is one beside it whose name has the same letters, but other bytes: a server would start empty
- * there, as if all data were lost. `misread` is the path as other servers read the file (`Property.misread`): Apache's made `brÃ¶ker` from
- * `bröker` in UTF-8, or `br??ker`, because Java writes `?` for such letters unless the locale is UTF-8. Macs write `ö` as two characters.
+ * Rejects an empty directory if a sibling has the same name in a different encoding: a server would start empty there, as if all data
+ * were lost. `misread` is the path as other servers read the file (`Property.misread`): Apache's made `brÃ
+ * ker` from `bröker` in UTF-8, or `br??ker`, because Java writes `?` for such letters unless the locale is UTF-8. Macs write `ö` as two
+ * characters.
  */
 export async function refuseMisreadDirectory(
   disk: Disk,
@@ -78,14 +79,14 @@ export function pathWarning({ key, path, where }: DirectorySetting): string | nu
   return `${where}: ${key} names ${path}, where ${part.trim()} is part of the name: write only the path itself`
 }
 
-/** Names the directory, its setting and the fix if `error` is a problem of the disk. Gives back any other error as it is. */
+/** Names the directory, its setting and the fix if `error` is a disk problem. Returns any other error unchanged. */
 export function explainDiskError(error: Error, settings: readonly DirectorySetting[]): Error {
   const { code = '', path } = error as NodeJS.ErrnoException
   const setting = typeof path === 'string' && settings.find(directory => isWithin(path, directory.path))
   return setting && code in problems ? explained(setting, code, error) : error
 }
 
-/** Whether the system has refused to read or write, as opposed to damaged data. */
+/** Whether the system failed to read or write, as opposed to finding corrupt data. */
 export function isDiskError(error: unknown): boolean {
   const { code, cause } = error as NodeJS.ErrnoException
   return /^E[A-Z]+$/.test(code ?? '') || (cause instanceof Error && isDiskError(cause))

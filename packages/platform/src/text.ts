@@ -3,8 +3,8 @@ import { isUtf8 } from 'node:buffer'
 const utf16: Readonly<Record<string, string>> = { fffe: 'utf-16le', feff: 'utf-16be' }
 
 /**
- * Decodes a file that people write: UTF-8, UTF-16 with a byte order mark, or else Latin-1 as a whole. Some editors put a byte order mark
- * before UTF-8, too. It is no part of the text.
+ * Decodes a file that was edited by hand: UTF-8, UTF-16 with a byte order mark, or else Latin-1 as a whole. Some editors put a byte
+ * order mark before UTF-8, too. It is not part of the text.
  */
 export function decodeText(bytes: Buffer): string {
   const wide = utf16[bytes.toString('hex', 0, 2)]
@@ -12,7 +12,7 @@ export function decodeText(bytes: Buffer): string {
   return new TextDecoder(wide).decode(bytes)
 }
 
-/** Encodes the new text of a file so that others read its letters as before. */
+/** Encodes the new text of a file in the encoding that the file had before. */
 export function encodeLike(before: Buffer, text: string): Buffer {
   return Buffer.from(text, isUtf8(before) ? 'utf8' : 'latin1')
 }

@@ -55,7 +55,7 @@ test('the error about an invalid value names file, line, key, value, problem and
   }
 })
 
-test('the error about a missing key names a line that has it in other upper and lower case', () => {
+test('the error about a missing key names a line that has it in different case', () => {
   const missing = (text: string) =>
     missingKey('dataDir', '/some/folder', 'zoo.cfg', parseProperties(text, 'zoo.cfg')).message
   assert.equal(missing('tickTime=2000'), 'zoo.cfg: dataDir is missing. Fix: add dataDir=/some/folder')

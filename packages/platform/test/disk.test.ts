@@ -28,7 +28,7 @@ test('many buffers are written one after another, however many there are', async
   }
 })
 
-test('a replaced file is the old one or the new one, and leaves nothing beside it', async t => {
+test('a replaced file is the old one or the new one, and leaves no temporary file', async t => {
   const path = folder(t)
   await nodeDisk.replaceFile(join(path, 'epoch'), '1')
   await nodeDisk.replaceFile(join(path, 'epoch'), '2')
@@ -45,7 +45,7 @@ test('a missing path is null or ignored, except where it must exist', async t =>
   await assert.rejects(nodeDisk.open(missing, 'read'), { code: 'ENOENT' })
 })
 
-test('a read gives the bytes up to the end of the file, in small and in large pieces', async t => {
+test('a read returns the bytes up to the end of the file, in small and in large pieces', async t => {
   const content = Buffer.from(Array.from({ length: 300_000 }, (_, i) => i % 251))
   const file = await nodeDisk.open(join(folder(t), 'f'), 'create')
   await file.write([content], 0)
@@ -72,7 +72,7 @@ test('small and large writes reject in the same way, and name the file', async (
   await file.close()
 })
 
-test('after waiting for a disk, the event loop leaves short work to other threads for a hundred times as long', () => {
+test('after waiting for a disk, the event loop leaves short file I/O to the thread pool for a hundred times as long', () => {
   const work = new ShortWork()
   const quickAt = (...times: number[]) => times.map(ms => work.isQuick(ms))
   work.note(1000, 1000.1, () => true)

@@ -48,7 +48,7 @@ test('comments may be anywhere, and quotes and escapes mean the same as in Java'
   assert.throws(() => parseJaasFile("S { a.B required x='y'; };"), /'y' in single quotes/)
 })
 
-test('a login file can take passwords from the flags of the JVM', () => {
+test('a JAAS file can take passwords from the flags of the JVM', () => {
   const text = `S { a.B required password="\${pw}!" home="\${user.home}"; };`
   const [entry] = parseJaasFile(text, new Map([['pw', { value: 'secret' }]])).get('S')!
   assert.equal(entry!.options.get('password'), 'secret!')

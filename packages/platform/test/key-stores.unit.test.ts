@@ -22,7 +22,7 @@ async function read(settings: Record<string, string>) {
   return { own: names(identity.certificates), trusted: names(identity.trusted ?? []) }
 }
 
-test('the certificates of a key store are sent in the order of TLS, whatever their order in the file', async () => {
+test('the certificates of a key store are sent in chain order, whatever their order in the file', async () => {
   const { key, certificate } = broker
   const chain = ['CN=broker', 'CN=authority', 'CN=stranger']
   const files = [
@@ -35,7 +35,7 @@ test('the certificates of a key store are sent in the order of TLS, whatever the
   assert.deepEqual((await read(inline)).own, chain.slice(0, 2))
 })
 
-test('key stores without a usable certificate are refused with their setting and the fix', async () => {
+test('key stores without a usable certificate are rejected with their setting and the fix', async () => {
   for (const [setting, text, problem] of [
     ['keystore.location', broker.key, 'has no certificate for its private key'],
     ['keystore.location', broker.key + authority.certificate, 'has no certificate for its private key'],

@@ -32,7 +32,7 @@ reads{path="a\\"\\\\\\n"} 7
   )
 })
 
-test('quantiles are right to 7 %, from microseconds to minutes, and leave out durations older than two minutes', () => {
+test('quantiles are accurate to 7 %, from microseconds to minutes, and leave out durations older than two minutes', () => {
   const times = new Quantiles()
   assert.deepEqual(times.at([0.5], 0), [0])
   for (let i = 1; i <= 1000; i++) times.record(i, 0)
@@ -53,7 +53,7 @@ test('quantiles are right to 7 %, from microseconds to minutes, and leave out du
   assert.deepEqual([times.count, times.sumMs], [1002, 500_504])
 })
 
-test('a server’s pages report its health to monitoring and its readiness to load balancers', async () => {
+test('a server’s HTTP endpoints report its health to monitoring and its readiness to load balancers', async () => {
   let reasons = ['The disk is full.']
   const pages = await serveOperatorPages(
     { host: '127.0.0.1', port: 0 },
@@ -77,7 +77,7 @@ test('a server’s pages report its health to monitoring and its readiness to lo
   }
 })
 
-test('pages close a connection that is silent for too long, but not one that waits for its answer', async () => {
+test('the HTTP endpoints close an idle connection, but not one that waits for its response', async () => {
   const { promise: answer, resolve } = Promise.withResolvers<{ type: string; text: string }>()
   const pages = { metrics: () => [], problems: () => [], notReadyBecause: () => [], page: () => answer }
   const { port, close } = await serveOperatorPages({ host: '127.0.0.1', port: 0 }, pages, null, 400)
@@ -98,7 +98,7 @@ test('pages close a connection that is silent for too long, but not one that wai
   }
 })
 
-/** Sends the path as it is: `fetch` would tidy it up. */
+/** Sends the path as it is: `fetch` would normalize it. */
 function statusOf(port: number, path: string): Promise<number | undefined> {
   return new Promise((resolve, reject) => {
     request({ host: '127.0.0.1', port, path, agent: false }, response => {

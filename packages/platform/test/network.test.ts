@@ -104,7 +104,7 @@ test('a connection that receives in place can be paused and resumed', async () =
   await listener.close()
 })
 
-test('parts of a file go to the socket directly, as much as it takes, in order with other bytes', {
+test('parts of a file go to the socket directly, as much as it accepts, in order with other bytes', {
   skip: process.platform !== 'linux' && 'other systems send from memory',
 }, async () => {
   const folder = await mkdtemp(join(tmpdir(), 'send-file-'))

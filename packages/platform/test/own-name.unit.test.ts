@@ -16,7 +16,7 @@ test('a machine’s own name is that of its address, as in Java', async () => {
   const long = 'kafka1.example.com'
   const both = { kafka1: ['10.0.0.1', '10.0.0.2'], [long]: ['10.0.0.9', '10.0.0.1'] }
   assert.equal(await ownName(machine(both, { '10.0.0.1': long })), long)
-  // Others could not find the machine under a name that leads elsewhere.
+  // Others could not find the machine under a name that resolves elsewhere.
   assert.equal(await ownName(machine({ ...both, [long]: ['10.0.0.9'] }, { '10.0.0.1': long })), '10.0.0.1')
   assert.equal(await ownName(machine(both, {})), '10.0.0.1')
   await assert.rejects(ownName(machine({}, {})), /ENOTFOUND/)

@@ -32,7 +32,7 @@ async function otherProcess(t: TestContext, path: string): Promise<{ child: Chil
   return { child, says: String(says) }
 }
 
-test('a directory that another process has locked is refused until that process is killed', async t => {
+test('a directory that another process has locked is rejected until that process is killed', async t => {
   const directory = setting(t)
   const { child: other, says } = await otherProcess(t, directory.path)
   assert.equal(says, 'locked\n')
@@ -47,7 +47,7 @@ test('a directory that another process has locked is refused until that process 
   lock.release()
 })
 
-test('two servers in one process exclude each other, and the refused one leaves the lock as it is', async t => {
+test('two servers in one process exclude each other, and the rejected one leaves the lock as it is', async t => {
   const directory = setting(t)
   const first = await lockDirectory(nodeDisk, directory)
   for (let attempt = 0; attempt < 2; attempt++)

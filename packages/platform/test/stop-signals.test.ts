@@ -26,7 +26,7 @@ async function start(env: Record<string, string> = {}) {
 const endOf = (child: ChildProcess) =>
   new Promise(resolve => child.once('exit', (code, signal) => resolve(signal ?? code)))
 
-test('a server stops in order on Ctrl-C, kill and the end of its terminal, and a second signal does not end it halfway', async () => {
+test('a server shuts down gracefully on Ctrl-C, kill and a terminal hangup, and a second signal does not interrupt that', async () => {
   for (const signal of ['SIGINT', 'SIGTERM', 'SIGHUP'] as const) {
     const { child, says } = await start()
     const end = endOf(child)

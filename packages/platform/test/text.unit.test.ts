@@ -43,12 +43,12 @@ test('a line ends at LF, CR or CRLF, and nowhere else', () => {
   assert.deepEqual(valuesIn(Buffer.from('a=1\u20282\nb=\u00A0x')), ['1\u20282', '\u00A0x'])
 })
 
-test('a server refuses an empty directory beside one with data whose name is the same in another encoding', async t => {
+test('a server rejects an empty directory beside one with data whose name is the same in another encoding', async t => {
   const folder = await mkdtemp(join(tmpdir(), 'letters-'))
   t.after(() => rm(folder, { recursive: true }))
   for (const [encoding, other] of [
-    ['utf8', 'brÃ¶ker'], // Apache's servers take every file for Latin-1.
-    ['latin1', 'br\uFFFDker'], // Earlier versions took every file for UTF-8.
+    ['utf8', 'brÃ¶ker'], // Apache's servers read every file as Latin-1.
+    ['latin1', 'br\uFFFDker'], // Earlier versions read every file as UTF-8.
     ['utf8', 'br??ker'], // Java does not write such letters without a locale.
     ['latin1', 'br?ker'],
   ] as const) {
@@ -69,7 +69,7 @@ test('a server refuses an empty directory beside one with data whose name is the
     for (const name of [value, other]) await rm(join(folder, name), { recursive: true })
   }
   assert.equal(parseProperties(Buffer.from('dir=broker'), 'f').get('dir')!.misread, undefined)
-  // Macs store an accent as a character of its own.
+  // Macs store an accent as a separate character.
   await mkdir(join(folder, 'käse'.normalize('NFD'), 'version-2'), { recursive: true })
   const typed = { key: 'dir', path: join(folder, 'käse'), where: 'f:1' }
   await assert.rejects(refuseMisreadDirectory(nodeDisk, typed, ''), /the same name in another encoding/)

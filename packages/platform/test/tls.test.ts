@@ -88,7 +88,7 @@ test('a client that does not finish the handshake is disconnected', async () => 
   listener.close()
 })
 
-test('TLS servers refuse expired, foreign and missing certificates, and say why', async () => {
+test('TLS servers reject expired, untrusted and missing certificates, and say why', async () => {
   await using server = await greeter(broker, 'required')
   const expired = makeCertificate({ name: 'app', authority, from, until: yesterday })
   const foreign = makeCertificate({ name: 'app', authority: stranger, from, until })
@@ -102,7 +102,7 @@ test('TLS servers refuse expired, foreign and missing certificates, and say why'
   assert.equal(await server.visit(identity(client)), 'hello CN=app')
 })
 
-test('a TLS server also serves or refuses clients whose certificates have no subject', async () => {
+test('a TLS server also serves or rejects clients whose certificates have no subject', async () => {
   await using server = await greeter(broker, 'required')
   assert.equal(await server.visit(identity(makeCertificate({ name: '', authority, from, until }))), 'hello ')
   await server.visit(identity(makeCertificate({ name: '', authority: stranger, from, until })))
@@ -138,7 +138,7 @@ test('both sides of a TLS connection receive in place into memory that is given 
   await listener.close()
 })
 
-test('TLS clients refuse expired and foreign certificates, and those of other hosts', async () => {
+test('TLS clients reject expired and untrusted certificates, and those of other hosts', async () => {
   const bad: [Certified, RegExp][] = [
     [
       makeCertificate({ name: 'broker', hosts, authority, from, until: yesterday }),
@@ -174,7 +174,7 @@ test('a TLS server says that a client does not use TLS, and serves others meanwh
   silent.destroy()
 })
 
-test('a port can accept clients with and without TLS while a cluster changes over', async () => {
+test('a port can accept clients with and without TLS while a cluster migrates to TLS', async () => {
   const tls = { ...identity(broker), clientAuth: 'none' as const, admitsPlain: true, onRefused: () => {} }
   // Echoes, because the client must speak first: its first byte shows whether it uses TLS.
   const echo = (connection: Connection) => {
@@ -198,7 +198,7 @@ test('a port can accept clients with and without TLS while a cluster changes ove
   await listener.close()
 })
 
-test('a client that gives up during the handshake frees its socket at once', async () => {
+test('a client that gives up during the handshake frees its socket immediately', async () => {
   const refused = Promise.withResolvers<string>()
   const onRefused = (host: string, problem: string) => refused.resolve(`${host}: ${problem}`)
   const tls = { ...identity(broker), clientAuth: 'none', onRefused } as const
@@ -210,7 +210,7 @@ test('a client that gives up during the handshake frees its socket at once', asy
   await listener.close()
 })
 
-test('a server can turn connections away before their TLS handshake, or let them wait', async () => {
+test('a server can reject connections before their TLS handshake, or let them wait', async () => {
   const decisions = [false, Promise.resolve(true)]
   const tls = { ...identity(broker), clientAuth: 'none', onRefused: () => {} } as const
   const greet = (connection: Connection) => connection.write(Buffer.from('hello'))

@@ -27,7 +27,7 @@ export interface Electorate {
   current: QuorumRule
   /** A configuration that has been proposed and may have been committed. Its quorum must agree too. */
   next: QuorumRule | null
-  /** Whether this server does not vote and only learns who leads. A damaged voter does so too. */
+  /** Whether this server does not vote and only learns who the leader is. A voter with corrupt data does the same. */
   isObserver: boolean
 }
 
@@ -39,7 +39,7 @@ export interface ElectionOptions extends Electorate {
   finalizeMs: number
 }
 
-/** Everything that the host must be able to do for an election. */
+/** The effects that the host performs for an election. */
 export interface ElectionEffects {
   send(to: Sid, vote: Vote, state: PeerState): void
   /** Reconnect to the other servers. Nobody replies, so connections may be broken. */
@@ -55,8 +55,8 @@ export interface ElectionEffects {
 const none = -(2n ** 63n)
 
 /**
- * Fast leader election. Each server first votes for itself and tells the others. When it hears of a better candidate, it votes for
- * that one and tells the others again. Once a quorum votes for the same server, that one leads.
+ * Fast leader election. Each server first votes for itself and tells the others. When it learns of a better candidate, it votes
+ * for that one and tells the others again. Once a quorum votes for the same server, that one leads.
  *
  * Pure: messages and time are inputs. Compatible with Apache's FastLeaderElection, so both can vote in one election.
  */
@@ -71,14 +71,14 @@ export class Election {
   #initial: { zxid: bigint; peerEpoch: bigint } = { zxid: 0n, peerEpoch: 0n }
   #round = 0n
   readonly #votes = new Map<Sid, Notification>()
-  /** Votes of servers that already follow or lead. */
+  /** Votes of servers that are already FOLLOWING or LEADING. */
   readonly #settled = new Map<Sid, Notification>()
   /** Voters whose addresses refuse connections. The election does not wait for them. */
   readonly #absent = new Set<Sid>()
   /** Absent voters for which the last decision did not wait. Cleared when the epoch is established. */
-  #passedOver: ReadonlySet<Sid> = new Set()
+  #skipped: ReadonlySet<Sid> = new Set()
   /** Servers outside the configuration, and when they last got a reply. */
-  readonly #strangers = new Map<Sid, number>()
+  readonly #nonMembers = new Map<Sid, number>()
   #notificationMs: number
   #resendAtMs = Number.POSITIVE_INFINITY
   #finalizeAtMs = Number.POSITIVE_INFINITY
@@ -108,7 +108,7 @@ export class Election {
   /** Starts a new round. This server becomes a candidate with the given history. */
   start(history: { lastZxid: bigint; peerEpoch: bigint }, nowMs: number): void {
     this.#state = peerState.LOOKING
-    this.#passedOver = new Set()
+    this.#skipped = new Set()
     this.#round++
     this.#votes.clear()
     this.#settled.clear()
@@ -135,7 +135,7 @@ export class Election {
 
   /** The new leader has established its epoch. Servers that join later are told. */
   epochEstablished(peerEpoch: bigint): void {
-    this.#passedOver = new Set()
+    this.#skipped = new Set()
     this.#vote = { ...this.#vote, peerEpoch }
   }
 
@@ -158,7 +158,7 @@ export class Election {
 
   received(n: Notification, nowMs: number): void {
     const { voters } = this.#rule
-    if (!voters.has(n.sender)) return this.#answerStranger(n.sender, nowMs)
+    if (!voters.has(n.sender)) return this.#replyToNonMember(n.sender, nowMs)
     // Others may still vote for this server, although it cannot vote or lead any more.
     if (n.leader === this.#options.myId && !this.#canVote) return
     if (this.#state !== peerState.LOOKING) {
@@ -174,7 +174,7 @@ export class Election {
   #heardCandidacyLate(n: Notification): void {
     this.#answer(n.sender)
     const isLeading = this.#state === peerState.LEADING
-    if (isLeading && this.#passedOver.has(n.sender) && this.#isBetter(n, this.#vote))
+    if (isLeading && this.#skipped.has(n.sender) && this.#isBetter(n, this.#vote))
       this.#effects.betterCandidateAppeared()
   }
 
@@ -231,15 +231,15 @@ export class Election {
     // If all reachable voters agree, there cannot be a better candidate.
     const undecided = rule.voters.difference(new Set(supporters))
     if (undecided.isSubsetOf(this.#absent)) {
-      this.#passedOver = undecided
+      this.#skipped = undecided
       this.#decide()
     } else if (this.#finalizeAtMs === Number.POSITIVE_INFINITY)
       this.#finalizeAtMs = nowMs + this.#options.finalizeMs
   }
 
   /**
-   * Handles a vote from a server that follows or leads already, and joins the established leader if there is one. Only the current
-   * configuration counts: the next one may never have been committed.
+   * Handles a vote from a server that is already FOLLOWING or LEADING, and joins the established leader if there is one. Only the
+   * current configuration counts: the next one may never have been committed.
    */
   #receivedSettled(n: Notification): void {
     if (n.round === this.#round) {
@@ -260,7 +260,7 @@ export class Election {
     }
   }
 
-  /** Whether the proposed leader itself has reported that it leads. */
+  /** Whether the proposed leader itself has reported that it is LEADING. */
   #isLeaderAlive(votes: ReadonlyMap<Sid, Notification>, n: Notification): boolean {
     if (n.leader === this.#options.myId) return n.round === this.#round
     return votes.get(n.leader)?.state === peerState.LEADING
@@ -299,8 +299,8 @@ export class Election {
   /** This server's vote for itself. If it may not lead, the vote names nobody. */
   #ownCandidacy(): Vote {
     const { myId } = this.#options
-    const mayStand = this.#canVote && this.#electorate.current.voters.has(myId)
-    if (!mayStand) return { leader: none, zxid: none, peerEpoch: none, round: this.#round }
+    const isEligible = this.#canVote && this.#electorate.current.voters.has(myId)
+    if (!isEligible) return { leader: none, zxid: none, peerEpoch: none, round: this.#round }
     return { leader: myId, zxid: this.#initial.zxid, peerEpoch: this.#initial.peerEpoch, round: this.#round }
   }
 
@@ -323,13 +323,13 @@ export class Election {
     this.#effects.send(to, this.#voteToSend, this.#state)
   }
 
-  /** Replies to a server outside the configuration, but not too often: two such servers would reply to each other for ever. */
-  #answerStranger(to: Sid, nowMs: number): void {
+  /** Replies to a server outside the configuration, but not too often: two such servers would reply to each other forever. */
+  #replyToNonMember(to: Sid, nowMs: number): void {
     const { minNotificationMs } = this.#options
-    for (const [sid, atMs] of this.#strangers)
-      if (nowMs - atMs >= minNotificationMs) this.#strangers.delete(sid)
-    if (this.#strangers.has(to)) return
-    this.#strangers.set(to, nowMs)
+    for (const [sid, atMs] of this.#nonMembers)
+      if (nowMs - atMs >= minNotificationMs) this.#nonMembers.delete(sid)
+    if (this.#nonMembers.has(to)) return
+    this.#nonMembers.set(to, nowMs)
     this.#answer(to)
   }
 
@@ -337,7 +337,7 @@ export class Election {
     this.#resendAtMs = nowMs + this.#notificationMs
   }
 
-  /** Asks the voters again soon, because an election is running and they do not report its result unasked. */
+  /** Asks the voters again soon, because an election is running and they do not report its result unless asked. */
   #askAgainSoon(nowMs: number): void {
     this.#notificationMs = this.#options.minNotificationMs
     this.#resendAtMs = Math.min(this.#resendAtMs, nowMs + this.#notificationMs)
@@ -353,8 +353,8 @@ function asVote(vote: Vote, round: bigint): Vote {
 }
 
 /**
- * Whether two votes are for the same leader. Between servers that follow or lead already, zxids and rounds may differ, because
- * some joined late.
+ * Whether two votes are for the same leader. Between servers that are already FOLLOWING or LEADING, zxids and rounds may
+ * differ, because some joined late.
  */
 function isSameVote(a: Notification, b: Notification): boolean {
   if (a.leader !== b.leader) return false

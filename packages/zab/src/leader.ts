@@ -1,7 +1,7 @@
 import { assert, Fifo } from '@vivarium/platform'
 import { joint, type QuorumRule, type Sid } from './quorum.ts'
 
-/** Everything that the host must be able to do for a leader. It must do so in the order of the calls. */
+/** The effects that the host performs for a leader, in the order of the calls. */
 export interface LeaderEffects {
   /** Write acceptedEpoch. When it is durable, call `acceptedEpochDurable`. */
   persistAcceptedEpoch(epoch: bigint): void
@@ -10,7 +10,7 @@ export interface LeaderEffects {
   sendLeaderInfo(to: Sid, epoch: bigint): void
   /** Bring this learner up to date, send NEWLEADER, then the outstanding proposals and all later proposals and commits. */
   synchronize(learner: Sid, peerLastZxid: bigint): void
-  /** Start to serve clients, because a quorum has the leader's history. The first transaction will be `zxid` + 1. */
+  /** Start serving clients, because a quorum has the leader's history. The first transaction will be `zxid` + 1. */
   startServing(zxid: bigint): void
   sendUpToDate(to: Sid): void
   /** Send the proposal to all learners and write it to the log. When it is durable, call `ack` for this server. */
@@ -27,7 +27,7 @@ export interface LeaderEffects {
   confirm(round: number): void
   /** Disconnect this learner, which this server cannot lead. */
   refuse(learner: Sid, reason: string): void
-  /** Stop leading. No other effect follows. */
+  /** Step down as leader. No other effect follows. */
   giveUp(reason: string): void
 }
 
@@ -93,7 +93,7 @@ export class Leader {
   #round = 0
   /** The newest ping round to which each learner has replied. */
   readonly #confirmed = new Map<Sid, number>()
-  /** When the last message came from each learner. */
+  /** When each learner's last message arrived. */
   readonly #heard = new Map<Sid, number>()
 
   /** `next` is a reconfiguration that was proposed but, as far as this server knows, not committed. */
@@ -229,8 +229,7 @@ export class Leader {
     const learners = [...this.#awaitingSync]
     this.#awaitingSync.clear()
     for (const [sid, lastZxid] of learners) {
-      // The learner will cut off what is not committed yet, and get it again. So its earlier acknowledgements do not count any
-      // more.
+      // The learner will truncate what is not committed yet, and get it again. So its earlier acknowledgements no longer count.
       this.#acked.delete(sid)
       this.#effects.synchronize(sid, lastZxid)
     }
@@ -248,7 +247,7 @@ export class Leader {
     for (const learner of this.#newLeaderAcks) if (learner !== this.#myId) this.#effects.sendUpToDate(learner)
     // An earlier leader left a reconfiguration undecided. Now a quorum of its members has this history, so it takes effect.
     if (this.#next !== null && !this.#adopt(this.#next))
-      this.#giveUp('this server does not lead in the configuration that has been taken over')
+      this.#giveUp('this server cannot lead in the configuration that has taken effect')
   }
 
   /** Applies the next configuration. Returns whether this server can stay the leader. */
@@ -272,15 +271,15 @@ export class Leader {
   // ---- broadcast --------------------------------------------------------------------------------------------------
 
   /**
-   * Proposes the next transaction. zxids must be consecutive. From a reconfiguration on, transactions need a quorum of both the old
-   * and the new members. There can be only one reconfiguration at a time.
+   * Proposes the next transaction. zxids must be consecutive. Once a reconfiguration is proposed, transactions need a quorum of
+   * both the old and the new members. There can be only one reconfiguration at a time.
    */
   propose(zxid: bigint, entry: Uint8Array, reconfiguration?: Reconfiguration): void {
     // This server has just stopped leading. The transaction is not logged, and its client gets no reply.
     if (this.#isLeaving) return
     assert(this.#phase === 'broadcast', 'transactions are proposed only by an established leader')
     assert(zxid === this.#lastProposed + 1n, 'zxids are consecutive within an epoch')
-    // The counter is at its end. A new epoch must begin before it overflows (ZOOKEEPER-1277).
+    // The counter is exhausted. A new epoch must begin before it overflows (ZOOKEEPER-1277).
     if ((zxid & 0xffff_ffffn) === 0xffff_ffffn)
       return this.#giveUp(
         'zxid lower 32 bits have rolled over, forcing re-election, and therefore new epoch start',
@@ -288,7 +287,7 @@ export class Leader {
     this.#lastProposed = zxid
     this.#outstanding.push({ zxid, entry })
     if (reconfiguration !== undefined) {
-      assert(this.#next === null, 'there is one reconfiguration at a time')
+      assert(this.#next === null, 'only one reconfiguration is in progress at a time')
       this.#next = reconfiguration
       this.#nextZxid = zxid
       this.#rule = joint(this.#rule, reconfiguration.rule)
@@ -372,7 +371,7 @@ export class Leader {
     this.#answerSyncs()
   }
 
-  /** Syncs that wait for an answer. */
+  /** Syncs that wait for a reply. */
   get pendingSyncs(): number {
     return this.#syncs.length
   }
@@ -417,13 +416,13 @@ export class Leader {
     this.#heard.delete(sid)
     this.#confirmed.delete(sid)
     this.#newLeaderAcks.delete(sid)
-    // A lost learner must not help to choose the epoch. Once the epoch is chosen, its earlier answer stays valid.
+    // A lost learner must not help to choose the epoch. Once the epoch is chosen, its earlier reply stays valid.
     if (this.#epoch === null) this.#connected.delete(sid)
     if (this.#phase === 'handing over' && (sid === this.#successor || this.#newLeaderAcks.size <= 1))
-      this.#giveUp(`server ${this.#successor} leads in the new configuration`)
+      this.#giveUp(`server ${this.#successor} is the leader in the new configuration`)
   }
 
-  /** Call this every tick. Gives up if a quorum has been silent for `limitMs`. */
+  /** Call this every tick. Steps down if a quorum has been silent for `limitMs`. */
   checkQuorum(nowMs: number, limitMs: number): void {
     if (this.#phase !== 'broadcast' && this.#phase !== 'handing over') return
     const alive = [this.#myId]
@@ -435,7 +434,7 @@ export class Leader {
     this.#giveUp(`Not sufficient followers synced, only synced with sids: [ ${alive.join(', ')} ]`)
   }
 
-  /** The time limit for discovery and synchronization has passed. */
+  /** The timeout for discovery and synchronization (`initLimit`) has expired. */
   initTimedOut(): void {
     if (this.#phase === 'broadcast' || this.#isLeaving) return
     this.#giveUp(

@@ -43,10 +43,10 @@ export interface LearnerEffects {
   syncCompleted(): void
 }
 
-/** The learner must leave its leader, which has broken the protocol or has an old epoch. */
+/** The learner must leave its leader, which has violated the protocol or has a stale epoch. */
 export class LearnerError extends Error {
   override name = 'LearnerError'
-  /** If set, the process must exit with this code of Apache's and restart from its disk. */
+  /** If set, the process must exit with this exit code, as Apache's does, and restart from its disk. */
   readonly exitCode: number | null
 
   constructor(message: string, exitCode: number | null = null) {
@@ -61,9 +61,9 @@ export interface LearnerHistory {
   currentEpoch: bigint
   lastZxid: bigint
   /**
-   * The log is damaged, or could not be truncated, so the learner needs the whole database. It claims to have no data, and any
+   * The log is corrupt, or could not be truncated, so the learner needs the whole database. It claims to have no data, and any
    * leader will send everything. Until then it keeps its files, because they may hold the only copy of a transaction. It also
-   * counts for no quorum, because it hides transactions that the leader may lack.
+   * does not count towards any quorum, because it hides transactions that the leader may lack.
    */
   needsDatabase?: boolean
 }
@@ -120,7 +120,7 @@ export class Learner {
 
   /** Handles a packet. Returns work to complete before the next packet, or null. Throws a LearnerError to leave the leader. */
   received(packet: FromLeader): Work | null {
-    assert(this.#work === null, 'one thing at a time')
+    assert(this.#work === null, 'no packet arrives while work is pending')
     this.#work = this.#receive(packet)
     return this.#work
   }
@@ -143,7 +143,7 @@ export class Learner {
   /** The host has completed the work. */
   completed(): void {
     const work = this.#work
-    assert(work !== null, 'work was given out')
+    assert(work !== null, 'work is pending')
     this.#work = null
     switch (work.kind) {
       case 'persist-accepted-epoch':
@@ -173,7 +173,7 @@ export class Learner {
     return null
   }
 
-  /** With −1, the leader does not count this learner for a quorum. */
+  /** With −1, the leader does not count this learner towards a quorum. */
   get #claimedEpoch(): bigint {
     return this.#own.needsDatabase ? -1n : this.#own.currentEpoch
   }

@@ -8,7 +8,7 @@ export interface CommittedTxn {
 export type SyncPlan =
   /** The learner keeps its log and gets `txns`. `zxid` is the leader's last committed transaction. */
   | { mode: 'diff'; zxid: bigint; txns: readonly CommittedTxn[] }
-  /** The learner drops everything after `zxid`, then gets `txns`. */
+  /** The learner truncates everything after `zxid`, then gets `txns`. */
   | { mode: 'trunc'; zxid: bigint; txns: readonly CommittedTxn[] }
   | { mode: 'snap' }
   /** The leader's memory does not go back far enough. Read its log files from `fromZxid` on, then call `continuePlan`. */
@@ -34,7 +34,7 @@ export function planSync(
   const oldest = memory[0]?.zxid ?? lastProcessed
   const newest = memory.at(-1)?.zxid ?? lastProcessed
   if (peerLastZxid === lastProcessed) return { mode: 'diff', zxid: peerLastZxid, txns: [] }
-  // A learner at the very start of an epoch has no transaction of it, so there is nothing to cut off.
+  // A learner at the very start of an epoch has no transaction of it, so there is nothing to truncate.
   if (peerLastZxid > newest && !isEpochStart(peerLastZxid)) return { mode: 'trunc', zxid: newest, txns: [] }
   if (peerLastZxid >= oldest && peerLastZxid <= newest) return planFrom(peerLastZxid, memory)
   if (peerLastZxid > newest) return { mode: 'diff', zxid: newest, txns: [] }
@@ -58,7 +58,7 @@ function planFrom(peerLastZxid: bigint, txns: readonly CommittedTxn[]): SyncPlan
   if (first.zxid === peerLastZxid) return { mode: 'diff', zxid: newest, txns: txns.slice(index + 1) }
   if (isEpochStart(peerLastZxid)) return { mode: 'diff', zxid: newest, txns: txns.slice(index) }
   const before = txns[index - 1]
-  // The learner must cut off transactions that were never committed. Apache's learners cannot do that across epochs.
+  // The learner must truncate transactions that were never committed. Apache's learners cannot do that across epochs.
   if (before !== undefined && first.zxid >> 32n === peerLastZxid >> 32n) {
     return { mode: 'trunc', zxid: before.zxid, txns: txns.slice(index) }
   }

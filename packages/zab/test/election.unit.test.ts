@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Election, majority, peerState } from '../src/index.ts'
 
-test('a server without a vote asks again soon when it hears of a new election', () => {
+test('a server without a vote asks again soon when it learns of a new election', () => {
   let asked = 0
   const election = new Election(
     {

@@ -21,11 +21,11 @@ export interface Bounds {
   proposals: number
   /** Number of power losses. */
   crashes: number
-  /** Number of broken connections and of leaders that give up. */
+  /** Number of broken connections and of leaders that step down. */
   breaks: number
-  /** How many times servers may start to follow. Without a limit, a refused one would retry for ever. */
+  /** How many times servers may start to follow. Without a limit, a refused one would retry forever. */
   follows: number
-  /** Most followers per leader. With one, two of the three servers take part in each epoch. */
+  /** Maximum number of followers per leader. With one, two of the three servers take part in each epoch. */
   followers: number
   /** A deliberate bug that the exploration must find. */
   mistake?:
@@ -98,14 +98,14 @@ interface State {
 export interface Explored {
   states: number
   steps: number
-  /** Most established leaders and committed transactions in any state. */
+  /** The largest number of established leaders and committed transactions in any state. */
   epochs: number
   commits: number
   modes: Set<string>
 }
 
 /** Visits every state within the bounds. Throws if one violates a guarantee of Zab, with the events that lead to it. */
-export function explore(bounds: Bounds, mostStates = Number.POSITIVE_INFINITY): Explored {
+export function explore(bounds: Bounds, maxStates = Number.POSITIVE_INFINITY): Explored {
   const found: Explored = { states: 0, steps: 0, epochs: 0, commits: 0, modes: new Set() }
   const seen = new Set<string>()
   const blank: Server = { accepted: 0n, current: 0n, log: [], seenEpoch: 0n, role: null }
@@ -118,7 +118,7 @@ export function explore(bounds: Bounds, mostStates = Number.POSITIVE_INFINITY): 
     left: { leads, follows, proposals, crashes, breaks },
   }
   const stack: { state: State; way: Way | null }[] = [{ state: start, way: null }]
-  for (let next = stack.pop(); next !== undefined && found.states < mostStates; next = stack.pop()) {
+  for (let next = stack.pop(); next !== undefined && found.states < maxStates; next = stack.pop()) {
     const { state, way } = next
     const key = fingerprint(state)
     if (seen.has(key)) continue
@@ -205,7 +205,7 @@ function followersOf({ links }: State, leader: number): number {
 const epochOf = (zxid: Zxid) => zxid >> 32n
 const entryOf = (zxid: Zxid) => Buffer.from(zxid.toString(16))
 
-/** Carries out one step: handles an event and the effects of the state machines. */
+/** Performs one step: handles an event and the effects of the state machines. */
 class World {
   readonly #bounds: Bounds
   readonly #modes: Set<string>

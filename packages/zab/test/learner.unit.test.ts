@@ -70,7 +70,7 @@ test('a learner leaves a leader that has an older epoch, skips a transaction or 
   assert.throws(wrong, (error: LearnerError) => error.exitCode === 12)
 })
 
-test('a learner with a damaged log counts for no quorum and accepts only a whole database', () => {
+test('a learner with a corrupt log counts towards no quorum and accepts only a snapshot', () => {
   // If the leader counted this learner, it could lead without transactions that only this learner has.
   const { learner, said } = learnerOf({ acceptedEpoch: 4n, currentEpoch: 4n, needsDatabase: true })
   learner.received({ kind: 'leader-info', epoch: 5n })
@@ -114,7 +114,7 @@ test('an observer applies the transactions that it is informed of, in order, bef
   ])
 })
 
-test('after a cut or a new database, the next transaction is the one that follows', () => {
+test('after a truncation or a snapshot, the next transaction is the one that follows', () => {
   for (const kind of ['trunc', 'snap'] as const) {
     const { learner } = learnerOf({ acceptedEpoch: 5n, lastZxid: 0x4_0000_0009n })
     give(learner, { kind: 'leader-info', epoch: 5n }, { kind, zxid: 0x4_0000_0002n })

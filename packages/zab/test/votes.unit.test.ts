@@ -65,7 +65,7 @@ test('a server that may not lead gets no vote', () => {
   assert.equal(one.vote(), 1n)
 })
 
-test('votes for strangers and for unknown histories are ignored', () => {
+test('votes for non-members and for unknown histories are ignored', () => {
   for (const [leader, zxid] of [
     [9n, 99n],
     [2n, -1n],
@@ -122,7 +122,7 @@ test('a server joins a leader when the leader itself and a quorum say so, whatev
   assert.deepEqual(other.decisions, ['3 followed'], 'old servers do not know the epoch')
 })
 
-test('servers that follow different leaders are no quorum', () => {
+test('servers that follow different leaders do not form a quorum', () => {
   const one = candidate(majority([1n, 2n, 3n, 4n]))
   one.hear(2n, 2n, { state: LEADING })
   one.hear(3n, 4n, { state: FOLLOWING })
@@ -155,7 +155,7 @@ test('a better candidate gets the whole time to find supporters', () => {
   }
 })
 
-test('a server joins at once when the leader of its own round reports that it leads', () => {
+test('a server joins immediately when the leader of its own round reports that it leads', () => {
   const { decisions, hear } = candidate()
   hear(2n, 3n, { zxid: 9n })
   assert.deepEqual(decisions, [])
@@ -196,7 +196,7 @@ test('an appointed leader is followed and named to others, later with its epoch'
   assert.deepEqual(election.vote, { leader: 2n, zxid: 6n, peerEpoch: 2n, round: 1n })
 })
 
-test('a server outside the ensemble gets one answer within an interval', () => {
+test('a server outside the ensemble gets one reply within an interval', () => {
   const { hear } = candidate()
   assert.equal(hear(9n, 9n, { zxid: 9n }), '9: 1')
   assert.equal(hear(9n, 9n, { zxid: 9n }), '')

@@ -77,7 +77,7 @@ test('a leader discovers, synchronises and serves, and waits for the disk betwee
   assert.deepEqual(said(), ['3 < LEADERINFO 7', '3 < history after 200000001', '3 < UPTODATE'])
 })
 
-test('discovery refuses a learner with a newer history, and does not count one that accepted this epoch earlier', () => {
+test('discovery rejects a learner with a newer history, and does not count one that accepted this epoch earlier', () => {
   const { leader, said } = leaderOf({ acceptedEpoch: 4n, currentEpoch: 4n, lastZxid: 0x4_0000_0002n })
   leader.learnerInfo(2n, 4n, 0)
   leader.acceptedEpochDurable()
@@ -90,7 +90,7 @@ test('discovery refuses a learner with a newer history, and does not count one t
   assert.equal(said().length, 1, 'without a quorum it gives up')
 })
 
-test('the only voter leads at once', () => {
+test('the only voter leads immediately', () => {
   const { leader, said } = leaderOf({ acceptedEpoch: 4n, currentEpoch: 4n, lastZxid: 0x4_0000_0002n }, [1n])
   assert.deepEqual(said(), ['write acceptedEpoch 5'])
   leader.acceptedEpochDurable()
@@ -173,7 +173,7 @@ test('a leader removed by a reconfiguration commits it, then hands over to the v
   leader.learnerGone(2n)
   assert.deepEqual(said(), [])
   leader.learnerGone(3n)
-  assert.deepEqual(said(), ['give up: server 3 leads in the new configuration'])
+  assert.deepEqual(said(), ['give up: server 3 is the leader in the new configuration'])
 })
 
 test('a new leader also needs a quorum of a proposed configuration, and then applies it', () => {
@@ -207,7 +207,7 @@ test('a new leader that a proposed configuration removes makes way for another',
   leader.currentEpochDurable()
   said()
   leader.ack(2n, 5n << 32n, 0)
-  assert.match(said().at(-1)!, /^give up: this server does not lead/)
+  assert.match(said().at(-1)!, /^give up: this server cannot lead/)
 })
 
 test('a sync completes after the earlier commits, and only if a quorum still follows', () => {
@@ -240,7 +240,7 @@ test('a sync completes before later proposals are committed', () => {
   assert.deepEqual([...order, ...said()], ['commit 500000001', 'first', 'commit 500000002'])
 })
 
-test('a leader gives up when it loses its quorum, or when a voter has accepted a newer epoch', () => {
+test('a leader steps down when it loses its quorum, or when a voter has accepted a newer epoch', () => {
   const silent = established()
   silent.leader.checkQuorum(1_000, 1_000)
   assert.deepEqual(silent.said(), [])
@@ -253,7 +253,7 @@ test('a leader gives up when it loses its quorum, or when a voter has accepted a
   assert.deepEqual(promised.said(), [], 'nothing is proposed after that')
 })
 
-test('every message of a learner shows that it lives', () => {
+test('every message of a learner counts as a heartbeat', () => {
   const { leader, said } = established()
   const messages = [
     (nowMs: number) => leader.ack(2n, 5n << 32n, nowMs),
@@ -269,7 +269,7 @@ test('every message of a learner shows that it lives', () => {
   assert.ok(!said().some(line => line.startsWith('give up')))
 })
 
-test('a leader that has given up does nothing more', () => {
+test('a leader that has stepped down does nothing more', () => {
   const { leader, said } = leaderOf({ acceptedEpoch: 4n, currentEpoch: 4n, lastZxid: 0x4_0000_0002n })
   leader.learnerInfo(2n, 4n, 0)
   leader.initTimedOut()
@@ -449,7 +449,7 @@ test('a leader is told if a voter that was unreachable turns out to be the bette
   assert.equal(findsBetterCandidate(3n, { zxid: 9n }), false, 'it serves already')
 })
 
-test('a voter of the next configuration votes, but is no candidate', () => {
+test('a voter of the next configuration votes, but is not a candidate', () => {
   const { election, sent, decided } = electionOf(4n)
   election.reconfigure({ current: majority([1n, 2n, 3n]), next: majority([1n, 4n, 5n]), isObserver: false })
   election.start({ lastZxid: 7n, peerEpoch: 1n }, 0)

@@ -22,23 +22,23 @@ export interface Credentials {
   readonly password: string
 }
 
-/** Next step of the server: its answer, with the user once the login is certain; or the reason for a refusal. */
+/** Next step of the server: its response, with the user once authenticated; or the reason for a failure. */
 export type DigestStep =
   | { readonly reply: Buffer; readonly user: string | null }
   | { readonly refused: string }
 
-/** Java refuses longer messages, too. */
+/** Java rejects longer messages, too. */
 const maxMessageBytes = 4096
-const wrongLogin = 'unknown user or wrong password'
+const invalidCredentials = 'unknown user or wrong password'
 
-/** The server's side of one login. */
+/** The server's side of one authentication. */
 export class DigestServer {
   readonly #service: DigestService
   readonly #nonce: string
   readonly #passwordOf: (user: string) => string | null
   #phase: 'new' | 'challenged' | 'over' = 'new'
 
-  /** `nonce`: random text without quotes, new for each login. */
+  /** `nonce`: random text without quotes, new for each authentication. */
   constructor(service: DigestService, nonce: string, passwordOf: (user: string) => string | null) {
     this.#service = service
     this.#nonce = nonce
@@ -60,31 +60,31 @@ export class DigestServer {
     const user = given?.get('username') ?? ''
     const cnonce = given?.get('cnonce') ?? ''
     const { protocol, server } = this.#service
-    const isOfThisLogin =
+    const isOfThisExchange =
       given?.get('nonce') === this.#nonce &&
       given.get('nc') === '00000001' &&
       (given.get('realm') ?? '') === server &&
       given.get('digest-uri') === `${protocol}/${server}` &&
       (given.get('qop') ?? 'auth') === 'auth'
-    if (!isOfThisLogin || user === '' || cnonce === '')
+    if (!isOfThisExchange || user === '' || cnonce === '')
       return { refused: 'the DIGEST-MD5 response is invalid' }
     const authzid = given.get('authzid') ?? ''
-    // Otherwise a user could act as another one.
+    // Otherwise a user could impersonate another.
     if (authzid !== '' && authzid !== user) return { refused: 'a user may log in only as itself' }
     const password = this.#passwordOf(user)
     const values = { user, password: password ?? '', nonce: this.#nonce, cnonce, authzid }
     const isRight = isSame(given.get('response') ?? '', proof(this.#service, values, 'AUTHENTICATE'))
-    if (password === null || !isRight) return { refused: wrongLogin }
+    if (password === null || !isRight) return { refused: invalidCredentials }
     return { reply: Buffer.from(`rspauth=${proof(this.#service, values, '')}`), user }
   }
 }
 
-/** The other side violates the protocol, or does not know the password itself. */
+/** The other side violates the protocol, or fails to prove that it knows the password. */
 export class DigestError extends Error {
   override name = 'DigestError'
 }
 
-/** The client's side of one login. */
+/** The client's side of one authentication. */
 export class DigestClient {
   readonly #service: DigestService
   readonly #credentials: Credentials
@@ -92,14 +92,14 @@ export class DigestClient {
   /** Proof that the server must give in return. */
   #expected: string | null = null
 
-  /** `cnonce`: random text without quotes, new for each login. */
+  /** `cnonce`: random text without quotes, new for each authentication. */
   constructor(service: DigestService, credentials: Credentials, cnonce: string) {
     this.#service = service
     this.#credentials = credentials
     this.#cnonce = cnonce
   }
 
-  /** Takes the server's message and returns the answer; null once the login is complete. Throws a DigestError. */
+  /** Takes the server's message and returns the response; null once the authentication is complete. Throws a DigestError. */
   take(message: Buffer | null): Buffer | null {
     const given = message === null ? null : directivesIn(message)
     if (this.#expected !== null) {
@@ -156,13 +156,13 @@ function md5(bytes: Buffer): Buffer {
   return crypto().createHash('md5').update(bytes).digest()
 }
 
-/** Compares in a time that does not depend on the content. */
+/** Compares in constant time. */
 function isSame(given: string, expected: string): boolean {
   const [a, b] = [Buffer.from(given), Buffer.from(expected)]
   return a.length === b.length && crypto().timingSafeEqual(a, b)
 }
 
-/** Loaded with the first login, because it slows down every start. */
+/** Loaded on first use, because it slows down startup. */
 function crypto(): typeof import('node:crypto') {
   return process.getBuiltinModule('node:crypto')
 }

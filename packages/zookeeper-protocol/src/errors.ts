@@ -45,14 +45,14 @@ export function errorName(code: number): ErrorName | `ERROR_${number}` {
   return names.get(code) ?? `ERROR_${code}`
 }
 
-/** The server refused a request, or did not reply. */
+/** The server rejected a request, or did not reply. */
 export class ZooKeeperError extends Error {
   override name = 'ZooKeeperError'
   readonly code: number
   /** Path of the request, if it has one. */
   readonly path: string | null
 
-  /** `detail` explains the error to people. */
+  /** `detail` is a human-readable explanation. */
   constructor(code: number, path: string | null = null, options: ErrorOptions & { detail?: string } = {}) {
     const what = path === null ? errorName(code) : `${errorName(code)} for ${path}`
     super(options.detail === undefined ? what : `${what}: ${options.detail}`, options)

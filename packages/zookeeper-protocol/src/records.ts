@@ -390,7 +390,7 @@ export function writeMultiResult(writer: ByteWriter, result: MultiResult): void 
   }
 }
 
-/** Writes the end mark that follows the last result. */
+/** Writes the end marker that follows the last result. */
 export function endMultiResponse(writer: ByteWriter): void {
   multiHeader.write(writer, { type: -1, done: true, err: -1 })
 }

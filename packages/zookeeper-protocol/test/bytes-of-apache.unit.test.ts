@@ -65,7 +65,7 @@ test('every truncation is a clean error', () => {
   }
 })
 
-test('a false length or count allocates no memory', () => {
+test('an invalid length or count allocates no memory', () => {
   const oneField = (record: JuteRecord<never>, bytes: string) =>
     assert.throws(() => decode(record, hex(bytes)), MalformedBytesError)
   oneField(quorumPacket as never, '00000001 ffffffffffffffff 7fffffff')
@@ -96,7 +96,7 @@ test('a multi with an operation that is not allowed is malformed', () => {
   assert.throws(() => readMultiRequest(new ByteReader(hex('fffffff6 00 ffffffff'))), MalformedBytesError)
 })
 
-test('invalid paths are refused for the same reasons as by Apache', () => {
+test('invalid paths are rejected for the same reasons as by Apache', () => {
   const good = ['/', '/a', '/a/b.c', '/a/..b', '/ä', '/a b']
   const bad = [
     '',

@@ -9,7 +9,7 @@ function server(nonce = 'server-nonce'): DigestServer {
   return new DigestServer(digestServices.client, nonce, user => (user === 'anna' ? 'secret' : null))
 }
 
-/** Returns the server's answer to the client's response, which `change` alters in transit. */
+/** Returns the server's reply to the client's response, which `change` alters in transit. */
 function logIn(change: (response: string) => string, credentials = anna): ReturnType<DigestServer['take']> {
   const asked = server()
   const challenge = asked.take(Buffer.alloc(0))
@@ -28,7 +28,7 @@ test('the example of RFC 2831 has the same proofs', () => {
   assert.equal(client.take(Buffer.from('rspauth=ea40f60335c427b5527b84dbabcdfffd')), null)
 })
 
-test('a login of Java’s client is accepted, also with non-Latin letters', () => {
+test('Java’s client can authenticate, even with non-Latin letters', () => {
   const logins = [
     ['anna', 'secret', 't6tcXJvdrpYANR000DZEfuhisMXjlJQlmQEbZp/l', '7b14f8495734461141f696eb60468e7f'],
     ['jörg', 'größe', 'Y23PYtOj86NkyOADRbc9oTOuVF8uMpq5Ze/cskyL', '69632b0bd7afd7ab748c0c8b139d0033'],
@@ -43,7 +43,7 @@ test('a login of Java’s client is accepted, also with non-Latin letters', () =
   }
 })
 
-test('a wrong password and an unknown user get the same answer', () => {
+test('a wrong password and an unknown user get the same reply', () => {
   const wrong = logIn(text => text, { username: 'anna', password: 'guess' })
   assert.deepEqual(wrong, { refused: 'unknown user or wrong password' })
   assert.deepEqual(
@@ -52,14 +52,14 @@ test('a wrong password and an unknown user get the same answer', () => {
   )
 })
 
-test('a response is valid only for its own login and user', () => {
+test('a response is valid only for its own exchange and user', () => {
   assert.ok('user' in logIn(text => text))
   const changes: Record<string, (text: string) => string> = {
     'nonce of another login': text => text.replace('server-nonce', 'older-nonce'),
     'sent a second time': text => text.replace('nc=00000001', 'nc=00000002'),
     'made for another service': text => text.replace('zookeeper/zk-sasl-md5', 'imap/example.com'),
     'other realm': text => text.replace('realm="zk-sasl-md5"', 'realm="elsewhere"'),
-    // CVE-2017-12610 in Kafka: a user logged in as another one.
+    // CVE-2017-12610 in Kafka: a user could impersonate another.
     'another user’s authorization id': text => `${text},authzid="super"`,
     'field given twice': text => `${text},username="super"`,
     'wish for encryption': text => text.replace('qop=auth', 'qop=auth-conf'),
@@ -78,7 +78,7 @@ test('a client notices a server that does not know the password', () => {
   assert.throws(() => new DigestClient(digestServices.client, anna, 'c').take(null), DigestError)
 })
 
-test('every message is answered or refused, even if it is invalid', () => {
+test('every message is answered or rejected, even if it is invalid', () => {
   const bytes = fc.oneof(
     fc.uint8Array({ maxLength: 6_000 }),
     fc.string({ maxLength: 200 }).map(text => Buffer.from(`username="anna",${text}`)),

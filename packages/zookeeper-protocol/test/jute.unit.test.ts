@@ -85,7 +85,7 @@ test('arbitrary bytes cause the same value or error with and without generated c
   }
 })
 
-test('a false length or count is refused before memory is allocated', () => {
+test('an invalid length or count is rejected before memory is allocated', () => {
   const lengths = [0x7fff_ffff, 0x0fff_ffff, 0x0010_0000, -2, -0x8000_0000]
   const fieldsOf = (type: protocol.Type<unknown>): protocol.Type<unknown>[] =>
     type.shape.kind === 'record' ? Object.values(type.shape.fields).flatMap(fieldsOf) : [type]

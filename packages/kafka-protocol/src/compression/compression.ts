@@ -1,4 +1,4 @@
-// Imported as a whole: a missing export of an old Node would hide the message that it is too old.
+// Imported as a namespace: on an old Node, a missing export would hide the message that it is too old.
 import * as zlib from 'node:zlib'
 import { MalformedBytesError } from '@vivarium/bytes'
 import { lz4, snappy } from './codecs.ts'

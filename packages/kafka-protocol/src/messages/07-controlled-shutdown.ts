@@ -1,8 +1,8 @@
 import { api, array, type Infer, int16, int32, int64, string } from '../schema.ts'
 
 /**
- * A broker asks the controller to move its partition leaders before it stops.
- * See ControlledShutdownRequest.json in Apache Kafka.
+ * A broker asks the controller to move leadership of its partitions before a graceful shutdown. See
+ * ControlledShutdownRequest.json in Apache Kafka.
  */
 export const controlledShutdown = api(
   { key: 7, name: 'ControlledShutdown', versions: [0, 3], flexibleFrom: 3 },

@@ -1,6 +1,6 @@
 import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
 
-/** Stores how far a consumer group has read. See OffsetCommitRequest.json in Apache Kafka. */
+/** Commits the offsets of a consumer group. See OffsetCommitRequest.json in Apache Kafka. */
 export const offsetCommit = api(
   { key: 8, name: 'OffsetCommit', versions: [0, 10], flexibleFrom: 8 },
   {

@@ -1,6 +1,6 @@
 import { api, array, bool, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
 
-/** Returns how far a consumer group has read. See OffsetFetchRequest.json in Apache Kafka. */
+/** Returns the committed offsets of a consumer group. See OffsetFetchRequest.json in Apache Kafka. */
 export const offsetFetch = api(
   { key: 9, name: 'OffsetFetch', versions: [0, 10], flexibleFrom: 6 },
   {

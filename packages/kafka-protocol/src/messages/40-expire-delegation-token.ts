@@ -1,6 +1,6 @@
 import { api, bytes, type Infer, int16, int32, int64 } from '../schema.ts'
 
-/** Ends a delegation token. See ExpireDelegationTokenRequest.json in Apache Kafka. */
+/** Expires a delegation token. See ExpireDelegationTokenRequest.json in Apache Kafka. */
 export const expireDelegationToken = api(
   { key: 40, name: 'ExpireDelegationToken', versions: [0, 2], flexibleFrom: 2 },
   {

@@ -1,6 +1,6 @@
 import { api, array, bool, type Infer, int16, int32, string } from '../schema.ts'
 
-/** Moves partitions to other brokers. See AlterPartitionReassignmentsRequest.json in Apache Kafka. */
+/** Reassigns partitions to other brokers. See AlterPartitionReassignmentsRequest.json in Apache Kafka. */
 export const alterPartitionReassignments = api(
   { key: 45, name: 'AlterPartitionReassignments', versions: [0, 1], flexibleFrom: 0 },
   {

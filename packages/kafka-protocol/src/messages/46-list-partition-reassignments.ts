@@ -1,6 +1,6 @@
 import { api, array, type Infer, int16, int32, string } from '../schema.ts'
 
-/** Lists partitions that are being moved. See ListPartitionReassignmentsRequest.json in Apache Kafka. */
+/** Lists ongoing partition reassignments. See ListPartitionReassignmentsRequest.json in Apache Kafka. */
 export const listPartitionReassignments = api(
   { key: 46, name: 'ListPartitionReassignments', versions: [0, 0], flexibleFrom: 0 },
   {

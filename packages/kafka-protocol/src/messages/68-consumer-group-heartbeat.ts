@@ -1,8 +1,8 @@
 import { api, array, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
 
 /**
- * A member of a new-style consumer group reports and gets its assignment (KIP-848).
- * See ConsumerGroupHeartbeatRequest.json in Apache Kafka.
+ * A group member heartbeats and receives its assignment, in the consumer protocol (KIP-848). See
+ * ConsumerGroupHeartbeatRequest.json in Apache Kafka.
  */
 export const consumerGroupHeartbeat = api(
   { key: 68, name: 'ConsumerGroupHeartbeat', versions: [0, 1], flexibleFrom: 0 },

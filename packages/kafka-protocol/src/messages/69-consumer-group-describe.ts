@@ -1,6 +1,6 @@
 import { api, array, bool, type Infer, int8, int16, int32, string, struct, uuid } from '../schema.ts'
 
-/** Describes new-style consumer groups (KIP-848). See ConsumerGroupDescribeRequest.json in Apache Kafka. */
+/** Describes groups that use the consumer protocol (KIP-848). See ConsumerGroupDescribeRequest.json in Apache Kafka. */
 export const consumerGroupDescribe = api(
   { key: 69, name: 'ConsumerGroupDescribe', versions: [0, 1], flexibleFrom: 0 },
   {

@@ -1,7 +1,7 @@
 import { api, array, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
 
 /**
- * A member of a share group reports and gets its assignment (KIP-932).
+ * A member of a share group heartbeats and receives its assignment (KIP-932).
  * See ShareGroupHeartbeatRequest.json in Apache Kafka.
  */
 export const shareGroupHeartbeat = api(

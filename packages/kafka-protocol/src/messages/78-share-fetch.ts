@@ -14,8 +14,8 @@ import {
 } from '../schema.ts'
 
 /**
- * A member of a share group acquires records, and says what became of earlier ones (KIP-932).
- * See ShareFetchRequest.json in Apache Kafka.
+ * A member of a share group acquires records, and acknowledges earlier ones (KIP-932). See ShareFetchRequest.json in Apache
+ * Kafka.
  */
 export const shareFetch = api(
   { key: 78, name: 'ShareFetch', versions: [0, 2], flexibleFrom: 0 },

@@ -1,8 +1,7 @@
 import { api, array, bool, type Infer, int8, int16, int32, int64, string, struct, uuid } from '../schema.ts'
 
 /**
- * A member of a share group says what became of records that it acquired (KIP-932).
- * See ShareAcknowledgeRequest.json in Apache Kafka.
+ * A member of a share group acknowledges records that it acquired (KIP-932). See ShareAcknowledgeRequest.json in Apache Kafka.
  */
 export const shareAcknowledge = api(
   { key: 79, name: 'ShareAcknowledge', versions: [0, 2], flexibleFrom: 0 },

@@ -1,8 +1,7 @@
 import { api, array, type Infer, int8, int16, int32, int64, string, uuid } from '../schema.ts'
 
 /**
- * The leader of a share partition stores changes of its state (KIP-932).
- * See WriteShareGroupStateRequest.json in Apache Kafka.
+ * The leader of a share partition stores changes to its state (KIP-932). See WriteShareGroupStateRequest.json in Apache Kafka.
  */
 export const writeShareGroupState = api(
   { key: 85, name: 'WriteShareGroupState', versions: [0, 1], flexibleFrom: 0 },

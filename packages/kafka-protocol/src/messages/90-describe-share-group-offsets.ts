@@ -1,7 +1,7 @@
 import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
 
 /**
- * Describes from where a share group reads partitions (KIP-932).
+ * Returns the start offsets of a share group (KIP-932).
  * See DescribeShareGroupOffsetsRequest.json in Apache Kafka.
  */
 export const describeShareGroupOffsets = api(

@@ -7,7 +7,7 @@ export const batchHeaderBytes = 61
 export const batchOverheadBytes = 12
 
 /** Checksum, format, attributes, and the lengths of key and value: the smallest message of formats 0 and 1. */
-const smallestMessageBytes = 14
+const minMessageBytes = 14
 
 export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -48,10 +48,9 @@ export class BatchCursor {
   /** Moves to the next batch. Returns false if there is no complete one. Throws a CorruptBatchError if its size is invalid. */
   next(): boolean {
     const start = this.#next
-    if (this.end - start < batchOverheadBytes + smallestMessageBytes) return false
+    if (this.end - start < batchOverheadBytes + minMessageBytes) return false
     const length = this.buffer.readInt32BE(start + 8)
-    const smallest =
-      this.buffer[start + 16]! < 2 ? smallestMessageBytes : batchHeaderBytes - batchOverheadBytes
+    const smallest = this.buffer[start + 16]! < 2 ? minMessageBytes : batchHeaderBytes - batchOverheadBytes
     if (length < smallest) throw new CorruptBatchError(`invalid batch size ${length} at position ${start}`)
     if (this.end - start < batchOverheadBytes + length) return false
     this.start = start
@@ -115,8 +114,8 @@ export class BatchCursor {
   }
 
   /**
-   * When compaction may remove the batch's tombstones (or, from a control batch, its marker); null if it has not seen them yet.
-   * The time is stored as base timestamp (KAFKA-8522).
+   * When compaction may remove the batch's tombstones (or, from a control batch, its marker); null if compaction has not seen
+   * them yet. The time is stored as base timestamp (KAFKA-8522).
    */
   get deleteHorizonMs(): number | null {
     return !this.isLegacy && (this.attributes & 64) !== 0 ? this.baseTimestampMs : null
@@ -140,7 +139,7 @@ export class BatchCursor {
     return this.isLegacy ? -1 : this.buffer.readInt32BE(this.start + 53)
   }
 
-  /** Sequence number of the last record. After 2³¹−1 comes 0. */
+  /** Sequence number of the last record. It wraps from 2³¹−1 to 0. */
   get lastSequence(): number {
     return this.baseSequence < 0 ? -1 : (this.baseSequence + this.lastOffsetDelta) % 2 ** 31
   }
@@ -175,7 +174,7 @@ export class BatchCursor {
     this.buffer.writeInt32BE(leaderEpoch, this.start + 12)
   }
 
-  /** Gives all records the broker's time, and updates the checksum. */
+  /** Sets the timestamp of all records to the broker's time (LogAppendTime), and updates the checksum. */
   setLogAppendTime(timestampMs: number): void {
     this.buffer.writeInt16BE(this.attributes | 8, this.start + 21)
     this.setMaxTimestamp(timestampMs)

@@ -6,7 +6,7 @@ import { CorruptBatchError } from './batch.ts'
 /** Size of the offset and length that precede each message. */
 const overheadBytes = 12
 /** Size of checksum, format, attributes, and the lengths of key and value. */
-const smallestMessageBytes = 14
+const minMessageBytes = 14
 
 export interface LegacyMessage {
   offset: number
@@ -18,7 +18,7 @@ export interface LegacyMessage {
 
 /**
  * Reads a message set of formats 0 and 1, used before Kafka 0.11. Messages may decompress to `maxBytes` in total. Throws a
- * CorruptBatchError if a checksum or size is wrong, and a MalformedBytesError if the contents never were right.
+ * CorruptBatchError if a checksum or size is wrong, and a MalformedBytesError if the contents were invalid from the start.
  */
 export function readMessages(set: Buffer, maxBytes: number): LegacyMessage[] {
   const messages: LegacyMessage[] = []
@@ -61,11 +61,11 @@ export function readMessages(set: Buffer, maxBytes: number): LegacyMessage[] {
 function messageEnd(set: Buffer, at: number): number {
   const size = set.length - at < overheadBytes ? -1 : set.readInt32BE(at + 8)
   const end = at + overheadBytes + size
-  if (size < smallestMessageBytes || end > set.length)
+  if (size < minMessageBytes || end > set.length)
     throw new CorruptBatchError(`invalid message size ${size} at position ${at}`)
   const magic = set[at + 16]!
   if (magic > 1) throw new CorruptBatchError(`the message at position ${at} has the unknown format ${magic}`)
-  if (magic === 1 && size < smallestMessageBytes + 8)
+  if (magic === 1 && size < minMessageBytes + 8)
     throw new CorruptBatchError(`invalid message size ${size} at position ${at}`)
   if (crc32(set.subarray(at + 16, end)) !== set.readUInt32BE(at + 12))
     throw new CorruptBatchError(`the checksum of the message at position ${at} does not match`)

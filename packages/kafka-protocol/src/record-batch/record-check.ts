@@ -1,23 +1,23 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 
-/** Returned for a number with too many bytes. No length or count can be as large, so all checks refuse it. */
+/** Returned for a number with too many bytes. No length or count can be as large, so all checks reject it. */
 const tooLarge = 2 ** 31 - 1
-const mostVarlongBytes = 10
+const maxVarlongBytes = 10
 /** The lengths of key and value. */
-const smallestHeaderBytes = 2
+const minHeaderBytes = 2
 
-/** Learns two things about each record; `timestampDelta` is relative to the batch. */
+/** Called for each record; `timestampDelta` is relative to the batch. */
 export type LookAtRecord = (timestampDelta: number, hasKey: boolean) => void
 
 /**
- * Checks that the unpacked records of a batch are `count` sound ones with consecutive offsets, and nothing else. Goes from length to
- * length without decoding keys and values, because brokers do this for everything they store. Returns the largest timestamp, relative
- * to the batch. Throws a MalformedBytesError.
+ * Checks that the decompressed records of a batch are `count` valid records with consecutive offsets, and nothing else. Skips from
+ * length to length without decoding keys and values, because brokers do this for everything they store. Returns the largest
+ * timestamp, relative to the batch. Throws a MalformedBytesError.
  */
 export function checkRecords(records: Uint8Array, count: number, look: LookAtRecord | null = null): number {
   const limit = records.length
   let at = 0
-  let largestDelta = Number.NEGATIVE_INFINITY
+  let maxDelta = Number.NEGATIVE_INFINITY
   for (let index = 0; index < count; index++) {
     const length = varint(records, at)
     at = endOfNumber(records, at)
@@ -27,7 +27,7 @@ export function checkRecords(records: Uint8Array, count: number, look: LookAtRec
     // One byte for attributes, which have no meaning yet.
     const timestampAt = at + 1
     at = endOfNumber(records, timestampAt)
-    if (at - timestampAt > mostVarlongBytes) refuse(index, 'has an endless timestamp')
+    if (at - timestampAt > maxVarlongBytes) refuse(index, 'has an endless timestamp')
     if (varint(records, at) !== index) refuse(index, `has the offset ${varint(records, at)} in the batch`)
     at = endOfNumber(records, at)
     const keyBytes = varint(records, at)
@@ -41,17 +41,17 @@ export function checkRecords(records: Uint8Array, count: number, look: LookAtRec
     if (headers !== 0) at = endOfHeaders(records, at, end, headers)
     if (at !== end) refuse(index, 'does not end where its length says')
     const delta = varlong(records, timestampAt)
-    if (delta > largestDelta) largestDelta = delta
+    if (delta > maxDelta) maxDelta = delta
     if (look !== null) look(delta, keyBytes >= 0)
   }
   if (at !== limit) throw new MalformedBytesError(`${limit - at} bytes follow the last of ${count} records`)
-  return largestDelta
+  return maxDelta
 }
 
-/** Returns a position past `limit` if the headers are damaged. */
+/** Returns a position past `limit` if the headers are malformed. */
 function endOfHeaders(bytes: Uint8Array, from: number, limit: number, count: number): number {
   let at = from
-  if (count < 0 || count > (limit - from) / smallestHeaderBytes) return tooLarge
+  if (count < 0 || count > (limit - from) / minHeaderBytes) return tooLarge
   for (let i = 0; i < count; i++) {
     const keyBytes = varint(bytes, at)
     if (keyBytes < 0) return tooLarge

@@ -1,12 +1,13 @@
 import { array, bytes, int8, int32, int64, stored, string, struct, uuid } from '../schema.ts'
 
-// The records of a consumer group of KIP-848 in `__consumer_offsets`. Their names and versions are those of Apache's JSON files.
+// The records of a group with the consumer protocol (KIP-848) in `__consumer_offsets`. Their names and versions are those of
+// Apache's JSON files.
 
 const ofGroup = { groupId: string() }
 const ofMember = { groupId: string(), memberId: string() }
 const partitions = { topicId: uuid(), partitions: array(int32()) }
 
-/** The version of a key tells the type of its record. */
+/** The version of a key identifies the type of its record. */
 const key = <F extends typeof ofGroup>(name: string, version: number, fields: F) =>
   stored({ name, versions: [version, version], flexibleFrom: null }, fields)
 

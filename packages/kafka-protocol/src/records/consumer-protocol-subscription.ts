@@ -1,6 +1,6 @@
 import { array, bytes, type Infer, int32, stored, string } from '../schema.ts'
 
-/** The topics that a group member wants to read. See ConsumerProtocolSubscription.json in Apache Kafka. */
+/** The topics that a group member subscribes to. See ConsumerProtocolSubscription.json in Apache Kafka. */
 export const consumerProtocolSubscription = stored(
   { name: 'ConsumerProtocolSubscription', versions: [0, 3], flexibleFrom: null },
   {

@@ -26,7 +26,7 @@ export const remoteLogSegmentMetadata = typed(
 )
 export type RemoteLogSegmentMetadata = Infer<typeof remoteLogSegmentMetadata.fields>
 
-/** A segment whose copy or deletion has got further. */
+/** A state change of a segment that is being copied or deleted. */
 export const remoteLogSegmentUpdate = typed(
   { name: 'RemoteLogSegmentMetadataUpdateRecord', type: 1, versions: [0, 0], flexibleFrom: 0 },
   {

@@ -7,7 +7,7 @@ const ofMember = { groupId: string(), memberId: string() }
 const partitions = { topicId: uuid(), partitions: array(int32()) }
 const namedPartitions = { topicId: uuid(), topicName: string(), partitions: array(int32()) }
 
-/** The version of a key tells the type of its record. */
+/** The version of a key identifies the type of its record. */
 const key = <F extends typeof ofGroup>(name: string, version: number, fields: F) =>
   stored({ name, versions: [version, version], flexibleFrom: null }, fields)
 
@@ -32,7 +32,7 @@ export const shareGroupValue = stored(
   { name: 'ShareGroupMetadataValue', versions: [0, 0], flexibleFrom: 0 },
   {
     epoch: int32(),
-    /** Apache's MetadataHash is one number of 64 bits, more than our numbers can hold. */
+    /** Apache's MetadataHash is a 64-bit integer, which does not fit into a JavaScript number. */
     metadataHashHigh: int32(),
     metadataHashLow: int32(),
   },
@@ -58,7 +58,7 @@ export const shareGroupAssignmentValue = stored(
   },
 )
 
-/** The partitions for which `__share_group_state` has a state, or gets or loses one. */
+/** The partitions for which `__share_group_state` has state, or is initializing or deleting it. */
 export const shareGroupTopicsValue = stored(
   { name: 'ShareGroupStatePartitionMetadataValue', versions: [0, 0], flexibleFrom: 0 },
   {

@@ -1,8 +1,8 @@
 import { array, int8, int16, int32, int64, stored, string, uuid } from '../schema.ts'
 
-// The records in `__share_group_state`: how far a share group has got in a partition, and the records that are done out of order
-// (KIP-932). Their names and versions are those of Apache's JSON files. A snapshot has the whole state, and the updates after it
-// have changes.
+// The records in `__share_group_state`: a share group's start offset in a partition, and the records that were acknowledged out
+// of order (KIP-932). Their names and versions are those of Apache's JSON files. A snapshot has the whole state, and the updates
+// after it have changes.
 
 const ofPartition = { groupId: string(), topicId: uuid(), partition: int32() }
 const stateBatches = array({
@@ -11,10 +11,10 @@ const stateBatches = array({
   deliveryState: int8(),
   deliveryCount: int16(),
 })
-/** Records that are done, counted from the start offset; −1 if the writer did not count them. */
+/** Records whose delivery is complete, counted from the start offset; −1 if the writer did not count them. */
 const deliveryCompleteCount = int32({ default: -1, tag: 0, taggedSince: 0 })
 
-/** The version of a key tells the type of its record. */
+/** The version of a key identifies the type of its record. */
 export const shareSnapshotKey = stored(
   { name: 'ShareSnapshotKey', versions: [0, 0], flexibleFrom: null },
   ofPartition,

@@ -27,14 +27,14 @@ export type Sasl =
       extensions?: Readonly<Record<string, string>>
     }
 
-/** The broker did not keep to the protocol, or does not know the password itself. */
+/** The broker violated the protocol, or failed to prove that it knows the password. */
 export class SaslError extends Error {
   override name = 'SaslError'
 }
 
 /**
- * Kafka's brokers use 4096 to 16384. A false broker could ask for fewer, to find the password with less work, or for so many that the
- * client does nothing else.
+ * Kafka's brokers use 4096 to 16384. A rogue broker could ask for fewer, to crack the password with less work, or for so many that
+ * the client hangs.
  */
 const iterationLimits = { min: 4096, max: 1_000_000 } as const
 
@@ -62,7 +62,7 @@ export async function saslLogin(sasl: Sasl, exchange: (message: Buffer) => Promi
     ]
     const refusal = await exchange(Buffer.from(`n,,\x01${pairs.join('\x01')}\x01\x01`))
     if (refusal.length === 0) return
-    // Brokers first say why they refuse a token, and end the login after this message (RFC 7628).
+    // Brokers first say why they reject a token, and fail the authentication after this message (RFC 7628).
     await exchange(Buffer.of(1))
     throw new SaslError(`the broker refuses the token: ${refusal.toString().slice(0, 200)}`)
   }

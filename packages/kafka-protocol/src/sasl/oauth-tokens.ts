@@ -2,23 +2,23 @@ import { setTimeout as delay } from 'node:timers/promises'
 
 /** A program's account at an OAuth provider, with which it gets tokens for itself (client credentials, RFC 6749 section 4.4). */
 export interface OAuthAccount {
-  /** The provider's address for tokens: https, or http on this machine. */
+  /** The provider's token endpoint: https, or http on this machine. */
   readonly tokenUrl: string
   readonly clientId: string
   readonly clientSecret: string
   readonly scope?: string | undefined
-  /** Whether the provider expects clientId and clientSecret as in a form, which RFC 6749 demands. Default: true. */
+  /** Whether the provider expects clientId and clientSecret form-encoded, as RFC 6749 requires. Default: true. */
   readonly isFormEncoded?: boolean
 }
 
-/** When to replace a token, and how long to try. The names and defaults are those of `sasl.login.*`. */
-export interface OAuthPatience {
-  /** Share of a token's lifetime after which to replace it, and the largest random part that is added. */
+/** When to refresh a token, and how long to retry. The names and defaults are those of `sasl.login.*`. */
+export interface OAuthRefreshOptions {
+  /** Fraction of a token's lifetime after which to refresh it, and the maximum jitter that is added. */
   readonly refreshWindowFactor: number
   readonly refreshWindowJitter: number
-  /** Time left until the token expires, below which to replace it in any case. */
+  /** A token is refreshed at the latest this long before it expires. */
   readonly refreshBufferMs: number
-  /** Shortest time between two tokens. */
+  /** Minimum time between two refreshes. */
   readonly refreshMinPeriodMs: number
   readonly retryBackoffMs: number
   readonly retryBackoffMaxMs: number
@@ -26,7 +26,10 @@ export interface OAuthPatience {
   readonly answerTimeoutMs: number
 }
 
-export const defaultPatience: OAuthPatience = {
+/** @deprecated Use `OAuthRefreshOptions`. */
+export type OAuthPatience = OAuthRefreshOptions
+
+export const defaultRefreshOptions: OAuthRefreshOptions = {
   refreshWindowFactor: 0.8,
   refreshWindowJitter: 0.05,
   refreshBufferMs: 300_000,
@@ -41,24 +44,24 @@ interface Token {
   readonly expiresMs: number
 }
 
-/** An answer is a token and a few words about it. */
-const maxAnswerBytes = 256 * 1024
+/** A response is a token and a few fields about it. */
+const maxResponseBytes = 256 * 1024
 
-/** Whether secrets may be sent to this address: nobody else can read them on the way. */
+/** Whether secrets may be sent to this address: nobody can read them in transit. */
 export function isPrivateUrl(text: string): boolean {
   if (!URL.canParse(text)) return false
   const { protocol, hostname } = new URL(text)
-  const isHere = ['localhost', '127.0.0.1', '[::1]'].includes(hostname)
-  return protocol === 'https:' || (protocol === 'http:' && isHere)
+  const isLocal = ['localhost', '127.0.0.1', '[::1]'].includes(hostname)
+  return protocol === 'https:' || (protocol === 'http:' && isLocal)
 }
 
 /**
  * Returns a function that returns a valid token, for `sasl: { mechanism: 'OAUTHBEARER', token }`. It asks the provider only when the
- * last token nears its end. If the provider does not answer then, the last one is used as long as it is valid.
+ * last token is about to expire. If the provider does not respond then, the last one is used as long as it is valid.
  */
 export function oauthTokens(
   account: OAuthAccount,
-  patience: Partial<OAuthPatience> = {},
+  options: Partial<OAuthRefreshOptions> = {},
 ): () => Promise<string> {
   if (!isPrivateUrl(account.tokenUrl)) throw new Error(`${account.tokenUrl} is not an https URL`)
   let current: Token | null = null
@@ -66,10 +69,12 @@ export function oauthTokens(
   let asking: Promise<Token> | null = null
   const renew = async (): Promise<Token> => {
     // Some brokers change these values while they run.
-    const rules = { ...defaultPatience, ...patience }
+    const rules = { ...defaultRefreshOptions, ...options }
     // While the last token is valid, no connection needs to wait for retries.
     const hasValidToken = current !== null && Date.now() < current.expiresMs
-    const token = await (hasValidToken ? ask(account, rules.answerTimeoutMs) : askWithRetries(account, rules))
+    const token = await (hasValidToken
+      ? fetchToken(account, rules.answerTimeoutMs)
+      : fetchTokenWithRetries(account, rules))
     const nowMs = Date.now()
     refreshMs = refreshTime(nowMs, token.expiresMs, rules, Math.random())
     current = token
@@ -89,31 +94,31 @@ export function oauthTokens(
   }
 }
 
-/** When to replace a token that is valid from `fromMs` until `untilMs`. `chance` is between 0 and 1. */
+/** When to refresh a token that is valid from `fromMs` until `untilMs`. `chance` is between 0 and 1. */
 export function refreshTime(
   fromMs: number,
   untilMs: number,
-  patience: OAuthPatience,
+  options: OAuthRefreshOptions,
   chance: number,
 ): number {
-  const { refreshWindowFactor, refreshWindowJitter, refreshBufferMs, refreshMinPeriodMs } = patience
+  const { refreshWindowFactor, refreshWindowJitter, refreshBufferMs, refreshMinPeriodMs } = options
   const lifetimeMs = untilMs - fromMs
   const wantedMs = fromMs + lifetimeMs * (refreshWindowFactor + refreshWindowJitter * chance)
-  // Tokens that live too briefly for both limits have none, as in Kafka (KIP-255).
+  // Neither limit applies to a token whose lifetime is too short for both, as in Kafka (KIP-255).
   if (refreshBufferMs + refreshMinPeriodMs > lifetimeMs) return wantedMs
   return Math.max(fromMs + refreshMinPeriodMs, Math.min(wantedMs, untilMs - refreshBufferMs))
 }
 
-async function askWithRetries(account: OAuthAccount, patience: OAuthPatience): Promise<Token> {
-  const { retryBackoffMs, retryBackoffMaxMs, answerTimeoutMs } = patience
+async function fetchTokenWithRetries(account: OAuthAccount, options: OAuthRefreshOptions): Promise<Token> {
+  const { retryBackoffMs, retryBackoffMaxMs, answerTimeoutMs } = options
   const deadlineMs = performance.now() + retryBackoffMaxMs
-  for (let pauseMs = retryBackoffMs; ; pauseMs *= 2) {
+  for (let backoffMs = retryBackoffMs; ; backoffMs *= 2) {
     try {
-      return await ask(account, answerTimeoutMs)
+      return await fetchToken(account, answerTimeoutMs)
     } catch (error) {
-      if (error instanceof OAuthRefusal || performance.now() + pauseMs > deadlineMs) throw error
+      if (error instanceof OAuthRefusal || performance.now() + backoffMs > deadlineMs) throw error
     }
-    await delay(pauseMs)
+    await delay(backoffMs)
   }
 }
 
@@ -121,9 +126,9 @@ async function askWithRetries(account: OAuthAccount, patience: OAuthPatience): P
 export class OAuthRefusal extends Error {}
 
 /** Request Timeout, Too Early and Too Many Requests. */
-const temporaryStatuses = [408, 425, 429]
+const retriableStatuses = [408, 425, 429]
 
-async function ask(
+async function fetchToken(
   { tokenUrl, clientId, clientSecret, scope, isFormEncoded = true }: OAuthAccount,
   timeoutMs: number,
 ): Promise<Token> {
@@ -150,8 +155,8 @@ async function ask(
     const { message, cause } = error as Error
     throw fail(`does not answer: ${cause instanceof Error ? cause.message : message}`)
   }
-  // Never repeat the answer: it can come from anywhere, and go to a log (CVE-2025-27817).
-  if (response.status >= 400 && response.status < 500 && !temporaryStatuses.includes(response.status))
+  // Never quote the response: it is untrusted, and the message may be logged (CVE-2025-27817).
+  if (response.status >= 400 && response.status < 500 && !retriableStatuses.includes(response.status))
     throw new OAuthRefusal(fail(`refuses the client ${clientId} (status ${response.status})`).message)
   if (!response.ok) throw fail(`has a problem (status ${response.status})`)
   const token = readToken(text)
@@ -168,7 +173,7 @@ async function limitedText(response: Response): Promise<string> {
   let bytes = 0
   for await (const chunk of response.body ?? []) {
     bytes += chunk.length
-    if (bytes > maxAnswerBytes) throw new Error('its answer is too long')
+    if (bytes > maxResponseBytes) throw new Error('its answer is too long')
     chunks.push(chunk)
   }
   return Buffer.concat(chunks).toString('utf8')

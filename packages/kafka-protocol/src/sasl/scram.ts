@@ -9,7 +9,7 @@ export const scramHashes = {
 
 export type ScramMechanism = keyof typeof scramHashes
 
-/** Stored by servers instead of a password (RFC 5802). It suffices to check a login, but not to log in. */
+/** Stored by servers instead of a password (RFC 5802). It suffices to verify a client, but not to authenticate as one. */
 export interface ScramCredential {
   readonly salt: Buffer
   readonly storedKey: Buffer
@@ -40,12 +40,12 @@ export function xor(a: Buffer, b: Buffer): Buffer {
   return Buffer.from(a.map((byte, at) => byte ^ b[at]!))
 }
 
-/** Compares secrets in a time that does not depend on their content. */
+/** Compares secrets in constant time. */
 export function isSameSecret(a: Buffer, b: Buffer): boolean {
   return a.length === b.length && nodeCrypto().timingSafeEqual(a, b)
 }
 
-/** Names of users contain no bare `=` and `,` in SCRAM messages. */
+/** Escapes `=` and `,` in a user name for SCRAM messages. */
 export function escapedName(name: string): string {
   return name.replaceAll('=', '=3D').replaceAll(',', '=2C')
 }

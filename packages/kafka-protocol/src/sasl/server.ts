@@ -9,25 +9,25 @@ import {
 } from './scram.ts'
 
 /**
- * The server's next move in a login: its reply, and the user once that is certain; or why it refuses. `lifetimeMs`: how long the login
- * is valid, if the mechanism limits that.
+ * The server's next step in an authentication: its reply, and the user once authenticated; or the reason for a failure. `lifetimeMs`:
+ * how long the authentication is valid, if the mechanism limits that.
  */
 export type SaslStep =
   | {
       readonly reply: Buffer
       readonly user: string | null
       readonly lifetimeMs?: number | undefined
-      /** The client has logged in with a delegation token. */
+      /** The client has authenticated with a delegation token. */
       readonly isToken?: boolean
     }
   | { readonly refused: string; readonly reply?: Buffer }
 
-/** The server's side of one login. */
+/** The server's side of one SASL exchange. */
 export interface SaslServerExchange {
   take(message: Buffer): SaslStep | Promise<SaslStep>
 }
 
-const wrongLogin = 'Authentication failed: Invalid username or password'
+const invalidCredentials = 'Authentication failed: Invalid username or password'
 
 /** PLAIN (RFC 4616): the client sends `authorization id NUL user NUL password`. */
 export function plainServer(passwordOf: (user: string) => string | null): SaslServerExchange {
@@ -37,7 +37,7 @@ export function plainServer(passwordOf: (user: string) => string | null): SaslSe
       const [asUser, user, password] = parts
       if (parts.length !== 3 || !user || !password)
         return { refused: 'Authentication failed: the login must consist of a user name and a password' }
-      // Otherwise a user could log in as another one (CVE-2017-12610).
+      // Otherwise a user could impersonate another (CVE-2017-12610).
       if (asUser !== '' && asUser !== user)
         return {
           refused:
@@ -47,7 +47,7 @@ export function plainServer(passwordOf: (user: string) => string | null): SaslSe
       const accepted = [expected ?? '', asJavaReads(expected ?? '')].map(text => isSameText(password, text))
       return expected !== null && accepted.includes(true)
         ? { reply: Buffer.alloc(0), user }
-        : { refused: wrongLogin }
+        : { refused: invalidCredentials }
     },
   }
 }
@@ -57,7 +57,7 @@ function asJavaReads(text: string): string {
   return Buffer.from(text).toString('latin1')
 }
 
-/** Compares digests, because the time to compare the texts themselves would tell their length. */
+/** Compares digests, because the time to compare the texts themselves would leak their length. */
 function isSameText(a: string, b: string): boolean {
   return isSameSecret(hashed('SCRAM-SHA-256', Buffer.from(a)), hashed('SCRAM-SHA-256', Buffer.from(b)))
 }
@@ -73,8 +73,8 @@ export interface ScramServerOptions {
   /** Random text without commas. */
   readonly nonce: string
   /**
-   * Finds the credential of a user. For an unknown user, it must return null in `user` and an invented credential, always the same,
-   * so that strangers cannot find out which users exist. `isToken`: the login is that of a delegation token.
+   * Finds the credential of a user. For an unknown user, it must return null in `user` and a fake but stable credential, to prevent
+   * user enumeration. `isToken`: the client uses a delegation token.
    */
   credentialOf(name: string, isToken: boolean): ScramIdentity
 }
@@ -87,7 +87,7 @@ interface First {
   readonly nonce: string
 }
 
-const longestClientNonce = 1024
+const maxClientNonce = 1024
 
 /** SCRAM (RFC 5802). The password never leaves the client, and the server proves that it knows the credential, too. */
 export class ScramServer implements SaslServerExchange {
@@ -111,12 +111,7 @@ export class ScramServer implements SaslServerExchange {
         text,
       )
     const name = match === null ? null : unescapedName(match[4]!)
-    if (
-      match === null ||
-      name === null ||
-      match[3]!.startsWith('m=') ||
-      match[5]!.length > longestClientNonce
-    )
+    if (match === null || name === null || match[3]!.startsWith('m=') || match[5]!.length > maxClientNonce)
       return { refused: 'Authentication failed: the first SCRAM message is invalid' }
     const asUser = match[2] === undefined ? '' : unescapedName(match[2])
     if (asUser !== '' && asUser !== name)
@@ -139,12 +134,12 @@ export class ScramServer implements SaslServerExchange {
     const { storedKey, serverKey } = credential
     const [, withoutProof, binding, nonce, proof] =
       /^(c=([^,]+),r=([^,]+)(?:,[a-zA-Z]+=[^,]*)*),p=([^,]+)$/.exec(text) ?? []
-    // librdkafka before 2.6.1 repeats its own nonce before the common one. Apache's brokers of 3.9 accept that, too.
-    const isOfThisLogin =
+    // librdkafka before 2.6.1 repeats its own nonce before the combined one. Apache's brokers of 3.9 accept that, too.
+    const isOfThisExchange =
       binding === Buffer.from(first.header).toString('base64') &&
       nonce?.endsWith(first.nonce) === true &&
       proof !== undefined
-    if (!isOfThisLogin) return { refused: 'Authentication failed: the last SCRAM message is invalid' }
+    if (!isOfThisExchange) return { refused: 'Authentication failed: the last SCRAM message is invalid' }
     const transcript = `${first.bare},${first.reply},${withoutProof}`
     const signature = hmac(mechanism, storedKey, transcript)
     const given = Buffer.from(proof!, 'base64')

@@ -4,7 +4,7 @@ import type { Clock, Timer } from '../clock.ts'
 const { performance } = globalThis
 
 /** Node fires a timer with a longer delay after 1 ms. */
-const longestDelayMs = 2 ** 31 - 1
+const maxDelayMs = 2 ** 31 - 1
 
 /** The machine's clock. */
 export const nodeClock: Clock = {
@@ -12,20 +12,18 @@ export const nodeClock: Clock = {
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
   after: (delayMs, task) =>
-    delayMs > longestDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, delayMs)),
+    delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, delayMs)),
   every: (intervalMs, task) =>
-    intervalMs > longestDelayMs
-      ? inParts(intervalMs, task, true)
-      : cancellable(setInterval(task, intervalMs)),
+    intervalMs > maxDelayMs ? inParts(intervalMs, task, true) : cancellable(setInterval(task, intervalMs)),
 }
 
 function cancellable(timer: NodeJS.Timeout): Timer {
   return { cancel: () => clearTimeout(timer) }
 }
 
-/** Waits for a long time as for several short ones. */
+/** Splits a long delay into several shorter ones. */
 function inParts(delayMs: number, task: () => void, repeats: boolean): Timer {
-  const parts = Math.ceil(delayMs / longestDelayMs)
+  const parts = Math.ceil(delayMs / maxDelayMs)
   let passed = 0
   const timer = setInterval(
     () => {
@@ -33,7 +31,7 @@ function inParts(delayMs: number, task: () => void, repeats: boolean): Timer {
       if (!repeats) clearInterval(timer)
       task()
     },
-    Number.isFinite(delayMs) ? delayMs / parts : longestDelayMs,
+    Number.isFinite(delayMs) ? delayMs / parts : maxDelayMs,
   )
   return cancellable(timer)
 }

@@ -13,8 +13,8 @@ const held = new Set<DatabaseSync>()
  * Locks a file with a record lock (`fcntl`), as Java's `FileChannel.tryLock` does, so that Kafka's brokers see it.
  *
  * Node has no call for that, but SQLite, which is part of Node, takes such locks on its databases, and an empty file is an
- * empty database. Nothing is ever written to it. SQLite also does what a record lock leaves open: two holders in one
- * process exclude each other, and closing another descriptor of the file does not end the lock.
+ * empty database. Nothing is ever written to it. SQLite also fixes the gaps of record locks: two holders in one process
+ * exclude each other, and closing another descriptor of the file does not release the lock.
  */
 export async function lockFile(path: string): Promise<FileLock> {
   // Rejects with the system's own error for a folder that cannot be written. SQLite only says that it cannot open the file.

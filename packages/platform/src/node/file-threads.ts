@@ -3,10 +3,10 @@ import type { Worker } from 'node:worker_threads'
 const maxThreads = 4
 /** An idle thread exits after this time, to free its memory. */
 const idleMs = 30_000
-/** At exit, a call that has run for so long is taken to hang. */
+/** At exit, a call that has run for this long is considered hung. */
 const hangingMs = 1_000
 
-/** Runs in a thread, which knows nothing from outside this function. */
+/** Runs in a worker thread, so it must not refer to anything outside this function. */
 function serveFiles() {
   const { parentPort } = process.getBuiltinModule('node:worker_threads')
   const fs = process.getBuiltinModule('node:fs')
@@ -82,7 +82,9 @@ interface Thread {
   startedMs: number
 }
 
-/** A small pool of threads for blocking file system calls. A call that times out keeps its thread until the system returns. */
+/**
+ * A small pool of threads for blocking file system calls. A call that times out keeps its thread until the system call returns.
+ */
 export class FileThreads {
   readonly #timeoutMs: number
   readonly #threads = new Set<Thread>()
@@ -145,7 +147,7 @@ export class FileThreads {
     // The thread gets the text of the function, so that this works from the sources and from a bundle. Descriptors belong to the process.
     const { Worker } = process.getBuiltinModule('node:worker_threads')
     const worker = new Worker(`(${serveFiles})()`, { eval: true, execArgv: [], trackUnmanagedFds: false })
-    // Node waits for its threads before it exits, and only a signal ends one that hangs in the kernel.
+    // Node waits for its threads before it exits, and only a signal terminates one that hangs in the kernel.
     const killIfHanging = () => {
       if (thread.call !== null && performance.now() - thread.startedMs > hangingMs)
         process.kill(process.pid, 'SIGKILL')

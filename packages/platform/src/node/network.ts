@@ -12,7 +12,14 @@ import {
 import { NodeDiskFile } from './disk.ts'
 import { readInto } from './read-into.ts'
 import { sendFile } from './send-file.ts'
-import { contextOptions, explainServer, peerNameOf, sortOut, tlsConnect, tlsServer } from './tls.ts'
+import {
+  contextOptions,
+  dispatchByProtocol,
+  explainServer,
+  peerNameOf,
+  tlsConnect,
+  tlsServer,
+} from './tls.ts'
 
 /** The machine's TCP, with TCP_NODELAY: callers combine bytes that should be sent together. */
 export const nodeNetwork: Network = {
@@ -22,12 +29,12 @@ export const nodeNetwork: Network = {
       const secure = tls === undefined ? null : tlsServer(tls, accept)
       const admitsPlain = tls?.admitsPlain ?? false
       const enter = (socket: Socket): void => {
-        if (secure !== null && admitsPlain) return sortOut(socket, secure, accept)
+        if (secure !== null && admitsPlain) return dispatchByProtocol(socket, secure, accept)
         if (secure !== null) return void secure.emit('connection', socket)
         socket.resume()
         accept(socket)
       }
-      // A client that gives up during a TLS handshake should not keep its socket half-open until the time limit.
+      // A client that gives up during a TLS handshake should not keep its socket half-open until the timeout.
       const allowHalfOpen = secure === null || admitsPlain
       const server = createServer({ noDelay: true, allowHalfOpen, pauseOnConnect: true }, socket => {
         const isAdmitted = admit(plainHost(socket.remoteAddress))
@@ -160,7 +167,7 @@ class NodeConnection implements Connection {
   sendFile(head: Uint8Array, { file, position, length }: FilePart): number {
     const socket = this.#socket as Socket & { _handle: { fd: number } | null }
     const isFirst = socket.writableLength === 0 && !socket.writableEnded
-    // Only the system's sockets have a descriptor: those with TLS have none, nor have closed ones.
+    // Only plain, open sockets have a descriptor.
     const descriptor = isSecure(socket) ? -1 : (socket._handle?.fd ?? -1)
     if (!isFirst || descriptor < 0 || !(file instanceof NodeDiskFile)) return 0
     return sendFile(descriptor, head, { descriptor: file.descriptor, position, length })

@@ -6,9 +6,9 @@ import { type Address, formatAddress } from '../network.ts'
 import type { TlsServer } from '../tls/settings.ts'
 import { secureHttp } from './secure-http.ts'
 
-/** The pages of a server for monitoring, load balancers and supervisors. */
+/** The HTTP endpoints of a server for monitoring, load balancers and supervisors. */
 export interface OperatorPages {
-  /** The metrics in Prometheus' text format, in pieces. `only` names the metrics to write; null: all. */
+  /** The metrics in Prometheus' text format, in chunks. `only` names the metrics to write; null: all. */
   metrics(only: ReadonlySet<string> | null): Iterable<string>
   /** Describes each problem that an operator should look at. Empty if all is well. */
   problems(): readonly string[]
@@ -16,13 +16,13 @@ export interface OperatorPages {
   notReadyBecause(): readonly string[]
   /** Any other page; null if there is none at `path`. */
   page?(path: string, request: PageRequest): Promise<Page> | null
-  /** The answer to a POST request; null if there is none at `path`. The body may be left unread. */
+  /** The response to a POST request; null if there is none at `path`. The body may be left unread. */
   post?(path: string, request: PageRequest, body: AsyncIterable<Buffer>): Promise<Page> | null
 }
 
 export interface PageRequest {
   readonly query: URLSearchParams
-  /** The header of that name. */
+  /** The Authorization header. */
   readonly authorization: string | null
   /** The address from which the connection came. */
   readonly remoteHost: string
@@ -53,7 +53,7 @@ export async function serveOperatorPages(
   const { createServer } = process.getBuiltinModule('node:http')
   const http = createServer((request, response) => {
     response.on('timeout', () => {
-      // Keep the connection while a client that has sent its whole request waits for the answer.
+      // Keep the connection while a client that has sent its whole request waits for the response.
       if (!request.complete || response.headersSent) request.destroy()
     })
     // The class URL would throw for some paths, such as `//`.
@@ -72,8 +72,8 @@ export async function serveOperatorPages(
       const names = new URLSearchParams(query).getAll('name[]')
       const text = pages.metrics(names.length === 0 ? null : new Set(names))
       response.writeHead(200, { 'content-type': 'text/plain; version=0.0.4; charset=utf-8' })
-      // Waits for slow readers, and ends when they leave.
-      return background(pipeline(unhurried(text), response), () => response.destroy())
+      // Waits for slow readers, and stops when they disconnect.
+      return background(pipeline(yielding(text), response), () => response.destroy())
     }
     if (path === '/health') return answer(response, 200, { status: 'up', problems: pages.problems() })
     if (path === '/ready') {
@@ -123,8 +123,8 @@ function answer(response: ServerResponse, status: number, body: object): void {
   response.end(`${JSON.stringify(body, null, 2)}\n`)
 }
 
-/** Lets the server's clients go first between two pieces: a broker of 10,000 topics has megabytes of metrics. */
-async function* unhurried(pieces: Iterable<string>): AsyncGenerator<string> {
+/** Yields to the server's clients between chunks: a broker with 10,000 topics has megabytes of metrics. */
+async function* yielding(pieces: Iterable<string>): AsyncGenerator<string> {
   for (const piece of pieces) {
     yield piece
     await afterOthers()

@@ -33,7 +33,7 @@ class Collections {
 
 /**
  * Metrics of the process, under the names that Apache's dashboards expect. The memory of a JVM has its counterpart in the
- * JavaScript heap, so those panels work, too. Values from /proc are missing on other systems than Linux.
+ * JavaScript heap, so those panels work, too. Values from /proc are missing on systems other than Linux.
  */
 export function processMetrics(): readonly Metric<unknown>[] {
   // Loaded only in servers, so that commands start faster.
@@ -118,7 +118,7 @@ export function processMetrics(): readonly Metric<unknown>[] {
 
 const idleWindowMs = 30_000
 
-/** Returns a function for the share of the last half to whole minute in which the event loop had nothing to do. */
+/** Returns a function for the event loop's idle ratio over the last 30 to 60 seconds. */
 export function idleRatio(): () => number {
   const { performance } = process.getBuiltinModule('node:perf_hooks')
   let before = performance.eventLoopUtilization()
@@ -130,7 +130,7 @@ export function idleRatio(): () => number {
   return () => 1 - performance.eventLoopUtilization(before).utilization
 }
 
-/** Bytes that the process has read from or written to disks; NaN where the system does not tell. */
+/** Bytes that the process has read from or written to disks; NaN where the system does not report it. */
 export function diskBytes(direction: 'read' | 'write'): number {
   return fromProc(() => numberAfter('/proc/self/io', new RegExp(`^${direction}_bytes: (\\d+)`, 'm')))
 }

@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import type { Receiver } from '../network.ts'
 
-/** Fields of a socket that its option `onread` sets. Every version of Node has them, but no documentation. */
+/** Fields of a socket that its option `onread` sets. Every version of Node has them, but they are undocumented. */
 const names = ['kBuffer', 'kBufferGen', 'kBufferCb'] as const
 
 /**

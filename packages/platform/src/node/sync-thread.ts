@@ -1,6 +1,6 @@
 import type { Worker } from 'node:worker_threads'
 
-/** An idle thread ends after this time, to free its memory. */
+/** An idle thread exits after this time, to free its memory. */
 const idleMs = 30_000
 
 /** An error as it comes from the thread: messages between threads keep only the text of an Error. */
@@ -15,7 +15,7 @@ interface Waiter {
 class SyncThread {
   readonly #thread: Worker
   readonly #idle: NodeJS.Timeout
-  /** Oldest first. Answers arrive in the same order. */
+  /** Oldest first. Results arrive in the same order. */
   #waiting: Waiter[] = []
   hasStarted = false
   hasEnded = false
@@ -60,7 +60,7 @@ class SyncThread {
   }
 }
 
-/** Runs in the thread, which knows nothing from outside this function. */
+/** Runs in the worker thread, so it must not refer to anything outside this function. */
 function serveSyncs(): void {
   const { parentPort } = process.getBuiltinModule('node:worker_threads')
   const { fdatasyncSync } = process.getBuiltinModule('node:fs')
@@ -82,8 +82,8 @@ let thread: SyncThread | null = null
  * Resolves when what was written to an open file survives a power loss. The file must stay open until then. Returns null while the
  * thread starts, and if it cannot.
  *
- * Node does all work on files in four threads, and a disk may take seconds to store a large file. So a few such syncs would hold up
- * every other read and write if they did not have a thread of their own.
+ * Node runs all file I/O in a pool of four threads, and syncing a large file can take seconds. Without a dedicated thread, a few
+ * such syncs would block every other read and write.
  */
 export function syncInThread(descriptor: number): Promise<void> | null {
   // If a thread could not start, do not try again.

@@ -25,7 +25,7 @@ export function contextOptions(identity: TlsIdentity): SecureContextOptions {
 type TlsVersion = NonNullable<SecureContextOptions['minVersion']>
 
 /**
- * Carries out the handshake on each socket that it gets in a `connection` event, and then calls `onConnection` if the client's
+ * Performs the handshake on each socket that it gets in a `connection` event, and then calls `onConnection` if the client's
  * certificate, if any, is valid.
  */
 export function tlsServer(
@@ -59,8 +59,11 @@ export function tlsServer(
 /** First byte of every TLS connection: a record that belongs to the handshake. */
 const handshakeRecord = 0x16
 
-/** Looks at the first byte of a connection. Gives it to the TLS server if that byte begins a handshake, and else to `onPlain`. */
-export function sortOut(socket: Socket, secure: Server, onPlain: (socket: Socket) => void): void {
+/**
+ * Peeks at the first byte of a connection. Hands the socket to the TLS server if that byte starts a handshake, and otherwise
+ * to `onPlain`.
+ */
+export function dispatchByProtocol(socket: Socket, secure: Server, onPlain: (socket: Socket) => void): void {
   const timer = setTimeout(() => socket.destroy(), handshakeMs)
   const ignore = () => {}
   socket.on('error', ignore)
@@ -72,7 +75,7 @@ export function sortOut(socket: Socket, secure: Server, onPlain: (socket: Socket
     socket.unshift(first)
     if (first[0] === handshakeRecord) {
       socket.off('error', ignore)
-      // A client that gives up during the handshake should not keep its socket until the time limit.
+      // A client that gives up during the handshake should not keep its socket until the timeout.
       socket.allowHalfOpen = false
       secure.emit('connection', socket)
     } else onPlain(socket)
@@ -130,14 +133,14 @@ export function tlsConnect({ host, port }: Address, tls: TlsClient): TLSSocket {
     host,
     port,
     ...contextOptions(tls),
-    // Servers choose their certificate by this name. It cannot be an address.
+    // Servers choose their certificate by this name (SNI). It cannot be an IP address.
     ...(/^[\d.]+$|:/.test(host) ? {} : { servername: host }),
     ...(tls.checksHost ? {} : { checkServerIdentity: ignoreHost }),
   })
   return socket.setNoDelay(true)
 }
 
-/** Explains a problem of a server's certificate. Returns other errors as they are. */
+/** Explains a problem with a server's certificate. Returns other errors unchanged. */
 export function explainServer(error: Error, { host, port }: Address): Error {
   const reason = reasons[(error as NodeJS.ErrnoException).code ?? '']
   if (reason === undefined) return error

@@ -5,8 +5,8 @@ import { nodeClock } from './clock.ts'
 /** Windows has no signals between processes, no `execve`, and stricter rules for open files. */
 export const isWindows: boolean = process.platform === 'win32'
 
-/** Pauses between the retries of an operation on a busy file, 5 s in all. */
-const pausesMs = [10, 20, 40, 80, 150, 200, 500, 1000, 1000, 1000, 1000]
+/** Backoff delays for the retries of an operation on a busy file, 5 s in all. */
+const backoffsMs = [10, 20, 40, 80, 150, 200, 500, 1000, 1000, 1000, 1000]
 
 /**
  * Windows refuses to replace an open file, or to rename a folder that contains one. Virus scanners and indexers open each new file for
@@ -19,7 +19,7 @@ function isBusy(error: unknown): boolean {
 /** Renames or deletes, and retries while Windows reports the file as busy. */
 export async function retryWhileBusy(
   operation: () => Promise<void>,
-  pauses: readonly number[] = isWindows ? pausesMs : [],
+  pauses: readonly number[] = isWindows ? backoffsMs : [],
 ): Promise<void> {
   for (const pauseMs of pauses) {
     try {
@@ -34,7 +34,7 @@ export async function retryWhileBusy(
 
 /** The same for a blocking operation. */
 export function retryWhileBusySync(operation: () => void): void {
-  for (const pauseMs of isWindows ? pausesMs : []) {
+  for (const pauseMs of isWindows ? backoffsMs : []) {
     try {
       return operation()
     } catch (error) {

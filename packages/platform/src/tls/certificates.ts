@@ -13,13 +13,13 @@ export interface CertificateOptions {
   readonly name: string
   /** Host names and addresses of a server. */
   readonly hosts?: readonly string[]
-  /** Signs the certificate. Without one, the certificate is an authority itself. */
+  /** Signs the certificate. Without one, the certificate is a self-signed CA. */
   readonly authority?: Certified
   readonly from: Date
   readonly until: Date
 }
 
-/** Makes a private key and a certificate for it: for clusters on one machine, and for tests. */
+/** Generates a private key and a certificate for it: for clusters on one machine, and for tests. */
 export function makeCertificate({ name, hosts = [], authority, from, until }: CertificateOptions): Certified {
   const { privateKey, publicKey } = generateKeyPairSync('rsa', {
     modulusLength: 2048,

@@ -9,7 +9,7 @@ export type KeyStoreType = 'PEM' | 'JKS' | 'PKCS12'
 const jksMagic = 0xfeedfeed
 
 /**
- * Reads a key store. Tells JKS and PKCS12 apart by the content, as Java does, because settings often name the wrong one. Throws an
+ * Reads a key store. Detects JKS or PKCS12 from the content, as Java does, because settings often name the wrong one. Throws an
  * Error whose message continues the sentence "file …".
  */
 export async function readKeyStore(

@@ -8,7 +8,7 @@ export interface TlsIdentity {
   readonly key: string | null
   /** The certificate of the key, followed by those that signed it. */
   readonly certificates: readonly string[]
-  /** Authorities that may sign the other side's certificate; null: those that the system trusts. */
+  /** CAs that may sign the other side's certificate; null for the system's trust store. */
   readonly trusted: readonly string[] | null
   /** Such as `TLSv1.3`. */
   readonly versions: readonly string[]
@@ -17,16 +17,16 @@ export interface TlsIdentity {
 }
 
 export interface TlsServer extends TlsIdentity {
-  /** Whether clients need a certificate. If it is `requested`, a client may have none, but an invalid one is refused. */
+  /** Whether clients need a certificate. If it is `requested`, a client may have none, but an invalid one is rejected. */
   readonly clientAuth: 'none' | 'requested' | 'required'
-  /** Whether clients may connect without TLS, too: while a cluster changes from one to the other. */
+  /** Whether clients may connect without TLS, too: for a cluster that is migrating to or from TLS. */
   readonly admitsPlain?: boolean
   /** Called when a connection ends before the handshake is done, with the reason in plain words. */
   onRefused(host: string, problem: string): void
 }
 
 export interface TlsClient extends TlsIdentity {
-  /** Whether the server's certificate must name the host to which the client connects. */
+  /** Whether to verify that the server's certificate matches the host name. */
   readonly checksHost: boolean
 }
 

@@ -20,7 +20,7 @@ export const zooKeeperTlsNames: Readonly<Record<string, string>> = {
   'context.supplier.class': 'context.supplier.class',
 }
 
-/** Extensions from which ZooKeeper tells the format of a key store. */
+/** File extensions from which ZooKeeper infers the format of a key store. */
 const types: Readonly<Record<string, string>> = { '.pem': 'PEM', '.p12': 'PKCS12' }
 
 /**
