@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { Cluster, Producer, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 
-test('painters of different speed draw every picture, although one dies and one picture is spoilt', async () => {
+test('painters of different speeds draw every picture, although one is killed and one picture is corrupt', async () => {
   await using servers = await startCluster()
   const painters: ChildProcess[] = []
   await using cleanUp = new AsyncDisposableStack()
@@ -30,13 +30,13 @@ test('painters of different speed draw every picture, although one dies and one 
   const notYet = () => names.filter(name => !drawn.has(name))
   for await (const { key } of recordsOf(cluster, 'thumbnails')) {
     drawn.add(`${key}`)
-    // The slowest painter has the last ones, and would need ten minutes for each.
+    // The slowest painter holds the last pictures, and would need ten minutes for each.
     if (notYet().length <= 2) await kill(painters[2]!)
     if (notYet().length === 0) break
   }
   for await (const { value, headers } of recordsOf(cluster, 'spoilt-pictures')) {
     assert.equal(`${value}`, 'notes.txt')
-    assert.equal(`${new Map(headers).get('__dlq.errors.message')}`, 'notes.txt is no picture')
+    assert.equal(`${new Map(headers).get('__dlq.errors.message')}`, 'notes.txt is not a picture')
     break
   }
 })

@@ -1,4 +1,5 @@
-// Draws thumbnails of pictures. Start as many copies as you like: they share one queue, and need no partition each.
+// Draws thumbnails of pictures. Start as many instances as you like: they share one queue, so there can be more instances
+// than partitions.
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 
@@ -14,7 +15,7 @@ await queue.eachJob(
   async ({ value }) => {
     const name = `${value}`
     await sleep(millisecondsPerPicture)
-    if (!name.endsWith('.jpg')) throw new Error(`${name} is no picture`)
+    if (!name.endsWith('.jpg')) throw new Error(`${name} is not a picture`)
     await producer.send([{ topic: 'thumbnails', key: name, value: `by painter ${process.pid}` }])
   },
   { concurrency: 2, retryBackoffMs: 100, deadLetters: 'spoilt-pictures' },

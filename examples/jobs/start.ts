@@ -1,4 +1,5 @@
-// Starts a fast, a slow and a very slow painter, and gives them ten pictures a second. The fast one dies after 50 pictures.
+// Starts a fast, a slow and a very slow painter, and gives them ten pictures a second. The fast one is killed after 50
+// pictures.
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

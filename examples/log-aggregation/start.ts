@@ -11,7 +11,7 @@ console.log(`Problems with the word "timeout": http://${running.address}/tables/
 
 const played: Line[] = [
   { service: 'shop', level: 'info', message: 'order accepted' },
-  { service: 'shop', level: 'error', message: 'timeout while asking billing' },
+  { service: 'shop', level: 'error', message: 'timeout while calling billing' },
   { service: 'billing', level: 'debug', message: 'invoice written' },
   { service: 'mail', level: 'warn', message: 'queue is long: 120 messages' },
 ]

@@ -1,4 +1,5 @@
-// Writes an invoice for each order. Any number of instances may run: the elected one works, and the others wait.
+// Writes an invoice for each order. Any number of instances may run: the elected leader is active, and the others are on
+// standby.
 import { Admin, Producer, readTopics } from '@vivarium/kafka-client'
 import { leadershipOf } from '@vivarium/zookeeper-client/recipes'
 import { kafka, zk } from './connect.ts'

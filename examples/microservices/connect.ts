@@ -15,7 +15,7 @@ await new Admin(kafka).createTopics([
 ])
 const services = new ServiceDirectory(zk, '/services')
 
-/** Offers a service over HTTP on a free port, and registers it in the directory, where `ask` finds it. */
+/** Serves HTTP on a free port, and registers the service for discovery, so that `ask` finds it. */
 export async function serve(
   name: string,
   answer: (request: IncomingMessage) => Promise<unknown>,
@@ -33,7 +33,7 @@ export async function serve(
   console.log(`${name} ${process.pid} is at http://${address}:${port}`)
 }
 
-/** Sends a request to any running copy of a service. A killed copy stays in the directory for a few seconds, so this retries. */
+/** Sends a request to any running instance of a service. A killed instance stays registered for a few seconds, so this retries. */
 export async function ask<T>(name: string, path: string, body?: unknown): Promise<T> {
   for (;;) {
     const { address, port } = await services.find(name)
@@ -43,5 +43,5 @@ export async function ask<T>(name: string, path: string, body?: unknown): Promis
   }
 }
 
-// Leaves the directory and the election at once, without waiting for the session to expire.
+// Deregisters and leaves the election immediately, without waiting for the session to expire.
 process.once('SIGTERM', () => zk.close().then(() => process.exit()))

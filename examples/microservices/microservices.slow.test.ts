@@ -8,7 +8,7 @@ import { startCluster } from '@vivarium/testing'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { candidatesOf, ServiceDirectory } from '@vivarium/zookeeper-client/recipes'
 
-test('services find each other, follow their configuration, and keep working when one copy of each is killed', async () => {
+test('services find each other, follow their configuration, and keep working when one instance of each is killed', async () => {
   await using cluster = await startCluster({ servers: 3 })
   const env = { ...process.env, ZOOKEEPER: cluster.zookeeperConnect, KAFKA: cluster.bootstrapServers.join() }
   const processes = new Map<number, ChildProcess>()

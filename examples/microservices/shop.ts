@@ -1,4 +1,4 @@
-// Takes orders: gets the cost from `prices`, and passes the orders on through Kafka.
+// Takes orders: gets the cost from `prices`, and produces the orders to Kafka.
 import { randomUUID } from 'node:crypto'
 import { json } from 'node:stream/consumers'
 import { Producer } from '@vivarium/kafka-client'

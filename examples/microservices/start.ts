@@ -1,4 +1,4 @@
-// Starts two copies of each service, and orders tea once a second. Kill any of them (`kill -9 PID`): the others keep working.
+// Starts two instances of each service, and orders tea once a second. Kill any of them (`kill -9 PID`): the others keep working.
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'

@@ -3,7 +3,7 @@ import { createServer, type Server } from 'node:http'
 
 const page = readFileSync(new URL('page.html', import.meta.url))
 
-/** Serves the page and the tables of the application, which answers queries at `address`. */
+/** Serves the page and the tables of the application, whose query server is at `address`. */
 export function servePage(address: string, port: number): Server {
   return createServer(async ({ url = '/' }, response) => {
     if (!url.startsWith('/tables/')) return response.setHeader('content-type', 'text/html').end(page)
