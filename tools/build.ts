@@ -78,7 +78,5 @@ function run(command: string, args: readonly string[]): void {
 
 if (import.meta.main) {
   const tarballs = await build(join(root, 'dist'))
-  console.log(
-    `${tarballs.length} packages are in dist/. In a project of yours: npm install ${root}dist/*.tgz`,
-  )
+  console.log(`${tarballs.length} packages are in dist/. In your project: npm install ${root}dist/*.tgz`)
 }

@@ -4,14 +4,14 @@ import { isAbsolute } from 'node:path'
 import { rolldown } from 'rolldown'
 
 const folder = process.argv[2]
-/** The check of Node's version, and the module that imports it. */
+/** Modules with side effects: the check of Node's version, and the module that imports it. */
 const doSomethingWhenLoaded = /platform.src.(index|node-version)\.ts$/
 for (const name of ['zookeeper-server', 'broker', 'registry', 'monitor', 'cli']) {
   const bundle = await rolldown({
     input: { [name]: `packages/${name}/src/main.ts` },
     platform: 'node',
     resolve: { conditionNames: ['source'] },
-    // Leaves out modules of which nothing is used, so that commands start faster.
+    // Drops unused modules, so that commands start faster.
     treeshake: {
       moduleSideEffects: id => !/packages.[a-z-]+.src/.test(id) || doSomethingWhenLoaded.test(id),
     },

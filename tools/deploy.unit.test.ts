@@ -17,7 +17,7 @@ test('a broker gets half an hour to close its logs in every deployment', () => {
   assert.match(brokers, /terminationGracePeriodSeconds: 1800$/m)
 })
 
-test('containers start again after a restart of the machine', () => {
+test('containers restart after a reboot', () => {
   assert.match(read('docker/compose.yaml'), /^ {2}restart: unless-stopped$/m)
   assert.doesNotMatch(read('docker/compose.yaml'), /restart: on-failure/)
 })
@@ -32,13 +32,13 @@ test('under systemd, each broker of a machine has its own settings, and runs as 
   assert.equal(instance, expected)
 })
 
-test('under systemd, a ZooKeeper server can write changed members beside its zoo.cfg', () => {
+test('under systemd, a ZooKeeper server can write its dynamic configuration beside its zoo.cfg', () => {
   const unit = read('systemd/vivarium-zookeeper-server.service')
   const [, config] = /^ExecStart=.* (\S+)\/zoo\.cfg$/m.exec(unit)!
   assert.match(unit, new RegExp(`^ReadWritePaths=-?${config}$`, 'm'))
 })
 
-test('the monitor of a pod takes receivers from the manifest, and its waiting alerts survive it', () => {
+test('the monitor of a pod takes receivers from the manifest, and its queued alerts survive it', () => {
   const manifest = read('kubernetes/vivarium.yaml')
   const [, map] = /^ {2}alerts\.json: \|\n((?: {4}.*\n)+)/m.exec(manifest)!
   parseAlertSettings(map!, 'alerts.json')
@@ -49,7 +49,7 @@ test('the monitor of a pod takes receivers from the manifest, and its waiting al
   assert.match(manifest, /name: alerts, configMap: \{ name: alerts \}/)
 })
 
-test('the monitor of the compose file takes receivers from config/alerts.json, and keeps its waiting alerts', () => {
+test('the monitor of the compose file takes receivers from config/alerts.json, and keeps its queued alerts', () => {
   const [, monitor] = /^ {2}monitor:\n((?: {4}.*\n)+)/m.exec(read('docker/compose.yaml'))!
   assert.match(monitor!, /volumes: \[monitor:\/var\/lib\/vivarium, \.\.\/\.\.\/config:\/etc\/vivarium:ro\]/)
   parseAlertSettings(readFileSync('config/alerts.json', 'utf8'), 'config/alerts.json')

@@ -31,7 +31,7 @@ export function runExamples(project: string, pages: readonly string[], ports: Po
       cwd: project,
       timeout: 60_000,
       stdio: 'pipe',
-      // Examples that are tests must print for people, not for this test runner.
+      // Examples that are tests must print human-readable output, not output for this test runner.
       env,
     })
   }
@@ -52,8 +52,8 @@ function redirection({ zookeeper, kafka }: Ports): string {
 
 /** Links a package that the examples import and their readers have installed. */
 function link(project: string, name: string): void {
-  const place = join(project, 'node_modules', name)
-  if (!existsSync(place)) symlinkSync(join(root, 'node_modules', name), place)
+  const linkPath = join(project, 'node_modules', name)
+  if (!existsSync(linkPath)) symlinkSync(join(root, 'node_modules', name), linkPath)
 }
 
 /** Writes each example to a TypeScript file, and without its types to a JavaScript file. */

@@ -25,7 +25,7 @@ async function work(tasks: readonly Task[]): Promise<void> {
     const cause = error.cause instanceof Error ? error.cause : error
     parentPort!.postMessage({ error: `${replay}\n${error.message}\n${cause.stack}` } satisfies Report)
   }
-  // An uncaught error would end a real server, so it is a failure.
+  // An uncaught error would crash a real server, so it is a failure.
   process.on('uncaughtException', fail)
   for (const { target, seed } of tasks) {
     replay = `npm run fuzz -- --target ${target} --from ${seed} --inputs 1`
@@ -41,7 +41,7 @@ async function command(): Promise<void> {
   const { inputs, from, jobs, target } = new Command('npm run fuzz --')
     .description(
       'Sends mutated bytes to the client, quorum and election ports of real ZooKeeper servers on simulated machines, starts ' +
-        'them on mutated files, and sends mutated logins, requests and TLS records to brokers. Fails if a server exits, loses data, blocks for 50 ms, or allocates more than 8 times the size of its input.',
+        'them on mutated files, and sends mutated SASL messages, requests and TLS records to brokers. Fails if a server exits, loses data, blocks for 50 ms, or allocates more than 8 times the size of its input.',
     )
     .option('--inputs <count>', 'minimum number of inputs', whole, 1_000_000)
     .option('--from <seed>', 'first seed', whole, 1)

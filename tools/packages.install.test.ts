@@ -164,7 +164,7 @@ test('the start commands of the image and of the systemd units run the installed
     started.some(({ output }) => /Watching one/.test(output())),
   )
   await untilStarted('the monitor of the image knows its receivers', started, () =>
-    started.some(({ output }) => /alerts\.json is in force/.test(output())),
+    started.some(({ output }) => /alerts\.json is in effect/.test(output())),
   )
   // The processes get SIGTERM directly, and stop one after another, because the broker needs its ZooKeeper server for that.
   for (const { process, output } of started.reverse()) {
@@ -174,7 +174,7 @@ test('the start commands of the image and of the systemd units run the installed
   }
 })
 
-test('a container that is stopped while its server is loading ends cleanly', async () => {
+test('a container that is stopped while its server is loading exits cleanly', async () => {
   const data = join(folder, 'hasty')
   const [client] = await freePorts(1)
   const started = launch([image, 'zookeeper'], {
@@ -233,7 +233,7 @@ function untilStarted(
   )
 }
 
-/** Whether a page answers with a status of 200. */
+/** Whether a page returns status 200. */
 function isServed(url: string): Promise<boolean> {
   return fetch(url).then(
     ({ ok }) => ok,

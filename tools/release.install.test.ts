@@ -1,5 +1,5 @@
-// Tests what `npm run release` makes, as people install it: the package `vivarium` from its tarball, from a git address and for the
-// whole machine, a client alone, and the single executable.
+// Tests what `npm run release` makes, as users install it: the package `vivarium` from its tarball, from a git address and
+// globally, a client alone, and the single executable.
 import assert from 'node:assert/strict'
 import { execFileSync, spawnSync } from 'node:child_process'
 import { copyFileSync, globSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
@@ -69,13 +69,15 @@ test('a git address of the branch with the built package gives the same', () => 
   for (const [key, value] of Object.entries({ name: 'test', email: 'test@localhost' }))
     execFileSync('git', ['-C', repository, 'config', `user.${key}`, value])
   commitFolder(built, repository, 'package', 'A test')
-  const place = join(folder, 'from-git')
-  createProject(place, { vivarium: `git+file://${repository}#package` })
-  const version = execFileSync(join(place, 'node_modules/.bin/vivarium'), ['--version'], { encoding: 'utf8' })
+  const installDir = join(folder, 'from-git')
+  createProject(installDir, { vivarium: `git+file://${repository}#package` })
+  const version = execFileSync(join(installDir, 'node_modules/.bin/vivarium'), ['--version'], {
+    encoding: 'utf8',
+  })
   assert.match(version, /^\d+\.\d+\.\d+ /)
 })
 
-test('with -g, the command is there for the whole machine', t => {
+test('with -g, the command is installed globally', t => {
   const prefix = join(folder, 'machine')
   const options = ['--global', '--prefix', prefix, ...quietly]
   const { status, stderr } = spawnSync('npm', ['install', ...options, tarball], { encoding: 'utf8' })
@@ -85,38 +87,43 @@ test('with -g, the command is there for the whole machine', t => {
   assert.match(help, /^ {2}up /m)
 })
 
-test('each client has a tarball of its own that needs no other of ours', () => {
+test('each client has its own tarball, which needs none of our other packages', () => {
   const packages = clients.map(path => [
     `@vivarium/${/vivarium-(.*)-[\d.]+\.tgz$/.exec(path)![1]}`,
     `file:${path}`,
   ])
-  const place = join(folder, 'clients-alone')
-  createProject(place, Object.fromEntries(packages))
+  const installDir = join(folder, 'clients-alone')
+  createProject(installDir, Object.fromEntries(packages))
   const code = packages.map(([name]) => `console.log(Object.keys(await import('${name}')).join())`).join('\n')
   const args = ['--input-type=module', '--eval', code]
-  const exported = execFileSync(process.execPath, args, { cwd: place, encoding: 'utf8' })
+  const exported = execFileSync(process.execPath, args, { cwd: installDir, encoding: 'utf8' })
   for (const name of ['Producer', 'ZooKeeper']) assert.match(exported, new RegExp(`\\b${name}\\b`))
 })
 
 test('the single executable runs everything without Node, also under the names of Apache’s tools', {
   skip: process.platform === 'linux' ? false : 'it is made for Linux',
 }, async () => {
-  const place = join(folder, 'one-file')
-  mkdirSync(place)
-  const vivarium = join(place, 'vivarium')
+  const installDir = join(folder, 'one-file')
+  mkdirSync(installDir)
+  const vivarium = join(installDir, 'vivarium')
   await buildExecutable(process.arch as Architecture, vivarium)
   const env = { PATH: '' }
-  await runMainJob({ command: [vivarium], folder: place, env })
-  execFileSync(vivarium, ['link', 'bin'], { cwd: place, env })
+  await runMainJob({ command: [vivarium], folder: installDir, env })
+  execFileSync(vivarium, ['link', 'bin'], { cwd: installDir, env })
 
   const [port] = await freePorts(1)
-  const settings = [`dataDir=${place}/single`, `clientPort=${port}`, 'admin.enableServer=false']
-  writeFileSync(join(place, 'zoo.cfg'), settings.join('\n'))
+  const settings = [`dataDir=${installDir}/single`, `clientPort=${port}`, 'admin.enableServer=false']
+  writeFileSync(join(installDir, 'zoo.cfg'), settings.join('\n'))
   const run = (name: string, ...args: string[]) =>
-    spawnSync(join(place, 'bin', name), args, { cwd: place, env, encoding: 'utf8', timeout: 60_000 })
+    spawnSync(join(installDir, 'bin', name), args, {
+      cwd: installDir,
+      env,
+      encoding: 'utf8',
+      timeout: 60_000,
+    })
   run('zookeeper-server-start.sh', '-daemon', 'zoo.cfg')
   assert.match(run('zkCli.sh', '-server', `127.0.0.1:${port}`, 'ls', '/').stdout, /\[zookeeper\]/)
   assert.equal(run('zookeeper-server-stop.sh').status, 0)
-  // It finds the server until that has ended.
+  // It finds the server until that has exited.
   while (run('zookeeper-server-stop.sh').status === 0);
 })

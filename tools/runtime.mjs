@@ -7,7 +7,7 @@ const isWindows = process.platform === 'win32'
 
 export const runtime = join('node_modules', 'node', 'bin', isWindows ? 'node.exe' : 'node')
 
-/** Fetches the pinned Node if `npm install` has not, and ends with advice if it does not run. */
+/** Fetches the pinned Node if `npm install` has not, and exits with advice if it does not run. */
 export function demandRuntime() {
   if (!existsSync(runtime)) {
     // The work of the `node` package's install script, which some npm configurations do not run.
@@ -43,7 +43,7 @@ export function run(command, args, options = {}) {
   }
 }
 
-/** Builds the page of the dashboard. */
+/** Builds the dashboard's web app. */
 export function buildPage() {
   const web = join('packages', 'dashboard', 'src', 'web')
   run(runtime, [join('node_modules', 'vite', 'bin', 'vite.js'), 'build', '--logLevel', 'warn', web])

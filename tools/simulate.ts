@@ -22,7 +22,7 @@ interface Share {
   first: number
   step: number
   count: number
-  /** After this time, no seed begins but the first. */
+  /** No seed except the first starts after this time. */
   untilMs: number
   /** The name of a bug to plant in the code first. */
   bug?: string
@@ -32,7 +32,7 @@ type Outcome = { seed: number; steps: number; acknowledged: number } | { seed: n
 type Report = 'planted' | Outcome
 
 /** A planted bug counts as missed if none of this many seeds finds it. */
-const mostSeedsForABug: Readonly<Record<System, number>> = {
+const maxSeedsPerBug: Readonly<Record<System, number>> = {
   servers: 10_000,
   brokers: 10_000,
   clients: 1_000,
@@ -82,7 +82,7 @@ async function work({ system, first, step, count, untilMs, bug }: Share): Promis
 async function command(): Promise<void> {
   const program = new Command('npm run sim --')
     .description(
-      'Runs real ZooKeeper servers, brokers, programs that use the Kafka client, or stream applications, on simulated machines, with kills, power losses, network partitions and failing disks. Each seed gives another history, and the same one each time. For a seed that fails, prints the command that repeats it.',
+      'Runs real ZooKeeper servers, brokers, programs that use the Kafka client, or stream applications, on simulated machines, with kills, power losses, network partitions and failing disks. Each seed gives a different history, and the same one each time. For a seed that fails, prints the command that replays it.',
     )
     .addArgument(
       new Argument('[system]', 'what to run')
@@ -90,13 +90,13 @@ async function command(): Promise<void> {
         .default('servers' satisfies System),
     )
     .option('--seeds <count>', 'how many seeds to run; default: until you press Ctrl+C', whole)
-    .option('--seconds <count>', 'begin no more seeds after this time', whole)
+    .option('--seconds <count>', 'start no new seeds after this time', whole)
     .option('--from <seed>', 'first seed; default: random', whole, Math.floor(Math.random() * 2 ** 30))
     .option(
       '--planted [name]',
       'test the simulation itself: plant known bugs one by one, or those with these words in their name, and print the seed that finds each',
     )
-    .option('--save', 'with --planted: store these seeds, so that the next search begins with them')
+    .option('--save', 'with --planted: store these seeds, so that the next search starts with them')
     .option('--jobs <count>', 'how many seeds to run at the same time', whole, availableParallelism())
     .addHelpText(
       'after',
@@ -152,7 +152,7 @@ async function command(): Promise<void> {
 }
 
 /**
- * Runs a share of the seeds in a thread. If an uncaught error ends the thread, that seed has failed and a new thread continues.
+ * Runs a share of the seeds in a thread. If an uncaught error crashes the thread, that seed has failed and a new thread continues.
  */
 function run(share: Share, onReport: (report: Outcome) => void): Promise<void> {
   const worker = new Worker(new URL(import.meta.url), { workerData: share, execArgv: process.execArgv })
@@ -171,7 +171,7 @@ function run(share: Share, onReport: (report: Outcome) => void): Promise<void> {
       cause = error
     })
     worker.once('exit', code => {
-      if (code !== 0) end({ seed: first, error: cause?.stack ?? `the thread ended with exit code ${code}` })
+      if (code !== 0) end({ seed: first, error: cause?.stack ?? `the thread exited with code ${code}` })
       if (count > 0 && Date.now() < share.untilMs)
         run({ ...share, first, count }, onReport).then(resolve, reject)
       else resolve()
@@ -215,7 +215,7 @@ function seedThatFinds(system: System, bug: string, first: number): Promise<numb
     system,
     first,
     step: 1,
-    count: mostSeedsForABug[system],
+    count: maxSeedsPerBug[system],
     untilMs: Number.POSITIVE_INFINITY,
     bug,
   }
@@ -235,8 +235,8 @@ function seedThatFinds(system: System, bug: string, first: number): Promise<numb
       void worker.terminate()
     })
     worker.once('error', found)
-    // The thread also ends, without a report, if a seed stops making progress: that seed found the bug.
-    worker.once('exit', () => (last === first + mostSeedsForABug[system] - 1 ? resolve(null) : found()))
+    // The thread also exits, without a report, if a seed stops making progress: that seed found the bug.
+    worker.once('exit', () => (last === first + maxSeedsPerBug[system] - 1 ? resolve(null) : found()))
   })
 }
 

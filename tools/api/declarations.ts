@@ -108,7 +108,10 @@ function folderOf({ source }: Declared): string {
   return source.split(/[/\\]/)[1]!
 }
 
-/** Gives each declaration a name that is unique in its package. Among namesakes, all but one exported one get the name of their file. */
+/**
+ * Gives each declaration a name that is unique in its package. If names collide, one exported declaration keeps its name, and the
+ * others get that of their file.
+ */
 function flatNames(all: readonly Declared[], exported: ReadonlySet<Declared>): Map<Declared, string> {
   const names = new Map<Declared, string>()
   const sorted = all.toSorted((a, b) => (a.source < b.source ? -1 : 1))

@@ -4,7 +4,7 @@ import { declaredId, type Node, parse } from './syntax.ts'
 /** The declaration files, by the paths of their sources. */
 export interface DeclarationFiles {
   textOf(source: string): string
-  /** The source that an import means; null if it belongs to another project. */
+  /** The source that an import resolves to; null if it belongs to another project. */
   resolve(importer: string, specifier: string): string | null
 }
 

@@ -17,11 +17,11 @@ export interface Reference {
   readonly start: number
   readonly end: number
   readonly name: string
-  /** The name behind the first dot, as `Key` in `config.Key`, and where it ends. */
+  /** The name after the first dot, as `Key` in `config.Key`, and where it ends. */
   readonly member: { readonly name: string; readonly end: number } | null
   /** The module, for `import('./x.ts').Name`. */
   readonly from: string | null
-  /** Whether programs pass values of this type in (a parameter), rather than get them. */
+  /** Whether programs pass values of this type in (a parameter), rather than receive them. */
   readonly isInput: boolean
 }
 

@@ -7,13 +7,13 @@ import { WireClient } from '../../packages/test-support/src/wire-client.ts'
 import { until } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 
-/** Answers about the process and about features that only Apache's server has. */
+/** Responses about the process and about features that only Apache's server has. */
 const different = new Set([
   ...['environment', 'hash', 'initial_configuration', 'monitor', 'restore', 'set_trace_mask', 'snapshot'],
   ...['system_properties', 'zabstate'],
 ])
 
-test('the commands of the AdminServer answer with the same fields as Apache’s', {
+test('the commands of the AdminServer respond with the same fields as Apache’s', {
   skip: without('apache-3.9'),
 }, async () => {
   await using apaches = await AdminServer.start((servers: Processes) =>
@@ -101,7 +101,7 @@ class AdminServer implements AsyncDisposable {
   }
 }
 
-/** Returns the fields and types of an answer. Treats keys that are numbers, such as session ids, as equal. */
+/** Returns the fields and types of a response. Treats keys that are numbers, such as session ids, as equal. */
 function shapeOf(value: unknown): unknown {
   if (Array.isArray(value)) return value.map(shapeOf)
   if (typeof value !== 'object' || value === null) return value === null ? null : typeof value

@@ -7,7 +7,7 @@ import { classpath, without } from './peers.ts'
 import { pathOf, Worker } from './programs.ts'
 
 // Everyday administration on three brokers, while a producer writes and a consumer reads: once on Vivarium's and once on
-// Apache's. Users must get the same answers, and no more records may be lost, repeated or delayed.
+// Apache's. Users must get the same responses, and no more records may be lost, repeated or delayed.
 
 const skip = without('apache-3.9')
 
@@ -71,7 +71,7 @@ class Story implements AsyncDisposable {
     return this.#brokers[id]!.stop()
   }
 
-  /** Runs a command and returns the answer. */
+  /** Runs a command and returns its output. */
   async #ask(command: string): Promise<string> {
     const { lines } = this.#user
     const before = lines.length
@@ -87,7 +87,7 @@ class Story implements AsyncDisposable {
     for (const command of commands) this.answers.push(`${command}: ${await this.#ask(command)}`)
   }
 
-  /** Repeats a command until the answer is the expected one. */
+  /** Repeats a command until its output is as expected. */
   async see(command: string, expected: string): Promise<void> {
     let answer = ''
     await until(
@@ -127,7 +127,7 @@ async function administer(kind: 'ours' | 'apache'): Promise<{ answers: readonly 
   await story.tell('set archive retention.ms=1', 'set archive retention.ms=x', 'set nowhere retention.ms=1')
   await story.see('range archive 0', '2000 to 2000')
 
-  // Partitions move.
+  // Partitions are reassigned.
   await story.tell('place parcel 0,1', 'fill parcel 1000', 'move parcel 0 2,1', 'cancel ledger 0')
   await story.see('shape parcel', '2,1 isr 2')
   await story.tell('moves', 'move parcel 0 7', 'move parcel 5 1', 'move parcel 0 1,1', 'range parcel 0')
@@ -169,7 +169,7 @@ async function administer(kind: 'ours' | 'apache'): Promise<{ answers: readonly 
   return { answers: story.answers, load: await story.end() }
 }
 
-test('administration gives the same answers as on Apache’s brokers, and disturbs clients no more', {
+test('administration gives the same responses as on Apache’s brokers, and disturbs clients no more', {
   skip,
 }, async t => {
   const ours = await administer('ours')

@@ -15,7 +15,7 @@ async function tool(name: string, ...args: string[]): Promise<string> {
   return linesOf(await java('apache-3.9', name, args)).join('\n')
 }
 
-test('kafka-reassign-partitions --throttle moves a partition, and --verify lifts the throttle', {
+test('kafka-reassign-partitions --throttle reassigns a partition, and --verify removes the throttle', {
   skip,
 }, async () => {
   await using cluster = await InspectableCluster.start(2)

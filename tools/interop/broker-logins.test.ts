@@ -8,7 +8,7 @@ import { makeCertificate } from '@vivarium/platform/certificates'
 import { InspectableCluster } from '../../packages/test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../packages/test-support/src/oauth-provider.ts'
 import {
-  type Door,
+  type Endpoint,
   javaLogin,
   type Login,
   type LoginClient,
@@ -18,7 +18,7 @@ import {
 } from './login-clients.ts'
 import { without } from './peers.ts'
 
-// Every client logs in to one broker over TLS with every mechanism that it supports.
+// Every client authenticates to one broker over TLS with every mechanism that it supports.
 
 const dayMs = 86_400_000
 const [yesterday, tomorrow] = [-1, 1].map(days => new Date(Date.now() + days * dayMs)) as [Date, Date]
@@ -75,15 +75,15 @@ function login(mechanism: Mechanism, password = 'right'): Login {
   return { mechanism, user, password, tokenUrl: `${url}/tokens` }
 }
 
-function door(listener: 'LOGIN' | 'EXPIRED' = 'LOGIN', trusted = authority): Door {
+function endpoint(listener: 'LOGIN' | 'EXPIRED' = 'LOGIN', trusted = authority): Endpoint {
   const { host, port } = cluster.brokers.get(0)!.metadata.broker(0, listener)!
   const file = join(folder, trusted === authority ? 'authority.pem' : 'foreign.pem')
   return { address: `${host}:${port}`, trusted: { text: trusted.certificate, file } }
 }
 
-/** Sets the passwords for SCRAM with Apache's tool, which itself must log in. */
+/** Sets the passwords for SCRAM with Apache's tool, which itself must authenticate. */
 async function createUser(): Promise<void> {
-  const { address, trusted } = door()
+  const { address, trusted } = endpoint()
   const config = join(folder, 'tool.properties')
   const settings = {
     ...javaLogin(login('PLAIN')),
@@ -106,29 +106,31 @@ async function createUser(): Promise<void> {
  * Returns the error message that a user sees. Some clients keep the reason in a cause, in a list of errors, or in the broker's
  * response.
  */
-function complaint(error: Partial<AggregateError> & { response?: { errorMessage?: string } }): string {
+function errorMessageOf(error: Partial<AggregateError> & { response?: { errorMessage?: string } }): string {
   const inner = [error.cause, ...(error.errors ?? [])].filter(one => one instanceof Error)
-  return [error.message, error.response?.errorMessage, ...inner.map(complaint)].join('; ')
+  return [error.message, error.response?.errorMessage, ...inner.map(errorMessageOf)].join('; ')
 }
 
 const present = clients.filter(({ peer }) => peer === null || without(peer) === false)
 
 /** Lets all clients write at the same time. Returns the result or error message of each. */
 async function writeAll(
-  attempt: (client: LoginClient) => readonly [Login, Door][],
+  attempt: (client: LoginClient) => readonly [Login, Endpoint][],
 ): Promise<{ client: string; mechanism: Mechanism; seen: string }[]> {
   const attempts = present.flatMap(client => attempt(client).map(way => [client, ...way] as const))
   return Promise.all(
-    attempts.map(async ([{ name, write }, login, door]) => ({
+    attempts.map(async ([{ name, write }, login, endpoint]) => ({
       client: name,
       mechanism: login.mechanism,
-      seen: await write(`${name} ${login.mechanism}`, login, door).catch(complaint),
+      seen: await write(`${name} ${login.mechanism}`, login, endpoint).catch(errorMessageOf),
     })),
   )
 }
 
-test('every client logs in with every mechanism', { skip }, async () => {
-  const results = await writeAll(({ mechanisms }) => mechanisms.map(mechanism => [login(mechanism), door()]))
+test('every client authenticates with every mechanism', { skip }, async () => {
+  const results = await writeAll(({ mechanisms }) =>
+    mechanisms.map(mechanism => [login(mechanism), endpoint()]),
+  )
   for (const { client, mechanism, seen } of results) assert.equal(seen, 'written', `${client} ${mechanism}`)
   await using reader = new Cluster({ bootstrapServers: cluster.bootstrap })
   const values: string[] = []
@@ -137,7 +139,7 @@ test('every client logs in with every mechanism', { skip }, async () => {
   assert.deepEqual(values.sort(), results.map(({ client, mechanism }) => `${client} ${mechanism}`).sort())
 })
 
-test('a wrong password is refused with a reason, and delays no other client', { skip }, async () => {
+test('a wrong password is rejected with a reason, and delays no other client', { skip }, async () => {
   const reasons = {
     PLAIN: /Invalid username or password/,
     'SCRAM-SHA-256': /invalid credentials with SASL mechanism SCRAM-SHA-256/,
@@ -146,7 +148,7 @@ test('a wrong password is refused with a reason, and delays no other client', { 
   }
   let isOver = false
   const refused = writeAll(({ mechanisms }) =>
-    mechanisms.map(mechanism => [login(mechanism, 'wrong'), door()]),
+    mechanisms.map(mechanism => [login(mechanism, 'wrong'), endpoint()]),
   ).finally(() => {
     isOver = true
   })
@@ -159,10 +161,10 @@ test('a wrong password is refused with a reason, and delays no other client', { 
   assert.doesNotMatch(cluster.log(), /wrong"|password=/)
 })
 
-test('clients refuse expired and foreign certificates, and both sides report it', { skip }, async () => {
+test('clients reject expired and untrusted certificates, and both sides report it', { skip }, async () => {
   const results = await writeAll(() => [
-    [login('PLAIN'), door('EXPIRED')],
-    [login('PLAIN'), door('LOGIN', foreign)],
+    [login('PLAIN'), endpoint('EXPIRED')],
+    [login('PLAIN'), endpoint('LOGIN', foreign)],
   ])
   for (const { client, seen } of results) assert.match(seen, /certificate|CertPath/i, client)
   assert.match(cluster.log(), /the client refuses the certificate of this server: certificate expired/)

@@ -14,7 +14,7 @@ import { classpath, type PeerName } from './peers.ts'
 import { pathOf } from './programs.ts'
 
 /** On a busy machine, three of Apache’s brokers that start at once need more than a minute, and so do clients. */
-const patienceMs = 180_000
+const startTimeoutMs = 180_000
 
 /** A broker process: a Vivarium broker, or Apache's 3.9 with the same settings, port and data directory. */
 export class BrokerProcess implements AsyncDisposable {
@@ -46,7 +46,7 @@ export class BrokerProcess implements AsyncDisposable {
     writeFileSync(this.#settingsFile, lines.join('\n'))
   }
 
-  /** `more` are further lines of server.properties. */
+  /** `more` are extra lines of server.properties. */
   static async configure(
     id: number,
     zookeeperConnect: string,
@@ -78,7 +78,7 @@ export class BrokerProcess implements AsyncDisposable {
         this.#output = (this.#output + text).slice(-20_000)
       })
     }
-    const deadlineMs = performance.now() + patienceMs
+    const deadlineMs = performance.now() + startTimeoutMs
     while (!this.#output.includes('started (kafka.server.KafkaServer)')) {
       if (child.exitCode !== null || child.signalCode !== null || performance.now() > deadlineMs)
         throw new Error(`broker ${this.id} does not start:\n${this.#output}`)
@@ -135,7 +135,7 @@ export function openZooKeeper(connect: string): ZooKeeper {
 export async function until(
   isSo: () => boolean | Promise<boolean>,
   complaint: () => string,
-  timeoutMs: number = patienceMs,
+  timeoutMs: number = startTimeoutMs,
 ): Promise<void> {
   await poll(isSo, complaint, timeoutMs)
 }

@@ -27,7 +27,7 @@ export function openBucket(endpoint: string, timeoutMs = 30_000): Promise<S3Stor
   })
 }
 
-/** Settings of brokers that use the bucket, and check for segments to upload all the time. */
+/** Settings of brokers that use the bucket, and check for segments to upload at short intervals. */
 export function bucketSettings(endpoint: string, replicationFactor: number): string[] {
   return [
     'remote.log.storage.system.enable=true',

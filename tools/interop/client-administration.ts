@@ -35,10 +35,7 @@ import { until } from '../../packages/test-support/src/until.ts'
 
 const partition = { topic: 'managed', partition: 0 } as const
 
-/**
- * Calls each function for administration. `version` is that of the brokers, e.g. 208 for 2.8. `group` must exist without
- * members.
- */
+/** Calls each admin function. `version` is that of the brokers, e.g. 208 for 2.8. `group` must exist without members. */
 export async function administer(cluster: Cluster, version: number, group: string): Promise<void> {
   await manageTopic(cluster, version)
   await manageGroup(cluster, version, group)

@@ -65,7 +65,7 @@ export async function shareWork(
   )
 }
 
-/** Copies records in transactions, one of which is aborted and repeated. */
+/** Copies records in transactions, one of which is aborted and retried. */
 export async function copyOnce(cluster: Cluster, options: Partial<GroupConsumerOptions>): Promise<void> {
   await createTopics(cluster, [
     { name: 'source', partitions: 1 },
@@ -88,7 +88,7 @@ export async function copyOnce(cluster: Cluster, options: Partial<GroupConsumerO
   )
   const copied: string[] = []
   const from = [{ topic: 'target', last: Number.POSITIVE_INFINITY }]
-  // Apache's brokers show the records of a transaction some time after its end.
+  // Apache's brokers make the records of a transaction visible some time after its commit.
   for await (const records of readTopics(cluster, from, { isReadCommitted: true })) {
     copied.push(...records.map(({ value }) => `${value}`))
     if (copied.length >= count) break

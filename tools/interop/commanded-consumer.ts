@@ -36,23 +36,23 @@ export class CommandedConsumer implements AsyncDisposable {
   }
 
   /**
-   * Reads at most `atMost` records of each partition, and commits their offsets. While the coordinator moves, the commit waits
+   * Reads at most `maxRecords` records of each partition, and commits their offsets. While the coordinator moves, the commit waits
    * for the next call.
    */
-  async read(atMost = Number.POSITIVE_INFINITY): Promise<void> {
+  async read(maxRecords = Number.POSITIVE_INFINITY): Promise<void> {
     if (this.#membership === null) return
     try {
       const [starts, ends] = await Promise.all([
         offsetsOf(this.#cluster, this.#partitions, 'earliest'),
         offsetsOf(this.#cluster, this.#partitions, 'latest'),
       ])
-      const places = ends.map(end => {
+      const nextOffsets = ends.map(end => {
         const start = starts.find(({ partition }) => partition === end.partition)!.offset
         const from = Math.max(this.#committed.get(end.partition) ?? 0, start)
-        return { ...end, offset: Math.min(from + atMost, end.offset) }
+        return { ...end, offset: Math.min(from + maxRecords, end.offset) }
       })
-      await commitOffsets(this.#cluster, places, this.#membership)
-      for (const { partition, offset } of places) this.#committed.set(partition, offset)
+      await commitOffsets(this.#cluster, nextOffsets, this.#membership)
+      for (const { partition, offset } of nextOffsets) this.#committed.set(partition, offset)
     } catch (error) {
       if (!(error instanceof KafkaError)) throw error
     }

@@ -24,7 +24,7 @@ import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
-/** A Java program that takes commands such as `lead` or `register`, and carries them out with Curator's recipes. */
+/** A Java program that takes commands such as `lead` or `register`, and executes them with Curator's recipes. */
 class Partner implements AsyncDisposable {
   readonly #folder = mkdtempSync(join(tmpdir(), 'interop-partner-'))
   readonly #program
@@ -85,8 +85,8 @@ test('a Java and a TypeScript program share locks, elections and services, even 
   for (let i = 0; i < times; i++) {
     if (i === times / 2) await ensemble.kill(await ensemble.serving())
     await using _ = await acquireLock(zk, '/locks/shared')
-    const value = Number((await patiently(zk, () => zk.getData('/count'))).data)
-    await patiently(zk, () => zk.setData('/count', String(value + 1)))
+    const value = Number((await withRetries(zk, () => zk.getData('/count'))).data)
+    await withRetries(zk, () => zk.setData('/count', String(value + 1)))
   }
   assert.equal(await theirs, 'counted')
   assert.equal(String((await zk.getData('/count')).data), String(2 * times))
@@ -141,8 +141,8 @@ test('a Java and a TypeScript program share locks, elections and services, even 
   assert.equal(await partner.ask('lease 10000'), 'true')
 })
 
-/** Retries an operation that may be carried out twice, because no other client holds the lock. */
-async function patiently<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {
+/** Retries an operation that is safe to repeat, because no other client holds the lock. */
+async function withRetries<T>(zk: ZooKeeper, attempt: () => Promise<T>): Promise<T> {
   for (;;) {
     try {
       return await attempt()

@@ -12,7 +12,7 @@ import { pathOf, runProgram } from './programs.ts'
 const needsApachesServer = ['TestLeaderSelectorEdges']
 
 /**
- * Expires its session inside the client and sends a request at once, with one retry after a millisecond. It fails by chance, also
+ * Expires its session inside the client and sends a request immediately, with one retry after a millisecond. It is flaky, even
  * against Apache's server, when the client has not noticed the expiry yet.
  */
 const flaky: readonly string[] = ['testPersistentLock']

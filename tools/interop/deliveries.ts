@@ -94,7 +94,7 @@ export class Arrivals {
     return this.#times
   }
 
-  /** Number of records that arrived again. */
+  /** Number of duplicate records. */
   get repeated(): number {
     return this.#worker.lines.length - this.times.size
   }

@@ -36,7 +36,7 @@ before(async () => {
   await createTopics(client, topics)
   day = new MonitoredDay(cluster)
   billing = consumer('billing', 'orders')
-  // The rules know the usual pauses of a group only from its earlier commits.
+  // The rules know the usual commit intervals of a group only from its earlier commits.
   await day.pass(60, trade)
 })
 
@@ -116,7 +116,7 @@ async function settled(): Promise<void> {
   await until(hasSettled, () => `no leader, or replicas of ${behind} are behind`)
 }
 
-/** Restarts one broker and one server after another, as an update does. */
+/** Performs a rolling restart of brokers and servers, as an upgrade does. */
 async function updateAll(meanwhile: () => unknown): Promise<void> {
   for (const broker of cluster.brokers) {
     await broker.stop()
@@ -145,7 +145,7 @@ async function expireReports(meanwhile: () => unknown): Promise<void> {
   await day.pass(600, meanwhile, 10)
 }
 
-/** Stops everything, and starts it again after lunch. */
+/** Stops everything, and starts it again 20 minutes later. */
 function restartAll(): Promise<void> {
   return day.pause(1_200, async () => {
     for (const member of [...cluster.brokers, ...cluster.servers]) await member.stop()

@@ -6,8 +6,8 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { StoreFault } from '../../packages/test-support/src/store-contract.ts'
 
 /**
- * Stands before an S3 service, counts its traffic, and can have a fault in one step. A request has four: its start, the middle of its body, the start of the
- * response, and the middle of that. Bodies that are empty have no middle.
+ * A proxy in front of an S3 service, which counts its traffic and can inject a fault into one step. A request has four steps: its start,
+ * the middle of its body, the start of the response, and the middle of that. Empty bodies have no middle.
  */
 export class FaultyProxy implements AsyncDisposable {
   readonly #target: URL
@@ -41,7 +41,7 @@ export class FaultyProxy implements AsyncDisposable {
     return () => this.#stepsLeft < 0
   }
 
-  /** Applies the fault if this is its step. Rejects if the request cannot go on. */
+  /** Applies the fault if this is its step. Rejects if the request cannot continue. */
   async #step(answer: ServerResponse, rest: Buffer | null): Promise<void> {
     if (this.#stepsLeft-- !== 0) return
     if (this.#fault === 'delayed') return delay(100)

@@ -8,7 +8,7 @@ import { BrokerProcess, until } from './brokers.ts'
 import { classpath, program, without } from './peers.ts'
 import { java, linesOf, pathOf, runProgram, Worker } from './programs.ts'
 
-// Consumers of other projects use the new group protocol (KIP-848) on Vivarium's brokers.
+// Consumers of other projects use the consumer protocol (KIP-848) on Vivarium's brokers.
 
 const partitions = 6
 
@@ -40,7 +40,7 @@ class Shop implements AsyncDisposable {
           `offsets.topic.replication.factor=${brokerCount}`,
           'group.consumer.session.timeout.ms=10000',
           'group.consumer.heartbeat.interval.ms=1000',
-          // Brokers check these at their start.
+          // Brokers check these at startup.
           'group.consumer.min.session.timeout.ms=10000',
           'group.consumer.min.heartbeat.interval.ms=1000',
         ]),
@@ -126,7 +126,7 @@ async function share(shop: Shop, ...members: Worker[]): Promise<void> {
 
 const skip = without('apache-4', 'python')
 
-test('Java and librdkafka share a group in the new protocol, through a kill -9 of its coordinator', {
+test('Java and librdkafka share a group with the consumer protocol (KIP-848), through a kill -9 of its coordinator', {
   skip,
 }, async () => {
   await using shop = await Shop.open(3)
@@ -162,7 +162,7 @@ test('Java and librdkafka share a group in the new protocol, through a kill -9 o
   await first.stop()
 })
 
-test('a Java consumer with the classic protocol and librdkafka with the new one share a group', {
+test('a Java consumer with the classic protocol and librdkafka with the consumer protocol share a group', {
   skip,
 }, async () => {
   await using shop = await Shop.open(3)
@@ -179,7 +179,7 @@ test('a Java consumer with the classic protocol and librdkafka with the new one 
   await old.stop()
 })
 
-test('when one of Apache’s brokers takes over, a classic consumer continues where the group with the new protocol stopped', {
+test('when one of Apache’s brokers takes over, a classic consumer continues where the group with the consumer protocol stopped', {
   skip: skip || without('apache-3.9'),
 }, async () => {
   await using shop = await Shop.open(1)

@@ -100,7 +100,7 @@ function isIn(range: string | undefined, version: number): boolean {
   return version >= Number(first) && (more === '+' || version <= Number(last ?? first))
 }
 
-/** Describes a field in one line. A default that is the zero of its type is left out. */
+/** Describes a field in one line. A default that is the zero of its type is omitted. */
 function line(path: string, type: string, isNullable: boolean, tag: unknown, byDefault: unknown): string {
   const hasDefault = byDefault !== undefined && !['0', 'false', ''].includes(String(byDefault))
   return `${path} ${type}${isNullable ? ' or null' : ''}${tag === null ? '' : ` tag ${tag}`}${hasDefault ? ` = ${byDefault}` : ''}`

@@ -6,7 +6,7 @@ import { test } from 'node:test'
 import { program, without } from './peers.ts'
 import { pathOf, runProgram } from './programs.ts'
 
-/** Tests of kazoo that are left out. */
+/** Tests of kazoo that are excluded. */
 const excluded = [
   // Needs TLS for clients.
   'TestSSLClient',

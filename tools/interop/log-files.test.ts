@@ -208,9 +208,9 @@ test('logs of Kafka 2.8 open after a crash, even in old message formats, and can
       await java('kafka-2.8', 'kafka.admin.TopicCommand', [...at, ...shape, '--replication-factor', '1']),
     )
     // After its default of 1.5 seconds, it would drop records silently.
-    const patience = ['--request-timeout-ms', '30000']
+    const timeoutFlags = ['--request-timeout-ms', '30000']
     const options = [
-      ...patience,
+      ...timeoutFlags,
       '--compression-codec',
       codec,
       '--property',

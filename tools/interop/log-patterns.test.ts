@@ -70,7 +70,7 @@ class Provoked implements AsyncDisposable {
 const openOrNull = (port: number) => WireClient.connect(port).catch(() => null)
 
 test('a server logs the expected messages about its clients and its disk', { skip }, async () => {
-  await using place = await Provoked.configure(1, {
+  await using provoked = await Provoked.configure(1, {
     maxClientCnxns: 8,
     enforceQuota: 'true',
     'fsync.warningthresholdms': -1,
@@ -79,13 +79,13 @@ test('a server logs the expected messages about its clients and its disk', { ski
     'jvm.pause.warn-threshold.ms': 300,
     'authProvider.1': 'org.apache.zookeeper.server.auth.SASLAuthenticationProvider',
   })
-  const { servers } = place
+  const { servers } = provoked
   const logins = join(servers.folder, 'logins.conf')
   await writeFile(
     logins,
     'Server { org.apache.zookeeper.server.auth.DigestLoginModule required user_anna="secret"; };',
   )
-  place.start(1, `-Djava.security.auth.login.config=${logins}`)
+  provoked.start(1, `-Djava.security.auth.login.config=${logins}`)
   await until(
     async () => (await servers.mode(1)) !== null,
     () => servers.output(1),
@@ -93,70 +93,70 @@ test('a server logs the expected messages about its clients and its disk', { ski
   const port = servers.port(1)
   await using client = await WireClient.connect(port)
   await client.create('/q', 'x')
-  await place.says('FsyncSlow', 1)
+  await provoked.says('FsyncSlow', 1)
 
   await client.create('/zookeeper/quota/q', '')
   await client.create('/zookeeper/quota/q/zookeeper_limits', 'count=1,bytes=-1')
   await client.create('/zookeeper/quota/q/zookeeper_stats', 'count=1,bytes=1')
   for (const path of ['/q/a', '/q/b']) await client.create(path, 'x')
-  await place.says('QuotaExceeded', 1)
+  await provoked.says('QuotaExceeded', 1)
 
   const stranger = await WireClient.open(port)
   stranger.sendBytes(Buffer.from('GET / HTTP/1.1\r\nHost: zookeeper\r\n\r\n'))
   await stranger.closed()
-  await place.says('ForeignBytes', 1)
+  await provoked.says('ForeignBytes', 1)
 
   await WireClient.connect(port, { lastZxidSeen: 0x500000000n })
-  await place.says('ClientAhead', 1)
+  await provoked.says('ClientAhead', 1)
 
   const guess = await WireClient.connect(port)
   const token = Buffer.from('....username="anna",response=00')
   token.writeInt32BE(token.length - 4)
-  // The answer to the first one is a challenge.
+  // The response to the first one is a challenge.
   for (let step = 0; step < 2; step++) await guess.call(opCode.sasl, token)
-  await place.says('AuthenticationFailures', 1)
+  await provoked.says('AuthenticationFailures', 1)
   guess.socket.destroy()
 
   const silent = await WireClient.connect(port, { timeoutMs: 1_000 })
-  await place.says('SessionExpiryBurst', 1)
+  await provoked.says('SessionExpiryBurst', 1)
   silent.socket.destroy()
 
   const many: WireClient[] = []
   // The refusal can end a connection at any moment, even during connecting.
   for (let one = await openOrNull(port); one !== null && !one.isClosed; one = await openOrNull(port))
     many.push(one)
-  await place.says('TooManyConnections', 1)
+  await provoked.says('TooManyConnections', 1)
   for (const { socket } of many) socket.destroy()
 
   servers.signal(1, 'SIGSTOP')
   await new Promise(resolve => setTimeout(resolve, 1_500))
   servers.signal(1, 'SIGCONT')
-  await place.says('ProcessPause', 1)
+  await provoked.says('ProcessPause', 1)
 })
 
 test('servers log the expected messages about each other and about their data', { skip }, async () => {
-  await using place = await Provoked.configure(3)
-  const { servers } = place
-  for (const id of [2, 3]) place.start(id)
+  await using provoked = await Provoked.configure(3)
+  const { servers } = provoked
+  for (const id of [2, 3]) provoked.start(id)
   await servers.serving([2, 3])
-  await place.says('PeerLinkDown', 2)
+  await provoked.says('PeerLinkDown', 2)
   // The others have a leader and do not look for servers any more. So server 1 connects to them, not they to it.
-  place.start(1)
-  await place.says('ElectionNoise', 1)
+  provoked.start(1)
+  await provoked.says('ElectionNoise', 1)
   const leader = await servers.serving([1, 2, 3])
   {
     await using client = await WireClient.connect(servers.port(leader))
     await client.create('/a', 'x')
   }
   for (const id of [1, 2, 3].filter(one => one !== leader)) await servers.kill(id)
-  await place.says('QuorumLost', leader)
+  await provoked.says('QuorumLost', leader)
   await servers.kill(leader)
 
   // Server 3 writes transactions that no quorum has ever accepted.
   const config = join(servers.folder, 'zoo3.cfg')
   const member = await readFile(config, 'utf8')
   await writeFile(config, member.replaceAll(/^server\..*$/gm, ''))
-  place.start(3)
+  provoked.start(3)
   await until(
     async () => (await servers.mode(3)) === 'standalone',
     () => servers.output(3),
@@ -167,21 +167,21 @@ test('servers log the expected messages about each other and about their data', 
   }
   await servers.kill(3)
   await writeFile(config, member)
-  for (const id of [1, 2]) place.start(id)
+  for (const id of [1, 2]) provoked.start(id)
   await servers.serving([1, 2])
-  place.start(3)
-  await place.says('LogTruncated', 3)
+  provoked.start(3)
+  await provoked.says('LogTruncated', 3)
 
   await servers.kill(1)
-  for (const file of await readdir(place.dataFolder(1)))
-    if (file.startsWith('snapshot')) await rm(join(place.dataFolder(1), file))
-  place.start(1)
-  await place.says('DataUnreadable', 1)
-  await place.says('ErrorBurst', 1)
+  for (const file of await readdir(provoked.dataFolder(1)))
+    if (file.startsWith('snapshot')) await rm(join(provoked.dataFolder(1), file))
+  provoked.start(1)
+  await provoked.says('DataUnreadable', 1)
+  await provoked.says('ErrorBurst', 1)
 })
 
 test('a server logs the expected message when its snapshot and its log do not match', { skip }, async () => {
-  await using place = await Provoked.configure(1)
+  await using provoked = await Provoked.configure(1)
   await using other = await Provoked.configure(1)
   const write = async ({ servers }: Provoked, paths: readonly string[]) => {
     await until(
@@ -191,24 +191,24 @@ test('a server logs the expected message when its snapshot and its log do not ma
     await using client = await WireClient.connect(servers.port(1))
     for (const path of paths) await client.create(path, 'x')
   }
-  place.start(1)
+  provoked.start(1)
   other.start(1)
-  await write(place, ['/a', '/b', '/c', '/d', '/e', '/f'])
+  await write(provoked, ['/a', '/b', '/c', '/d', '/e', '/f'])
   await write(other, ['/other'])
-  await place.servers.kill(1)
+  await provoked.servers.kill(1)
   await other.servers.kill(1)
-  // At its start, a server writes a snapshot of its log.
+  // At startup, a server writes a snapshot of its log.
   other.start(1)
   await write(other, [])
   await other.servers.kill(1)
   const snapshot = (await readdir(other.dataFolder(1)))
     .filter(name => /^snapshot\.[1-9a-f]/.test(name))
     .at(-1)!
-  for (const name of await readdir(place.dataFolder(1)))
-    if (name.startsWith('snapshot')) await rm(join(place.dataFolder(1), name))
-  await copyFile(join(other.dataFolder(1), snapshot), join(place.dataFolder(1), snapshot))
-  place.start(1)
-  await place.says('DigestMismatch', 1)
+  for (const name of await readdir(provoked.dataFolder(1)))
+    if (name.startsWith('snapshot')) await rm(join(provoked.dataFolder(1), name))
+  await copyFile(join(other.dataFolder(1), snapshot), join(provoked.dataFolder(1), snapshot))
+  provoked.start(1)
+  await provoked.says('DigestMismatch', 1)
 })
 
 test('every pattern has appeared in a log', { skip }, () => {

@@ -19,13 +19,13 @@ export interface Login {
 }
 
 /** A broker's address, and the certificate that clients trust, as text and as a file. */
-export interface Door {
+export interface Endpoint {
   readonly address: string
   readonly trusted: { readonly text: string; readonly file: string }
 }
 
 /** Writes a record. Resolves with "written", or with the error message that a user sees. */
-type Write = (value: string, login: Login, door: Door) => Promise<string>
+type Write = (value: string, login: Login, endpoint: Endpoint) => Promise<string>
 
 export const topic = 'logins'
 
@@ -55,9 +55,9 @@ class WritingProgram {
     const answer = () => lines.find(line => line.startsWith(number))
     await until(
       () => answer() !== undefined || this.#worker!.hasEnded,
-      () => `no answer to ${words.join(' ')}`,
+      () => `no response to ${words.join(' ')}`,
     )
-    return answer()?.slice(number.length) ?? 'the program has ended'
+    return answer()?.slice(number.length) ?? 'the program has exited'
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -98,7 +98,7 @@ export function javaLogin({ mechanism, user, password, tokenUrl }: Login): Recor
   }
 }
 
-function librdkafka({ mechanism, user, password, tokenUrl }: Login, { address, trusted }: Door) {
+function librdkafka({ mechanism, user, password, tokenUrl }: Login, { address, trusted }: Endpoint) {
   return {
     'bootstrap.servers': address,
     'security.protocol': 'SASL_SSL',
@@ -116,7 +116,7 @@ function librdkafka({ mechanism, user, password, tokenUrl }: Login, { address, t
   }
 }
 
-async function kafkaPython(login: Login, { address, trusted }: Door): Promise<Record<string, string>> {
+async function kafkaPython(login: Login, { address, trusted }: Endpoint): Promise<Record<string, string>> {
   const { mechanism, user, password } = login
   return {
     bootstrap_servers: address,
@@ -129,8 +129,8 @@ async function kafkaPython(login: Login, { address, trusted }: Door): Promise<Re
   }
 }
 
-const kcat: Write = async (value, login, door) => {
-  const settings = Object.entries({ ...librdkafka(login, door), 'message.timeout.ms': '15000' })
+const kcat: Write = async (value, login, endpoint) => {
+  const settings = Object.entries({ ...librdkafka(login, endpoint), 'message.timeout.ms': '15000' })
   const options = settings.flatMap(([name, text]) => ['-X', `${name}=${text}`])
   const outcome = await runProgram('kcat', ['-P', '-t', topic, ...options], { input: value })
   return outcome.exitCode === 0 ? 'written' : outcome.stderr
@@ -206,9 +206,9 @@ export function startClients(): {
   const apache = java()
   const python = new WritingProgram(program('python', 'bin', 'python'), [pathOf('logins.py')])
   const withPython =
-    (library: string, settings: (login: Login, door: Door) => object): Write =>
-    async (value, login, door) =>
-      python.write(value, (await settings(login, door)) as Record<string, string>, library)
+    (library: string, settings: (login: Login, endpoint: Endpoint) => object): Write =>
+    async (value, login, endpoint) =>
+      python.write(value, (await settings(login, endpoint)) as Record<string, string>, library)
   const all = { peer: null, mechanisms }
   return {
     clients: [

@@ -17,7 +17,7 @@ after(() => rmSync(folder, { recursive: true, force: true }))
 
 const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'
 
-/** Writes a JAAS file, and returns the flags with which a JVM uses it. Apache's clients refuse DIGEST-MD5 in FIPS mode. */
+/** Writes a JAAS file, and returns the flags with which a JVM uses it. Apache's clients reject DIGEST-MD5 in FIPS mode. */
 function flagsWith(name: string, sections: string): string[] {
   const path = join(folder, name)
   writeFileSync(path, sections)
@@ -32,7 +32,7 @@ function javaWith(peer: PeerName, password: string, ...args: string[]): Promise<
   return runProgram('java', [...shortLived, '-Xmx128m', ...login, '-cp', classpath(peer), ...args])
 }
 
-/** Each creates the znode `path` for the user who logs in, and prints its ACL. */
+/** Each creates the znode `path` for the user who authenticates, and prints its ACL. */
 const clients: Record<
   string,
   { peer: PeerName; create: (at: string, path: string, password: string) => Promise<Outcome> }
@@ -53,7 +53,7 @@ const clients: Record<
 }
 
 for (const [name, { peer, create }] of Object.entries(clients)) {
-  test(`${name} logs in with DIGEST-MD5, and is refused with a wrong password`, {
+  test(`${name} authenticates with DIGEST-MD5, and is rejected with a wrong password`, {
     skip: without(peer),
   }, async () => {
     const config = { 'java.security.auth.login.config': usersFile }
@@ -73,7 +73,7 @@ for (const [name, { peer, create }] of Object.entries(clients)) {
   })
 }
 
-test('Vivarium’s and Apache’s servers log in to each other, whichever leads', {
+test('Vivarium’s and Apache’s servers authenticate to each other, whichever is the leader', {
   skip: without('apache-3.9'),
 }, async () => {
   const member = `${digest} username=member password="secret"`

@@ -36,7 +36,7 @@ export class LoneBroker implements AsyncDisposable {
     this.#parts = parts
   }
 
-  /** Starts a broker and waits until it accepts connections. `more` are further lines of server.properties. */
+  /** Starts a broker and waits until it accepts connections. `more` are extra lines of server.properties. */
   static async start(kind: 'ours' | PeerName, more: readonly string[] = []): Promise<LoneBroker> {
     const [port, controllerPort] = (await freePorts(2)) as [number, number]
     await using parts = new AsyncDisposableStack()
@@ -72,7 +72,7 @@ export class LoneBroker implements AsyncDisposable {
       () => child.exitCode !== null || accepts(port),
       () => `the broker does not start:\n${broker.output}`,
     )
-    if (child.exitCode !== null) throw new Error(`the broker has ended:\n${broker.output}`)
+    if (child.exitCode !== null) throw new Error(`the broker has exited:\n${broker.output}`)
     broker.#parts = parts.move()
     return broker
   }

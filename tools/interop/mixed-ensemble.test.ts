@@ -76,8 +76,9 @@ async function assertDigestsAgree(ensemble: Processes, ids: readonly number[], w
 }
 
 /**
- * Checks that the servers count no further digest mismatches. A few old ones are no error: Apache's 3.8 logs some transactions
- * twice when it joins under load, and counts mismatches when it reads that log. If trees really differed, the count would grow.
+ * Checks that the servers count no further digest mismatches. A few old ones are not an error: Apache's 3.8 logs some
+ * transactions twice when it joins under load, and counts mismatches when it reads that log. If trees really differed, the
+ * count would grow.
  */
 async function assertDigestsAgreeFromNowOn(
   ensemble: Processes,
@@ -150,7 +151,7 @@ for (const peer of ['zookeeper-3.8', 'zookeeper-3.7'] as const) {
   test(`a follower of Apache’s ${peer} that restarts under load synchronises at its first attempt`, {
     skip: without(peer),
   }, async () => {
-    // Regression: a COMMIT after NEWLEADER for a transaction proposed before it made the follower reconnect again and again.
+    // Regression: a COMMIT after NEWLEADER for a transaction proposed before it made the follower reconnect repeatedly.
     const ids = [1, 2, 3]
     await using ensemble = await Processes.configure(3, { config: { initLimit: 40 } })
     for (const id of ids) ensemble.start(id)
@@ -306,7 +307,7 @@ for (const [masters, observer] of [
   ['apache', 'ours'],
 ] as const) {
   const [own, other] = observer === 'ours' ? ['a Vivarium', 'Apache’s'] : ['an Apache', 'Vivarium’s']
-  test(`${own} observer gets its data from ${other} followers, and changes over when one fails`, {
+  test(`${own} observer gets its data from ${other} followers, and switches when one fails`, {
     skip,
   }, async () => {
     const config = { initLimit: 40, observerMasterPort: 12_191 }
@@ -356,7 +357,7 @@ for (const [masters, observer] of [
   })
 }
 
-test('a Vivarium server with a damaged log gets no log records from Apache’s servers, but the whole database', {
+test('a Vivarium server with a corrupt log gets no log records from Apache’s servers, but a snapshot', {
   skip,
 }, async () => {
   await using ensemble = await Processes.configure(3, { config: { initLimit: 40 } })
@@ -369,7 +370,7 @@ test('a Vivarium server with a damaged log gets no log records from Apache’s s
   try {
     await writer.writesMore()
     await ensemble.kill(1)
-    await spoilLog(join(ensemble.folder, 'data1', 'version-2'))
+    await corruptLog(join(ensemble.folder, 'data1', 'version-2'))
     ensemble.start(1)
     await ensemble.serving([1, 2, 3])
     await writer.writesMore()
@@ -383,7 +384,7 @@ test('a Vivarium server with a damaged log gets no log records from Apache’s s
 })
 
 /** Flips a bit in the middle of the newest log file. */
-async function spoilLog(folder: string): Promise<void> {
+async function corruptLog(folder: string): Promise<void> {
   const names = (await readdir(folder)).filter(name => name.startsWith('log.')).sort()
   const path = join(folder, names.at(-1)!)
   const log = await readFile(path)
@@ -415,13 +416,13 @@ test('Vivarium’s and Apache’s servers join, lead and leave by reconfiguratio
   await zookeeper.create('/ledger')
   const writer = new ZnodeWriter(zookeeper, '/ledger')
   const change = async (wanted: { joining: string } | { leaving: string }) => {
-    for (let tries = 0; ; tries++) {
+    for (let retries = 0; ; retries++) {
       try {
         const { data } = await zookeeper.reconfig(wanted)
         return data!.toString()
       } catch (error) {
-        // The leader may have stopped before it answered. Repeating a reconfiguration is harmless.
-        if (!(error instanceof ZooKeeperError) || tries === 20) throw error
+        // The leader may have stopped before it replied. Repeating a reconfiguration is harmless.
+        if (!(error instanceof ZooKeeperError) || retries === 20) throw error
       }
     }
   }

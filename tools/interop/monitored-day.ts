@@ -12,9 +12,7 @@ import { entriesIn } from '../../packages/monitor/test/log-lines.ts'
 
 const groupsEverySeconds = 5
 
-/**
- * Watches a real cluster with parts of the monitor, in simulated time: a test chooses the number of seconds between two looks.
- */
+/** Watches a real cluster with parts of the monitor, in simulated time: a test chooses the number of seconds between two samples. */
 export class MonitoredDay {
   readonly alerts: AlertRecord[] = []
   readonly #cluster: TestCluster
@@ -58,7 +56,7 @@ export class MonitoredDay {
     this.#engine.observe(sample)
   }
 
-  /** Lets time pass, with a look every `step` seconds, and calls `meanwhile` before each. */
+  /** Advances time, with a sample every `step` seconds, and calls `meanwhile` before each. */
   async pass(seconds: number, meanwhile: () => unknown = () => {}, step = 5): Promise<void> {
     for (let passed = 0; passed < seconds; passed += step) {
       this.#nowMs += step * 1000
@@ -69,7 +67,7 @@ export class MonitoredDay {
     }
   }
 
-  /** Lets time pass until an alert of this rule has the given state, at most `withinSeconds`. */
+  /** Advances time until an alert of this rule has the given state, at most `withinSeconds`. */
   async until(
     rule: string,
     state: AlertRecord['state'],
@@ -83,11 +81,11 @@ export class MonitoredDay {
       if (this.alerts.slice(seen).some(alert => alert.rule === rule && alert.state === state)) return
     }
     throw new Error(
-      `${rule} is not ${state} after ${withinSeconds} s. Said since: ${this.#told(this.alerts.slice(seen)).join('; ')}`,
+      `${rule} is not ${state} after ${withinSeconds} s. Alerts since: ${this.#told(this.alerts.slice(seen)).join('; ')}`,
     )
   }
 
-  /** Lets time pass until no alert fires any more. */
+  /** Advances time until no alert fires any more. */
   async untilCalm(withinSeconds: number, meanwhile: () => unknown): Promise<void> {
     for (let passed = 0; this.firing.length > 0; passed += 5) {
       if (passed >= withinSeconds)
@@ -131,7 +129,7 @@ export class MonitoredDay {
     this.#readLogs()
     // The real monitor evaluates log entries as they come, without waiting for the next scrape.
     this.alerts.push(...(this.#engine.evaluate() ?? []))
-    // A killed server refuses the connection at once, and a busy machine may answer late.
+    // A killed server refuses the connection immediately, and a busy machine may respond late.
     const world = { cluster: 'c', network: nodeNetwork, clock: this.#clock, timeoutMs: 20_000 }
     const looks = this.#cluster.servers.map(({ id, address }) =>
       scrape({ name: `server-${id}`, address: parseConnectString(address).hosts[0]! }, world),
@@ -141,7 +139,7 @@ export class MonitoredDay {
       this.#observe({ kind: 'brokers', record: (await this.#brokers.scrape())! })
       if (this.#nowMs >= this.#groupsDueMs) await this.#lookAtGroups()
     } catch (error) {
-      // The real monitor also waits for brokers that do not answer at all.
+      // The real monitor also waits for brokers that do not respond at all.
       if (!(error instanceof KafkaError)) throw error
     }
   }
@@ -153,7 +151,7 @@ export class MonitoredDay {
     for (const id of deleted) this.#observe({ kind: 'group', id, record: null })
   }
 
-  /** Gives every new entry the present simulated time, because the servers' clocks show the real time. */
+  /** Gives every new entry the current simulated time, because the servers' clocks show the real time. */
   #readLogs(): void {
     for (const { name, log } of [...this.#cluster.servers, ...this.#cluster.brokers]) {
       const lines = log.trimEnd().split('\n')

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { program, without } from './peers.ts'
 import { linesOf, runProgram } from './programs.ts'
 
-test('the packages and all examples run on the oldest Node that knows `await using`', {
+test('the packages and all examples run on the oldest Node that supports `await using`', {
   skip: without('oldest-node'),
 }, async () => {
   const runtime = program('oldest-node', 'node_modules', 'node', 'bin', 'node')

@@ -17,7 +17,7 @@ interface ProgramOptions {
   env?: NodeJS.ProcessEnv
 }
 
-/** Runs a program until it ends. If it has to be killed after the timeout, the exit code is −1. */
+/** Runs a program until it exits. If it has to be killed after the timeout, the exit code is −1. */
 export function runProgram(
   file: string,
   args: readonly string[],
@@ -88,7 +88,7 @@ export class Worker implements AsyncDisposable {
     this.#child.stdin.write(`${line}\n`)
   }
 
-  /** Ends the program's input, waits for its exit, and fails if the exit code is not 0. */
+  /** Closes the program's input, waits for its exit, and fails if the exit code is not 0. */
   async stop(): Promise<void> {
     this.#child.stdin.end('stop\n')
     assert.equal(await this.#exit, 0, this.#errors)

@@ -29,11 +29,11 @@ class Schemas {
     if (kind === 5) return this.#union(depth)
     // Named in order, so that both schemas often have the same names.
     const name = `T${this.#names++}`
-    const place = chance.below(3) === 0 ? { name, namespace: 'shop' } : { name }
-    if (kind === 6) return { type: 'enum', ...place, symbols: some(letters, chance) }
-    if (kind === 7 && chance.below(2) === 0) return { type: 'fixed', ...place, size: 1 + chance.below(2) }
+    const naming = chance.below(3) === 0 ? { name, namespace: 'shop' } : { name }
+    if (kind === 6) return { type: 'enum', ...naming, symbols: some(letters, chance) }
+    if (kind === 7 && chance.below(2) === 0) return { type: 'fixed', ...naming, size: 1 + chance.below(2) }
     const fields = some(['a', 'b', 'c'], chance).map(field => this.#field(field, depth))
-    return { type: 'record', ...place, ...(chance.below(4) === 0 && { doc: 'said “so”' }), fields }
+    return { type: 'record', ...naming, ...(chance.below(4) === 0 && { doc: 'said “so”' }), fields }
   }
 
   #field(name: string, depth: number): Node {
@@ -48,7 +48,7 @@ class Schemas {
   }
 }
 
-/** Returns the schema with changes as people make them. */
+/** Returns the schema with realistic changes. */
 function changed(node: Node, chance: Chance): Node {
   if (typeof node === 'string') return chance.below(4) === 0 ? pick(primitives, chance) : node
   if (Array.isArray(node)) {

@@ -12,7 +12,7 @@ import type { Chance } from '@vivarium/simulator'
 /** An id that belongs to no producer. */
 export const inventedProducer = 99_999
 
-/** Values that belong together, by the names of fields that hold them: a member with its group, or a producer. */
+/** Values that belong together, by field name: a member with its group, or a producer. */
 export type Facts = Readonly<Record<string, unknown>>
 
 /** Records to send. Encoded for each broker, because producer ids differ. */
@@ -30,7 +30,7 @@ export interface RandomBatch {
 
 type Body = Record<string, unknown>
 
-/** Values for a field: those that usually fit, and those that brokers usually refuse. */
+/** Values for a field: those that are usually valid, and those that brokers usually reject. */
 type Values = readonly [usual: readonly unknown[], mistaken?: readonly unknown[]]
 
 /** Relative frequency of the requests that change the most state. */
@@ -50,7 +50,7 @@ const weights: Readonly<Record<string, number>> = {
   ListOffsets: 3,
 }
 
-/** Fields without which Apache's brokers answer nothing or only UNKNOWN_SERVER_ERROR. Clients always fill them. */
+/** Fields without which Apache's brokers send no response, or only UNKNOWN_SERVER_ERROR. Clients always fill them. */
 const single = new Set(['markers'])
 const neverNull = new Set(['Metadata.topics.name', 'DeleteTopics.topics.name'])
 const neverEmpty = new Set([
@@ -62,11 +62,11 @@ const neverEmpty = new Set([
   'records',
 ])
 
-/** First time of a record. All are in the past, so that brokers have nothing to correct. */
+/** The earliest record timestamp. All are in the past, so that brokers have nothing to correct. */
 const baseTimestampMs = 1_700_000_000_000
 const unknownTopicId = 'AAAAAAAAQAEAAAAAAAAAAQ'
 
-/** Names of the topics, groups and transactional ids in a chapter. */
+/** Names of the topics, groups and transactional ids in a chapter (a run of requests that share names). */
 export function namesOf(chapter: number): Record<'topics' | 'groups' | 'transactionalIds', string[]> {
   const ofChapter = (name: string) => `${name}-${chapter}`
   return {
@@ -77,8 +77,8 @@ export function namesOf(chapter: number): Record<'topics' | 'groups' | 'transact
 }
 
 /**
- * Makes random requests from the declarations of the protocol: any version, and in each field a value that fits the requests
- * before, or one that brokers refuse.
+ * Makes random requests from the declarations of the protocol: any version, and in each field a value that is consistent
+ * with earlier requests, or one that brokers reject.
  */
 export class RandomBrokerRequests {
   readonly #chance: Chance
@@ -92,7 +92,7 @@ export class RandomBrokerRequests {
   /** The values of fields, by name or by owner and name. */
   readonly #names: Readonly<Record<string, Values>>
   #context: Facts = {}
-  /** A request contains at most one mistake, because with two a broker may report either. */
+  /** A request contains at most one invalid value, because with two a broker may report either. */
   #mayErr = false
 
   constructor(chance: Chance, apis: readonly Api[], chapter: number, topicIds: readonly string[]) {
@@ -194,15 +194,15 @@ export class RandomBrokerRequests {
     return {
       name: anyTopic,
       topic: anyTopic,
-      // The topics of coordinators contain times, which differ.
+      // Internal topics contain timestamps, which differ.
       'Fetch.topic': readTopic,
       'ListOffsets.name': readTopic,
       'OffsetForLeaderEpoch.topic': readTopic,
       'DescribeProducers.name': readTopic,
       'CreateTopics.name': [topics, ['', 'bad name', '..', 'x'.repeat(250), '__consumer_offsets']],
-      // Growing or changing the topics of coordinators would end the comparison.
+      // Growing or changing internal topics would break the comparison.
       'CreatePartitions.name': ownTopic,
-      // Parts of a deleted topic are visible for a moment, and groups without offsets go with it.
+      // Parts of a deleted topic are visible for a moment, and groups without offsets are deleted with it.
       'DeleteTopics.name': [[absent]],
       'DeleteTopics.topicNames': [[absent]],
       'AlterPartitionReassignments.name': [topics.slice(0, 2)],
@@ -210,7 +210,7 @@ export class RandomBrokerRequests {
       'IncrementalAlterConfigs.resourceName': [topics.slice(0, 2)],
       'AlterReplicaLogDirs.name': [topics.slice(0, 2)],
       resourceName: anyTopic,
-      // Apache's brokers answer some markers that no coordinator sends with UNKNOWN_SERVER_ERROR, or not at all.
+      // Apache's brokers respond to some markers that no coordinator sends with UNKNOWN_SERVER_ERROR, or not at all.
       'WriteTxnMarkers.name': [topics.slice(0, 2)],
       'WriteTxnMarkers.partitionIndexes': [[0]],
       'WriteTxnMarkers.producerId': [[inventedProducer]],
@@ -220,7 +220,7 @@ export class RandomBrokerRequests {
       index: partition,
       partitionIndex: partition,
       partitionIndexes: partition,
-      // With Apache's brokers, moving a partition to its present place changes its leader epoch.
+      // With Apache's brokers, reassigning a partition to its current replicas changes its leader epoch.
       'AlterPartitionReassignments.replicas': [[1]],
       'AlterPartitionReassignments.partitionIndex': [[0]],
       replicas: replica,
@@ -292,7 +292,7 @@ export class RandomBrokerRequests {
       maxNumOffsets: [[1, 5], [0]],
       maxWaitMs: [[0, 5]],
       minBytes: [[0, 1]],
-      // Brokers end their responses at different places before the limit.
+      // Brokers truncate their responses at different points before the limit.
       maxBytes: [[1_000_000]],
       partitionMaxBytes: [[1_000_000]],
       isolationLevel: [[0, 1]],
@@ -312,7 +312,7 @@ export class RandomBrokerRequests {
       endpointType: [[1], [0, 2]],
       coordinatorEpoch: [[0, 1]],
       path: [['/absent']],
-      // Apache's brokers refuse the whole request if a topic has both a name and an id.
+      // Apache's brokers reject the whole request if a topic has both a name and an id.
       topicId: [[ZERO_UUID]],
       'Fetch.topicId': [this.#topicIds, [unknownTopicId]],
     }

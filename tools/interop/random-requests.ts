@@ -80,7 +80,7 @@ const acls = [
   [entry(permission.READ, 'world', 'anyone'), entry(permission.READ, 'world', 'anyone')],
   [entry(0, 'world', 'anyone')],
   [entry(63, 'world', 'anyone')],
-  // Invalid: servers must refuse these.
+  // Invalid: servers must reject these.
   [],
   [entry(permission.ALL, 'bogus', 'x')],
   [entry(permission.ALL, 'world', 'somebody')],
@@ -197,7 +197,7 @@ export class RandomRequests {
 
   #multi(code: number): RandomRequest {
     const chance = this.#chance
-    // Now and then a multi contains reads, or a multiRead writes, which servers must refuse.
+    // Now and then a multi contains reads, or a multiRead writes, which servers must reject.
     const isOfReads = (code === opCode.multiRead) !== (chance.below(30) === 0)
     const writes = [() => this.#create(), () => this.#delete(), () => this.#setData(), () => this.#check()]
     const reads = [opCode.getData, opCode.getChildren].map(

@@ -17,7 +17,7 @@ const validity = { from: new Date(Date.now() - dayMs), until: new Date(Date.now(
 const authority = makeCertificate({ name: 'authority', ...validity })
 const stranger = makeCertificate({ name: 'authority', ...validity })
 
-/** The first one is in use. The test tries to replace it by each of the others. */
+/** The first one is in use. The test tries to replace it with each of the others. */
 const certificates = [
   { name: 'broker', hosts: ['127.0.0.1', 'a.example'], refusal: null },
   { name: 'BROKER', hosts: ['a.example', 'b.example', '127.0.0.1'], refusal: null },

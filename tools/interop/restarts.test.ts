@@ -109,7 +109,7 @@ class Witness implements AsyncDisposable {
   }
 
   /**
-   * Resolves when numbers are acknowledged again. The numbers must be read only by the end of the test, because kafka-go may
+   * Resolves when numbers are acknowledged again. They only need to be consumed by the end of the test, because kafka-go may
    * pause for 30 s, a whole session.
    */
   async goOn(): Promise<void> {
@@ -146,7 +146,7 @@ async function isWhole(channels: BrokerChannels, brokers: readonly BrokerProcess
     }),
   )
   return answers.every(answer => {
-    // A broker closes the connection if it does not learn the state of the cluster for long.
+    // A broker closes the connection if it does not learn the state of the cluster for a long time.
     if (answer.status === 'rejected') return false
     const isrs = answer.value.topics.flatMap(({ partitions }) => partitions.map(({ isrNodes }) => isrNodes))
     return [answer.value.brokers, ...isrs].every(({ length }) => length === brokers.length)
@@ -184,7 +184,7 @@ test(`clients of six libraries survive ${restarts} restarts of brokers, and read
   for (let round = 0; round < restarts; round++) {
     const way = Object.keys(ways)[round % Object.keys(ways).length]!
     await ways[way]!(brokers, brokers[round % brokerCount]!)
-    // Otherwise the next restart may take the last replica of a record.
+    // Otherwise the next restart may take down the last replica of a record.
     await until(
       () => isWhole(channels, brokers),
       () => `replicas are not in sync after a restart ${way}`,

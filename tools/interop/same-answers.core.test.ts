@@ -37,7 +37,7 @@ const steps = Number(process.env.STEPS ?? 6_000)
 const identities = [null, 'bob:x', 'super:test']
 const superDigest = 'super:D/InIHSb7yEEbrWz8b9l71RjZJU='
 const shownBursts = 5
-const patienceMs = 20_000
+const replyTimeoutMs = 20_000
 
 for (const [count, share] of [
   [1, 1],
@@ -71,8 +71,8 @@ for (const [count, share] of [
 }
 
 /**
- * One to five requests that are sent together. An auth is sent alone, because servers answer it out of turn. Nothing follows a
- * closeSession, nor a setACL, because Apache's servers check the next request against the old ACL.
+ * One to five requests that are sent together. An auth is sent alone, because servers reply to it out of order. Nothing
+ * follows a closeSession, nor a setACL, because Apache's servers check the next request against the old ACL.
  */
 function nextBurst(chance: Chance, requests: RandomRequests): RandomRequest[] {
   const burst = Array.from({ length: chance.between(1, 5) }, () => requests.next())
@@ -85,9 +85,9 @@ function nextBurst(chance: Chance, requests: RandomRequests): RandomRequest[] {
 /** Keeps servers from deleting containers and TTL znodes, which each does at a different moment. */
 const noReaping = ['-Dznode.container.checkIntervalMs=2000000000']
 
-async function soon<T>(answer: Promise<T>, complaint: () => string): Promise<T> {
+async function soon<T>(answer: Promise<T>, describeFailure: () => string): Promise<T> {
   const { promise: silence, reject } = Promise.withResolvers<never>()
-  const timer = setTimeout(() => reject(new Error(complaint())), patienceMs)
+  const timer = setTimeout(() => reject(new Error(describeFailure())), replyTimeoutMs)
   try {
     return await Promise.race([answer, silence])
   } finally {
@@ -219,7 +219,7 @@ const responses: Record<number, (reader: ByteReader) => unknown> = {
   [opCode.getAllChildrenNumber]: getAllChildrenNumberResponse.read,
 }
 
-/** Removes differences that are no errors: times, epochs, session ids, and the order within sets. */
+/** Removes differences that are not errors: times, epochs, session ids, and the order within sets. */
 function comparable(answer: unknown, sessions: readonly bigint[]): unknown {
   return JSON.parse(shown(answer), (name, value) => {
     if (name === 'ctime' || name === 'mtime') return '…'

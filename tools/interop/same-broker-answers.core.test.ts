@@ -5,8 +5,8 @@ import { BrokerProcess } from './brokers.ts'
 import { without } from './peers.ts'
 import { TwinBrokers } from './twin-brokers.ts'
 
-// Sends the same random requests to a Vivarium and an Apache broker and compares the answers. For a longer run:
-// `SEED=7 STEPS=100000 npm run interop -- same-broker-answers`.
+// Sends the same random requests to a Vivarium and an Apache broker and compares the responses. For a longer run: `SEED=7
+// STEPS=100000 npm run interop -- same-broker-answers`.
 const seed = Number(process.env.SEED ?? 1)
 const steps = Number(process.env.STEPS ?? 3_000)
 
@@ -21,7 +21,7 @@ const settings = [
   'transaction.state.log.min.isr=1',
 ]
 
-test('a broker answers random requests as Apache’s does', { skip: without('apache-3.9') }, async () => {
+test('a broker responds to random requests as Apache’s does', { skip: without('apache-3.9') }, async () => {
   await using cluster = await InspectableCluster.start(1, settings)
   await using apache = await BrokerProcess.configure(0, `${cluster.zooKeeperConnect}/apache`, [
     ...settings,

@@ -1,4 +1,4 @@
-// Clients of Confluent's registry work with ours, and both judge random Avro schemas alike.
+// Clients of Confluent's registry work with ours, and both agree on random Avro schemas.
 import assert from 'node:assert/strict'
 import { createRequire } from 'node:module'
 import { test } from 'node:test'

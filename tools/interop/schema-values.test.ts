@@ -1,4 +1,4 @@
-// Values go both ways between our formats and Confluent's serializers for Python, through our registry.
+// Values round-trip between our formats and Confluent's serializers for Python, through our registry.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { createFileRegistry, fromBinary, fromJsonString, toBinary } from '@bufbuild/protobuf'
@@ -33,7 +33,7 @@ const event = `syntax = "proto3"; package shop; import "customer.proto";
 const customer = `syntax = "proto3"; package shop; import "google/protobuf/descriptor.proto";
   extend google.protobuf.FieldOptions { bool personal = 50001; } message Customer { string mail = 1 [(personal) = true]; }`
 
-test("values go both ways between our formats and Confluent's serializers for Python", {
+test("values round-trip between our formats and Confluent's serializers for Python", {
   skip: without('serialisers'),
 }, async () => {
   await using cluster = await startCluster({ schemaRegistry: true })
@@ -68,7 +68,7 @@ test("values go both ways between our formats and Confluent's serializers for Py
   ] as const
   const parsed = ({ format, value }: (typeof kinds)[number]) =>
     format === 'PROTOBUF' ? fromJsonString(Paid, value) : parseExact(value)
-  // In the context, each id means another schema than in the default one.
+  // In the context, each id means a different schema than in the default one.
   const cases = [
     ...kinds.map(kind => ({ ...kind, topic: kind.format })),
     ...kinds

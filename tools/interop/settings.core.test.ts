@@ -1,4 +1,4 @@
-// Compares how Apache's classes and ours read settings, logins and numbers.
+// Compares how Apache's classes and ours read settings, JAAS entries and numbers.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { topicConfigProblem, topicKeys } from '../../packages/broker/src/metadata/topic-configs.ts'
@@ -10,7 +10,7 @@ import { java, linesOf, pathOf } from './programs.ts'
 
 const skip = without('apache-3.9')
 
-/** Answers of Apache's classes to questions, each a list of words. */
+/** Sends queries, each a list of words, to Apache's classes, and returns their results. */
 async function apache(questions: readonly (readonly string[])[]): Promise<string[]> {
   const escaped = (word: string) =>
     word.replace(/[\\\n\r\t\f ]/g, letter => `\\u${letter.charCodeAt(0).toString(16).padStart(4, '0')}`)
@@ -30,7 +30,7 @@ function problemOf(read: () => unknown): string | null {
 
 /**
  * Settings that only one side checks: ours loads no Java classes, has settings of groups from Kafka 4, checks those that Apache's
- * brokers pass on to plugins for tiered storage, and refuses settings that reduce protection.
+ * brokers pass on to plugins for tiered storage, and rejects settings that reduce protection.
  */
 const checkedByOne = [
   /class(\.name)?$|^(remote|rsm|rlmm)\.|^(group\.)?share\.|^group\.consumer\..*(assignment\.interval|offload)|^errors\.deadletterqueue\.|^controller\.listener\.names$|^early\.start\.listeners$/,
@@ -82,7 +82,7 @@ const files = [
   `S { a.B required x="a\${" y="\${/}"; };`,
 ]
 
-test('logins in JAAS format have the same meaning as in Java', { skip }, async () => {
+test('JAAS entries have the same meaning as in Java', { skip }, async () => {
   const inWords = (entries: readonly JaasEntry[]) =>
     entries
       .map(({ module, options }) => {

@@ -1,5 +1,6 @@
 // Kafka Streams and our streams get the same random records, late and out of order ones among them, and must write the same.
-// RECORD=1 stores its answers to new topologies, RECORD=all to all, for packages/streams/test/recorded-answers.unit.test.ts.
+// RECORD=1 stores its results for new topologies, RECORD=all to all, for
+// packages/streams/test/recorded-answers.unit.test.ts.
 
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'

@@ -1,4 +1,4 @@
-// Counts orders per customer and writes every count. Run as a process of its own, so that it can be killed. Arguments: bootstrap
+// Counts orders per customer and writes every count. Run as a separate process, so that it can be killed. Arguments: bootstrap
 // servers, guarantee, folder for state.
 import { app, int64, type StartOptions, text, topic } from '@vivarium/streams'
 

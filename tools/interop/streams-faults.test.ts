@@ -1,7 +1,7 @@
-// Brokers and instances of an application are killed at random while records come, or an instance stands still for longer than its
-// session. With exactly once every count must be written once and in order, as without faults; with at least once no record may be
-// lost. `KILLS=20 npm run interop -- streams-faults` causes 20 faults; each run prints the longest time in which no order of a customer
-// was counted.
+// Brokers and instances of an application are killed at random while records arrive, or an instance is paused for longer than its
+// session timeout. With exactly once every count must be written once and in order, as without faults; with at least once no record may
+// be lost. `KILLS=20 npm run interop -- streams-faults` causes 20 faults; each run prints the longest time in which no order of a
+// customer was counted.
 import assert from 'node:assert/strict'
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -134,7 +134,7 @@ for (const { guarantee, kind } of scenarios) {
     await using names = openZooKeeper(zookeeperConnect)
     const start = async (broker: BrokerProcess) => {
       if (kind === 'our') return broker.startOurs()
-      // Apache's brokers end if their earlier registration is still there.
+      // Apache's brokers exit if their earlier registration is still there.
       const isGone = async () => (await names.exists(`/brokers/ids/${broker.id}`)) === null
       await until(isGone, () => `broker ${broker.id} is still registered`)
       return broker.startApache()

@@ -1,4 +1,4 @@
-// A machine of streams-machines.test.ts, in a network namespace of its own. The first one has the broker, starts the second one, and
+// A machine of streams-machines.test.ts, in its own network namespace. The first one has the broker, starts the second one, and
 // prints what both have found.
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'

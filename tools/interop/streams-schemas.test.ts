@@ -21,7 +21,7 @@ test("Avro and Protocol Buffers are written and read as Confluent's serialisers 
 }, async () => {
   const registry = new Worker(new URL('../../packages/streams/test/schema-registry.ts', import.meta.url))
   const [url] = (await once(registry, 'message')) as [string]
-  // Ends with the test, however that goes.
+  // Exits with the test, whatever its outcome.
   registry.unref()
   const python = (...values: string[]) =>
     JSON.parse(

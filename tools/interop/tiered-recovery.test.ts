@@ -30,7 +30,7 @@ const partitionsOf = (topic: string, count: number) =>
   Array.from({ length: count }, (_, partition) => ({ topic, partition }))
 const valueAt = (partition: number, offset: number) => `${partition}:${offset}:`.padEnd(1_000, String(offset))
 
-/** Three brokers, which fail the test if one exits by itself. */
+/** Three brokers, which fail the test if one exits unexpectedly. */
 class Brokers implements AsyncDisposable {
   readonly ids = [1, 2, 3]
   readonly #running = new Map<number, ServerProcess>()

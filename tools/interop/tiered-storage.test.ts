@@ -14,7 +14,7 @@ const recordCount = 8_000
 const batchCount = 500
 const earliestLocalOffset = -4
 
-test('a bucket that is slow, fails and goes away loses no record, and keeps no object of a deleted topic', {
+test('a bucket that is slow, fails and goes down loses no record, and keeps no object of a deleted topic', {
   skip,
 }, async () => {
   await using parts = new AsyncDisposableStack()
@@ -48,7 +48,7 @@ test('a bucket that is slow, fails and goes away loses no record, and keeps no o
 
   troubled.isAway = true
   await write(recordCount / 2, recordCount)
-  // Consumers get no records and no error, so they ask again.
+  // Consumers get no records and no error, so they fetch again.
   assert.deepEqual(await readAt(cluster, 0), { errorCode: errorCode.NONE, sizeBytes: 0 })
   const reader = ['-Xmx128m', '-cp', classpath('apache-3.9'), pathOf('Reader.java')]
   const worker = parts.use(new Worker('java', [...reader, broker.address, 'orders', 'readers']))
@@ -64,7 +64,7 @@ test('a bucket that is slow, fails and goes away loses no record, and keeps no o
     () => worker.lines.length >= recordCount,
     () => `${worker.lines.length} records were read`,
   )
-  // The reader prints the time of arrival behind each value.
+  // The reader prints the time of arrival after each value.
   assert.deepEqual(
     worker.lines.map(line => line.slice(0, line.lastIndexOf(' '))),
     values,

@@ -1,4 +1,4 @@
-// The packages in the toolchains of its users: CommonJS, TypeScript 5, Jest, bundlers, Bun and Deno.
+// The packages in the toolchains of their users: CommonJS, TypeScript 5, Jest, bundlers, Bun and Deno.
 import assert from 'node:assert/strict'
 import { cpSync, globSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -80,7 +80,7 @@ describe('the clients and the test kit', { skip: without('toolchains') }, () => 
       await run(node, [tool('typescript/bin/tsc'), ...args, ...options, ...types, 'typed.cts'])
     })
 
-  test('work in a bundle of esbuild, and without node_modules but for snappy and lz4', async () => {
+  test('work in a bundle of esbuild, and without node_modules except for snappy and lz4', async () => {
     const options = ['--bundle', '--platform=node', '--minify', '--keep-names']
     await run(tool('@esbuild/*/bin/esbuild'), ['main.cjs', ...options, '--outfile=esbuild.cjs'])
     assert.deepEqual(await run(node, ['esbuild.cjs']), ['done'])

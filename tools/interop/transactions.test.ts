@@ -44,7 +44,7 @@ for (const { title, clients, before, after } of [
     after: ['ours', 'apache', 'ours'],
   },
   {
-    // They use the newer kind of transactions (KIP-890) until one of Apache's brokers joins.
+    // They use transactions v2 (KIP-890) until one of Apache's brokers joins.
     title: 'clients of Kafka 4 and Vivarium brokers, which a broker of Apache’s joins',
     clients: 'apache-4',
     before: ['ours', 'ours', 'ours'],

@@ -1,5 +1,5 @@
 // Consumers of four libraries read the same records during the same failures, with their default settings. `TROUBLE=long npm
-// run interop -- trouble` causes all kinds of failures, as long as on a bad night, and waits until all consumers have
+// run interop -- trouble` causes all kinds of failures, for realistic durations, and waits until all consumers have
 // recovered.
 
 import assert from 'node:assert/strict'
@@ -14,8 +14,8 @@ import { pathOf, Worker } from './programs.ts'
 
 const isLong = process.env.TROUBLE === 'long'
 const awayMs = isLong ? 20_000 : 2_000
-/** Time for the consumers to catch up. In the short version, other consumers than ours may need more. */
-const patienceMs = isLong ? 60_000 : 15_000
+/** Time for the consumers to catch up. In the short version, consumers other than ours may need more. */
+const catchUpTimeoutMs = isLong ? 60_000 : 15_000
 /** Delay that is allowed for our consumer after the fastest of the others, because the machine may be busy. */
 const slackMs = 3_000
 const idleMs = 6_000
@@ -140,18 +140,18 @@ test('during failures, a consumer recovers as fast as those of other libraries, 
     const isComplete = (reader: Arrivals) => source.missing(reader) === 0
     const haveCaughtUp = () =>
       isComplete(ours) && (isLong ? others.every(isComplete) : others.some(isComplete))
-    const caughtUp = () => waitFor(haveCaughtUp, patienceMs)
+    const caughtUp = () => waitFor(haveCaughtUp, catchUpTimeoutMs)
     for (const [what, cause] of Object.entries(isLong ? longTroubles : shortTroubles)) {
       await caughtUp()
       const fromMs = Date.now()
       await cause(servers, source, caughtUp)
       const before = source.acknowledged
-      await waitFor(() => source.acknowledged > before, patienceMs)
+      await waitFor(() => source.acknowledged > before, catchUpTimeoutMs)
       await caughtUp()
       compare(t, what, source, readers, fromMs)
     }
     await source.pause()
-    await waitFor(() => [ours, ...others].every(isComplete), patienceMs)
+    await waitFor(() => [ours, ...others].every(isComplete), catchUpTimeoutMs)
     for (const [name, reader] of readers)
       t.diagnostic(
         `${name}: ${source.missing(reader)} of ${source.acknowledged} records missing, ${reader.repeated} twice`,

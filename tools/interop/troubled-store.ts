@@ -15,7 +15,7 @@ const delayMs = 300
 const troubles = [500, 'late', 503, 'request lost', 429, 'answer lost', 'answer cut'] as const
 type Trouble = (typeof troubles)[number] | 'away' | null
 
-/** Stands between clients and a store with HTTP, and gives them the trouble that stores and networks have. */
+/** An HTTP proxy between clients and an object store, which injects the faults that stores and networks have. */
 export class TroubledStore implements AsyncDisposable {
   readonly #counts = new Map<string, number>()
   readonly #target: URL
@@ -38,7 +38,7 @@ export class TroubledStore implements AsyncDisposable {
     return `http://127.0.0.1:${(this.#server.address() as AddressInfo).port}`
   }
 
-  /** How often each trouble has happened. */
+  /** How often each fault was injected. */
   get counts(): Readonly<Record<string, number>> {
     return Object.fromEntries(this.#counts)
   }

@@ -27,7 +27,7 @@ const measured = new Set([
   'usableBytes',
 ])
 
-/** Messages for people. Each broker has its own texts, and may omit them. */
+/** Human-readable messages. Each broker has its own texts, and may omit them. */
 const worded = new Set(['errorMessage', 'documentation', 'batchIndexErrorMessage'])
 
 /** Values that mean "none". */
@@ -40,8 +40,8 @@ const maxBatchBytes = 1024 * 1024
 type Struct = Readonly<Record<string, unknown>>
 
 /**
- * Compares the answers of two brokers to the same requests. Values that each broker chooses, such as member ids, are learned as
- * pairs: from then on, one must appear wherever the other does.
+ * Compares the responses of two brokers to the same requests. Values that each broker chooses, such as member ids, are learned
+ * as pairs: from then on, one must appear wherever the other does.
  */
 export class TwinAnswers {
   /** By kind and value of the first broker: the value of the second. */
@@ -202,7 +202,7 @@ function batchesOf(bytes: Buffer): unknown[] {
     const own = bytes.subarray(cursor.start, cursor.position)
     const records = [...decodeRecords(cursor.isLegacy ? batchFromMessageSet(own, maxBatchBytes) : own)]
     const sender = cursor.isLegacy ? {} : { producerId, producerEpoch, baseSequence }
-    // Records of coordinators contain times.
+    // Coordinators' records contain timestamps.
     const contents = cursor.isControl ? records.length : records
     batches.push({ magic, attributes, baseOffset, lastOffset, ...sender, records: contents })
   }

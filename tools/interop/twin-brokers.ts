@@ -28,11 +28,14 @@ import { namesOf, type RandomBatch, RandomBrokerRequests } from './random-broker
 import { shown, TwinAnswers } from './twin-answers.ts'
 
 const clientCount = 5
-/** Time in which a broker answers, unless it waits for other members of a group. */
+/** Time within which a broker responds, unless it waits for other members of a group. */
 const promptMs = 60
-const patienceMs = 15_000
+const responseTimeoutMs = 15_000
 const maxMessageSetBytes = 1_000_000
-/** Most requests that concern the same topics and groups. After a difference, new ones are used, because it may cause others. */
+/**
+ * Maximum number of requests in a chapter, which all use the same topics and groups. After a difference, new ones are used,
+ * because it may cause others.
+ */
 const chapterLength = 250
 
 /** Requests that are not compared. */
@@ -42,7 +45,7 @@ const excluded: Readonly<Record<string, string>> = {
     ['Acls', 'ClientQuotas', 'DelegationToken'].flatMap(what =>
       ['Describe', 'Create', 'Delete', 'Alter', 'Renew', 'Expire'].map(verb => [
         verb + what,
-        'needs values of its own',
+        'needs dedicated values',
       ]),
     ),
   ),
@@ -56,7 +59,7 @@ const excluded: Readonly<Record<string, string>> = {
 
 /** Intended differences, by their description. */
 const declared: readonly (readonly [what: RegExp, reason: string])[] = [
-  [/^Produce .*≠ 17$/, 'these brokers refuse records for coordinators before they look at the transaction'],
+  [/^Produce .*≠ 17$/, 'these brokers reject records for coordinators before they look at the transaction'],
   [/^IncrementalAlterConfigs .*: -1 ≠/, 'Apache’s brokers fail if the operation is unknown'],
   [
     /^ListTransactions transactionStates: \d+ ≠ \d+/,
@@ -69,7 +72,7 @@ const declared: readonly (readonly [what: RegExp, reason: string])[] = [
   ],
   [
     /^ConsumerGroup(Heartbeat|Describe) .*errorCode: 35 ≠/,
-    'Apache’s brokers have consumer groups of the new kind only without ZooKeeper',
+    'Apache’s brokers support the consumer protocol (KIP-848) only without ZooKeeper',
   ],
   [/^DescribeLogDirs .*(total|usable)Bytes/, 'the size of disks is not measured'],
   [
@@ -115,7 +118,7 @@ const lasting: readonly (readonly [what: RegExp, reason: string])[] = [
   ],
 ]
 
-/** A kind of difference between answers, with its count and the first request that showed it. */
+/** A kind of difference between responses, with its count and the first request that showed it. */
 export interface Difference {
   readonly what: string
   count: number
@@ -137,7 +140,7 @@ export class TwinBrokers implements AsyncDisposable {
   #twins = new TwinAnswers(0)
   #chapter = 0
   #clients: (readonly [Client, Client])[] = []
-  /** Requests whose answers wait for other members of a group, by client. */
+  /** Requests whose responses wait for other members of a group, by client. */
   #waiting = new Map<number, Asked>()
   #versions = new Map<number, readonly [number, number]>()
 
@@ -191,13 +194,13 @@ export class TwinBrokers implements AsyncDisposable {
     }
   }
 
-  /** Sends random requests, in chapters with separate names, and returns the differences between the answers. */
+  /** Sends random requests, in chapters with separate names, and returns the differences between the responses. */
   async compare(seed: number, steps: number): Promise<Difference[]> {
     const differences = new Map<string, Difference>()
     for (let step = 0; step < steps; step += chapterLength) {
       const found = await this.#runChapter(seed + step)
       if (found.size === 0) continue
-      // Two brokers do not do everything at the same moment, which can change an answer. A real difference appears again.
+      // Two brokers do not do everything at the same moment, which can change a response. A real difference appears again.
       const again = await this.#runChapter(seed + step)
       for (const [what, example] of found) {
         if (!again.has(what)) continue
@@ -209,7 +212,7 @@ export class TwinBrokers implements AsyncDisposable {
     return [...differences.values()]
   }
 
-  /** Ends with the first request whose answers differ. Returns the differences, each with the request. */
+  /** Ends with the first request whose responses differ. Returns the differences, each with the request. */
   async #runChapter(seed: number): Promise<Map<string, string>> {
     const chance = new Chance(seed)
     const chapter = ++this.#chapter
@@ -230,7 +233,7 @@ export class TwinBrokers implements AsyncDisposable {
     const topics = namesOf(chapter)
       .topics.slice(0, 2)
       .map((name, index) => ({ name, numPartitions: index + 1, replicationFactor: 1 }))
-    const body = { topics, timeoutMs: patienceMs }
+    const body = { topics, timeoutMs: responseTimeoutMs }
     const answers = await Promise.all(this.#clients[0]!.map(client => client.ask(createTopics, 7, body)))
     assert.deepEqual(this.#twins.compare(answers[0], answers[1]), [])
     return (answers[0] as CreateTopicsResponse).topics.map(({ topicId }) => topicId)
@@ -248,7 +251,7 @@ export class TwinBrokers implements AsyncDisposable {
     return [await first!, await second!]
   }
 
-  /** Sends one request. Returns the differences in its answer, and in earlier answers that have waited for it. */
+  /** Sends one request. Returns the differences in its response, and in earlier responses that have waited for it. */
   async #step(chance: Chance, requests: RandomBrokerRequests): Promise<[what: string, example: string][]> {
     const idle = this.#idle()
     if (idle.length === 0) {
@@ -265,7 +268,7 @@ export class TwinBrokers implements AsyncDisposable {
       const mayWait = asked.api.name === 'JoinGroup' || asked.api.name === 'SyncGroup'
       const first = await within(
         Promise.race(asked.answers),
-        mayWait ? (client === from ? promptMs : 2) : patienceMs,
+        mayWait ? (client === from ? promptMs : 2) : responseTimeoutMs,
       )
       if (first === silent && mayWait) {
         if (client === from) await this.#agreeOn(asked.body.groupId)
@@ -323,7 +326,7 @@ export class TwinBrokers implements AsyncDisposable {
     const example = `v${version} ${shown(body)}\n      → ${shown(expected)}\n      ≠ ${shown(actual)}`
     const found = this.#twins.compare(expected, actual).map(what => `${api.name} ${what}`)
     const isDeclared = (what: string) => declared.some(([pattern]) => pattern.test(what))
-    // An intended difference in the error code explains all other differences in the answer.
+    // An intended difference in the error code explains all other differences in the response.
     if (found.some(what => /errorCode/i.test(what) && isDeclared(what))) return []
     return found.filter(what => !isDeclared(what)).map(what => [what, example])
   }
@@ -402,7 +405,7 @@ class Client {
     return new Client(socket, clientId)
   }
 
-  /** Resolves to the answer, `null` if the client expects none, or `closed`. */
+  /** Resolves to the response, `null` if the client expects none, or `closed`. */
   ask(api: Api, version: number, body: Record<string, unknown>): Promise<unknown> {
     const frame = encodeRequest(
       api,

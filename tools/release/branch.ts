@@ -3,7 +3,7 @@ import { rmSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 
 /**
- * Commits the files of a folder to a branch of a repository, without touching its working tree. The branch has a history of its own.
+ * Commits the files of a folder to a branch of a repository, without touching its working tree. The branch has its own history.
  * Returns the commit.
  */
 export function commitFolder(folder: string, repository: string, branch: string, message: string): string {

@@ -13,9 +13,9 @@ export async function packClients(work: string, types: Types, into: string): Pro
   const packages = publishedPackages()
   const tarballs: string[] = []
   for (const client of packages.filter(({ folder }) => folder.endsWith('-client'))) {
-    const place = join(work, client.folder)
-    rmSync(place, { recursive: true, force: true })
-    const files = join(place, 'lib')
+    const clientDir = join(work, client.folder)
+    rmSync(clientDir, { recursive: true, force: true })
+    const files = join(clientDir, 'lib')
     mkdirSync(files, { recursive: true })
     const parts = withImported(client.folder, packages)
     const manifest = manifestOf(client, parts)
@@ -29,7 +29,7 @@ export async function packClients(work: string, types: Types, into: string): Pro
       client.entries.map(({ name }) => fileOf(name)),
     )
     writeLicenses(included, join(files, 'THIRD-PARTY-LICENSES.txt'))
-    tarballs.push(pack(place, manifest, join('packages', client.folder, 'README.md'), into))
+    tarballs.push(pack(clientDir, manifest, join('packages', client.folder, 'README.md'), into))
   }
   return tarballs
 }

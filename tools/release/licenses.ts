@@ -1,7 +1,10 @@
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
-/** Writes the licences of the packages that were included in ours, as they ask for. `files` are modules from `node_modules`. */
+/**
+ * Writes the licences of the packages that are bundled into ours, as those licences require. `files` are modules from
+ * `node_modules`.
+ */
 export function writeLicenses(files: readonly string[], into: string): void {
   const folders = new Set(
     files.flatMap(

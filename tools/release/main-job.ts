@@ -12,9 +12,12 @@ export interface Installation {
   readonly env?: NodeJS.ProcessEnv
 }
 
-const patienceMs = 60_000
+const commandTimeoutMs = 60_000
 
-/** Does what people install `vivarium` for: starts a cluster, writes and reads a record, looks at znodes and the page, and stops. `meanwhile` runs beside the cluster. */
+/**
+ * A smoke test of an installation: starts a cluster, writes and reads a record, looks at znodes and the dashboard, and stops. `meanwhile`
+ * runs beside the cluster.
+ */
 export async function runMainJob(
   { command, folder, env = process.env }: Installation,
   meanwhile: (ports: Ports) => void = () => {},
@@ -23,7 +26,7 @@ export async function runMainJob(
   const [zookeeper, kafka, dashboard] = await freePorts(3)
   const run = (args: readonly string[], input = '') =>
     execFileSync(program, [...first, ...args], {
-      ...{ cwd: folder, env, input, encoding: 'utf8', timeout: patienceMs },
+      ...{ cwd: folder, env, input, encoding: 'utf8', timeout: commandTimeoutMs },
       stdio: 'pipe',
     })
   const ports = ['--zookeeper-port', zookeeper, '--kafka-port', kafka, '--dashboard-port', dashboard].map(
@@ -68,6 +71,6 @@ async function untilReady(cluster: ReturnType<typeof spawn>): Promise<void> {
         if (/Not ready after|not running|exited \(/.test(output)) reject(new Error(output))
       })
     cluster.once('error', reject)
-    cluster.once('exit', () => reject(new Error(`the cluster ended:\n${output}`)))
+    cluster.once('exit', () => reject(new Error(`the cluster exited:\n${output}`)))
   })
 }

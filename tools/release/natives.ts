@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { installed, type Manifest, type Published, scope } from './published.ts'
 
-/** The dependencies of packages that have binaries for each platform. They cannot travel within JavaScript files. */
+/** The dependencies of packages that have binaries for each platform. They cannot be bundled. */
 export function nativeDependencies(packages: readonly Published[]): {
   dependencies: Record<string, string>
   optionalDependencies: Record<string, string>

@@ -8,7 +8,7 @@ import { importName, publishedPackages, readManifest, root } from './published.t
 import { writeReference } from './reference.ts'
 import { Types } from './types.ts'
 
-/** Writes the files that package.json names into a folder, which is emptied before. */
+/** Writes the files that package.json names into a folder, which is emptied first. */
 export async function buildPackage(into: string, types: Types): Promise<void> {
   const packages = publishedPackages()
   const manifest = readManifest('.')

@@ -3,7 +3,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type Manifest, root } from './published.ts'
 
-/** Options that keep `npm install` short in what it does and says. */
+/** Options that make `npm install` quick and quiet. */
 export const quietly = ['--prefer-offline', '--no-audit', '--no-fund', '--loglevel=error']
 
 /**

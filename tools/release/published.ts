@@ -103,8 +103,8 @@ export function threadFiles({ folder }: Published): string[] {
 /** Finds the folder of an installed package, seen from the package that needs it. */
 export function installed(name: string, from: string): string {
   for (let folder = resolve(root, from); ; folder = dirname(folder)) {
-    const place = join(folder, 'node_modules', name)
-    if (existsSync(join(place, 'package.json'))) return place
+    const candidate = join(folder, 'node_modules', name)
+    if (existsSync(join(candidate, 'package.json'))) return candidate
     if (folder === dirname(folder))
       throw new Error(`${from} needs the package ${name}, which is not installed. Fix: npm install`)
   }

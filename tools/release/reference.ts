@@ -96,7 +96,7 @@ function nameOf(word: object): string {
   return name ?? value!
 }
 
-/** The module from which a file imports a name that it passes on. */
+/** The module from which a file imports a name that it re-exports. */
 function importedFrom({ body }: Program, name: string): string | null {
   for (const node of body)
     if (node.type === 'ImportDeclaration' && node.specifiers.some(({ local }) => local.name === name))
@@ -125,5 +125,5 @@ if (import.meta.main) {
   using types = new Types(publishedPackages())
   const into = resolve(process.argv[2] ?? 'release/reference')
   writeReference(into, types)
-  console.log(`${into} has the reference. Begin with README.md there.`)
+  console.log(`${into} has the reference. Start with README.md there.`)
 }

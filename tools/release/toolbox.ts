@@ -3,8 +3,8 @@ import { existsSync, mkdirSync, writeFileSync } from 'node:fs'
 import { delimiter, dirname, join } from 'node:path'
 import { root } from './published.ts'
 
-/** Versions of Node and npm that people have, fetched once. */
-const place = join(root, 'node_modules', '.cache', 'release', 'versions')
+/** Versions of Node and npm that users have, downloaded once. */
+const cacheDir = join(root, 'node_modules', '.cache', 'release', 'versions')
 
 /** The path of a Node of this version. */
 export function nodeOf(version: string): string {
@@ -12,7 +12,7 @@ export function nodeOf(version: string): string {
   return join(fetched(name, version), 'bin', 'node')
 }
 
-/** The environment of somebody who has this Node, and this npm. */
+/** The environment of a user who has this Node, and this npm. */
 export function machineWith(node: string, npm: string): NodeJS.ProcessEnv {
   const program = nodeOf(node)
   const path = [dirname(program), join(dirname(fetched('npm', npm)), '.bin'), '/usr/bin', '/bin']
@@ -23,7 +23,7 @@ export function machineWith(node: string, npm: string): NodeJS.ProcessEnv {
 }
 
 function fetched(name: string, version: string): string {
-  const folder = join(place, `${name}-${version}`)
+  const folder = join(cacheDir, `${name}-${version}`)
   const found = join(folder, 'node_modules', name)
   if (existsSync(found)) return found
   mkdirSync(folder, { recursive: true })

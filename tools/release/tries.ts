@@ -16,14 +16,14 @@ export interface Artefacts {
   readonly gitAddresses: readonly string[]
 }
 
-interface Try {
+interface SmokeTest {
   readonly title: string
   run(folder: string): void | Promise<void>
 }
 
-/** Installs each artefact in an empty folder, as its users will, and does with it what they want it for. */
+/** Installs each artefact in an empty folder, as its users will, and smoke-tests it. */
 export async function tryAll(artefacts: Artefacts): Promise<void> {
-  for (const { title, run } of tries(artefacts)) {
+  for (const { title, run } of smokeTests(artefacts)) {
     const folder = mkdtempSync(join(tmpdir(), 'try-'))
     const beganMs = performance.now()
     try {
@@ -36,7 +36,7 @@ export async function tryAll(artefacts: Artefacts): Promise<void> {
   }
 }
 
-function* tries({ tarball, clients, executable, gitAddresses }: Artefacts): Generator<Try> {
+function* smokeTests({ tarball, clients, executable, gitAddresses }: Artefacts): Generator<SmokeTest> {
   for (const [node, npm] of [
     ['26', '12'],
     ['24', '11'],
@@ -55,7 +55,7 @@ function* tries({ tarball, clients, executable, gitAddresses }: Artefacts): Gene
       title: `${address}, with Node 24 and npm 12`,
       run: folder => tryPackage(folder, address, '24', '12'),
     }
-  yield { title: 'the tarball for the whole machine (-g)', run: folder => tryGlobally(folder, tarball) }
+  yield { title: 'the tarball installed globally (-g)', run: folder => tryGlobally(folder, tarball) }
   for (const client of clients)
     yield { title: `${client.replace(/^.*\//, '')} alone`, run: folder => tryClient(folder, client) }
   if (executable === null) return

@@ -1,10 +1,10 @@
-// `npm test -- --lag` loads this into every process. It delays single connections and stops the process for moments, as a busy
-// machine does, but more often. A test that fails then relies on an order that nobody promises.
+// `npm test -- --lag` loads this into every process. It delays single connections and briefly stalls the process, as a busy
+// machine does, but more often. A test that fails then relies on an order that nothing guarantees.
 import { Socket } from 'node:net'
 
 const longestDelayMs = 80
 const longestStallMs = 300
-/** A process is delayed or stands still for at most about this part of its time. */
+/** A process is delayed or stalled for at most about this fraction of its time. */
 const share = 0.25
 
 const freeFrom = new WeakMap()

@@ -17,7 +17,7 @@ export function loadAddon(asset: string): unknown {
     return loaded.exports
   } catch (error) {
     const { message } = error as Error
-    throw new Error(`${message}; set TMPDIR to a folder with room from which programs may run`)
+    throw new Error(`${message}; set TMPDIR to a folder that has free space and is not mounted noexec`)
   } finally {
     rmSync(folder, { recursive: true, force: true })
   }

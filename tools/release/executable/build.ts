@@ -15,9 +15,9 @@ export async function buildExecutable(architecture: Architecture, output: string
   rmSync(work, { recursive: true, force: true })
   mkdirSync(work, { recursive: true })
   const packages = publishedPackages()
-  const place = foreignPlace(architecture)
+  const modulesDir = binariesDir(architecture)
   const assets = new Map<string, string>()
-  const plugin = asOneFile(architecture, place, assets)
+  const plugin = asOneFile(architecture, modulesDir, assets)
 
   const main = join(work, 'main.mjs')
   const servers = packages.flatMap(({ folder: name, entries }) =>
@@ -44,7 +44,7 @@ export async function buildExecutable(architecture: Architecture, output: string
     JSON.stringify({
       main,
       mainFormat: 'module',
-      executable: join(place, nodeOf(architecture)),
+      executable: join(modulesDir, nodeOf(architecture)),
       output,
       disableExperimentalSEAWarning: true,
       // Halves the time of a start. Node can only compile for the machine that it runs on.
@@ -74,7 +74,7 @@ async function bundle(input: string, output: string, plugin: Plugin): Promise<vo
     input,
     platform: 'node',
     resolve: { conditionNames: ['source'] },
-    // Only stream applications need these databases, and they are programs of their own.
+    // Only stream applications need these databases, and they are separate programs.
     treeshake: {
       moduleSideEffects: [{ test: /\/(lmdb|@harperfast|packages\/streams)\//, sideEffects: false }],
     },
@@ -86,7 +86,7 @@ async function bundle(input: string, output: string, plugin: Plugin): Promise<vo
 }
 
 /** Lets modules find in the executable what they otherwise find in files: threads, libraries with native code, and pages. */
-function asOneFile(architecture: Architecture, place: string, assets: Map<string, string>): Plugin {
+function asOneFile(architecture: Architecture, modulesDir: string, assets: Map<string, string>): Plugin {
   const platform = `linux-${architecture}`
   return {
     name: 'as one file',
@@ -95,7 +95,7 @@ function asOneFile(architecture: Architecture, place: string, assets: Map<string
       handler(id, importer) {
         if (id === 'node:worker_threads')
           return importer === join(folder, 'threads.ts') ? null : join(folder, 'threads.ts')
-        const path = join(place, 'node_modules', id)
+        const path = join(modulesDir, 'node_modules', id)
         if (id.endsWith('/package.json')) return path
         const [addon] = globSync('**/*.node', { cwd: path, exclude: ['musl*'] })
         return addon === undefined ? null : join(path, addon)
@@ -130,17 +130,19 @@ function webFiles(): string[] {
 }
 
 /** The folder in which the binaries for an architecture are installed. Those of other machines are fetched from npm. */
-function foreignPlace(architecture: Architecture): string {
+function binariesDir(architecture: Architecture): string {
   if (process.platform === 'linux' && process.arch === architecture) return root
-  const place = join(root, 'node_modules', '.cache', 'release', architecture)
-  mkdirSync(place, { recursive: true })
+  const modulesDir = join(root, 'node_modules', '.cache', 'release', architecture)
+  mkdirSync(modulesDir, { recursive: true })
   const { dependencies, optionalDependencies } = nativeDependencies(publishedPackages())
   const node = `node-linux-${architecture}`
   const needed = { ...dependencies, ...optionalDependencies, [node]: process.versions.node }
-  writeFileSync(join(place, 'package.json'), JSON.stringify({ private: true, dependencies: needed }))
+  writeFileSync(join(modulesDir, 'package.json'), JSON.stringify({ private: true, dependencies: needed }))
   const options = ['--os=linux', `--cpu=${architecture}`, '--libc=glibc', '--ignore-scripts', '--force']
-  execFileSync('npm', ['install', ...options, '--no-audit', '--no-fund', '--loglevel=error'], { cwd: place })
-  return place
+  execFileSync('npm', ['install', ...options, '--no-audit', '--no-fund', '--loglevel=error'], {
+    cwd: modulesDir,
+  })
+  return modulesDir
 }
 
 function nodeOf(architecture: Architecture): string {
