@@ -1,4 +1,4 @@
-// Uses each library of the installed package `vivarium`, on a cluster of its own. Runs on the oldest supported Node as it stands.
+// Uses each library of the installed package `vivarium`, on its own cluster. Runs on the oldest supported Node unchanged.
 import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'

@@ -48,7 +48,7 @@ export async function writeModules(
     format: 'esm',
     preserveModules: true,
     preserveModulesRoot: 'packages',
-    entryFileNames: ({ name }) => `${placeOf(name)}.js`,
+    entryFileNames: ({ name }) => `${outputPathOf(name)}.js`,
     comments: { legal: true, annotation: false, jsdoc: false },
   })
   await bundle.close()
@@ -70,7 +70,7 @@ function isOutside(
 }
 
 /** The place of a module. npm leaves out every folder named `node_modules`. */
-function placeOf(name: string): string {
+function outputPathOf(name: string): string {
   return name
     .replaceAll('\\', '/')
     .replace(/^(?:packages\/)?([^/]+)\/src\//, '$1/dist/')
@@ -84,7 +84,7 @@ export function sourceOf(folder: string, compiled: string): string {
 
 /** The place of a module that was compiled from a source of this clone, without its extension. */
 export function moduleOf(source: string): string {
-  return placeOf(source.replace(/\.ts$/, ''))
+  return outputPathOf(source.replace(/\.ts$/, ''))
 }
 
 /** Writes a module that passes on the exports of another one. */

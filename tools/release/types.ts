@@ -48,15 +48,15 @@ export class Types {
   /** Copies the declarations of a source, and all that they refer to, beside the modules. */
   copy(source: string, into: string): void {
     for (const [path, text] of this.#reach(source)) {
-      const place = join(into, `${moduleOf(path)}.d.ts`)
-      mkdirSync(dirname(place), { recursive: true })
+      const outputPath = join(into, `${moduleOf(path)}.d.ts`)
+      mkdirSync(dirname(outputPath), { recursive: true })
       const own = text.replace(specifier, (all, begin, name) => {
         const target = this.resolve(path, name)
         if (target === null) return all
-        const way = relative(dirname(place), join(into, moduleOf(target))).replaceAll('\\', '/')
+        const way = relative(dirname(outputPath), join(into, moduleOf(target))).replaceAll('\\', '/')
         return `${begin}${way.startsWith('.') ? way : `./${way}`}.js`
       })
-      writeFileSync(place, own)
+      writeFileSync(outputPath, own)
     }
   }
 

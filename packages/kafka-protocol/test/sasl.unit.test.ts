@@ -91,8 +91,8 @@ test('a rejected OAuth token fails the authentication, although the first reply 
   assert.deepEqual(sent, ['n,,\x01auth=Bearer old\x01\x01', '\x01'])
 })
 
-// CVE-2017-12610: users could impersonate others.
-test('a user cannot impersonate another', async () => {
+// CVE-2017-12610: users could log in as others.
+test('a user cannot authenticate as another one', async () => {
   const as = { message: (text: string) => text.replace(/^n,,/, 'n,a=admin,') }
   assert.match(await logIn(scram(), {}, as), /different from username/)
   const plain = plainServer(user => (user === 'anna' ? 'secret' : null))

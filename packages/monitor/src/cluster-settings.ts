@@ -4,9 +4,9 @@ import { z } from 'zod'
 
 const bootstrapServer = z
   .string()
-  .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; give each broker as a string of its own')
+  .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; list each broker as a separate string')
 
-/** The time zone of a log, if the monitor should not learn it. */
+/** The time zone of a log, to override detection. */
 export const timeZone = z
   .string()
   .refine(isTimeZone, 'is not a time zone such as UTC or Europe/Berlin')
@@ -27,7 +27,7 @@ const server = z.strictObject({
   address: z.string().check(({ value, issues }) => {
     try {
       if (parseConnectString(value).hosts.length > 1)
-        throw new Error(`"${value}" names several servers; each has an entry of its own`)
+        throw new Error(`"${value}" names several servers; give each its own entry`)
     } catch (error) {
       issues.push({ code: 'custom', input: value, message: (error as Error).message })
     }
@@ -90,25 +90,25 @@ export async function readSettings<T>(
   page: string,
 ): Promise<T> {
   const content = await disk.readFile(path).catch((error: Error) => {
-    const fix = `give the path of a JSON file; ${page} shows one`
+    const fix = `give the path of a JSON file; ${page} has an example`
     throw new ConfigError({ key: path, problem: `cannot be read: ${error.message}`, fix })
   })
   return parseSettings(schema, decodeText(content), path, page)
 }
 
-/** Reads the text of such a file. Throws the same error. */
+/** Parses the text of a settings file. Throws the same ConfigError as `readSettings`. */
 export function parseSettings<T>(schema: z.ZodType<T>, text: string, path: string, page: string): T {
   const fail = (key: string, problem: string): never => {
-    throw new ConfigError({ key, where: path, problem, fix: `${page} shows an example` })
+    throw new ConfigError({ key, where: path, problem, fix: `${page} has an example` })
   }
   let json: unknown
   try {
     json = JSON.parse(text)
   } catch (error) {
-    return fail('the file', `is not JSON: ${(error as Error).message}`)
+    return fail('the file', `is not valid JSON: ${(error as Error).message}`)
   }
   const { success, data, error } = schema.safeParse(json)
   if (success) return data
   const [issue] = error.issues
-  return fail(issue!.path.join('.') || 'the file', `is not right: ${issue!.message}`)
+  return fail(issue!.path.join('.') || 'the file', `is invalid: ${issue!.message}`)
 }

@@ -15,10 +15,7 @@ const schema = z.strictObject({
         name: z.string().min(1),
         logFile: z.string().optional(),
         timeZone,
-        /**
-         * Address of its metrics for Prometheus: `http://host:port/metrics`. The monitor reads them with the certificates of
-         * `client`.
-         */
+        /** URL of its Prometheus metrics: `http://host:port/metrics`. The monitor reads them with the certificates of `client`. */
         metrics: z.url().optional(),
       }),
     )
@@ -26,9 +23,12 @@ const schema = z.strictObject({
   stateDirectory: z.string(),
   /** Interval between two probes of a ZooKeeper server. */
   scrapeIntervalMs: z.number().int().min(100).max(3_600_000).default(1000),
-  /** Grace period of planned restarts for all rules, unless `alertsFile` sets it for one. */
+  /** Grace period of planned restarts for all rules, unless `alertsFile` overrides it for a rule. */
   restartSeconds: z.number().min(0).optional(),
-  /** Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings), clients need a certificate of `ca`. */
+  /**
+   * Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings), clients need a certificate signed
+   * by `ca`.
+   */
   http: z
     .strictObject({
       host: z.string().default('127.0.0.1'),
@@ -40,7 +40,7 @@ const schema = z.strictObject({
   receivers: z.array(receiver).optional(),
   /** An older name for a list with one receiver. */
   webhook: receiver.optional(),
-  /** Thresholds and more receivers; read again whenever it changes. */
+  /** Thresholds and more receivers; reloaded whenever it changes. */
   alertsFile: z.string().optional(),
 })
 

@@ -14,15 +14,15 @@ import type { MonitorWorld } from './world.ts'
 
 const tickMs = 250
 const reloadMs = 2_000
-/** Interval at which the numbers in firing alerts are brought up to date. */
+/** Interval at which the values in firing alerts are refreshed. */
 const refreshMs = 10_000
 /** The state is saved with each transition of an alert, and at this interval. */
 const saveMs = 30_000
-/** A stop does not wait longer for brokers that are already down. */
+/** Maximum time for which shutdown waits for brokers that are already down. */
 const closeMs = 2_000
 const stateVersion = 4
-const nobodyIsTold =
-  'No receiver is configured, so alerts show on the Alerts page only. Fix: name one in alerts.json, as docs/alerts.md shows'
+const noReceiverWarning =
+  "No receiver is configured, so alerts appear only on the dashboard's Alerts page. Fix: add one to alerts.json; see docs/alerts.md"
 
 /** Contents of state.json. Optional fields are missing in the state of earlier releases. */
 interface SavedState extends AlerterState {
@@ -39,8 +39,8 @@ interface Parts {
 }
 
 /**
- * Watches a cluster. Each sample goes two ways: through the rules to the receivers, and into Kafka topics. The first way never waits
- * for the second.
+ * Monitors a cluster. Each sample takes two paths: through the rules to the receivers, and into Kafka topics. The first path never
+ * waits for the second.
  */
 export class Monitor {
   readonly #config: MonitorConfig
@@ -52,7 +52,7 @@ export class Monitor {
   #parts: Parts | null = null
   #timers: Timer[] = []
 
-  /** `fail` is called for a bug, after which the process should be restarted. */
+  /** `fail` is called on an internal error, after which the process should be restarted. */
   constructor(config: MonitorConfig, world: MonitorWorld, fail: (error: Error) => void) {
     this.#config = config
     this.#world = { ...world, log: world.log.named('Monitor') }
@@ -63,7 +63,7 @@ export class Monitor {
     this.#board = new StatusBoard(config.cluster, world.clock.wallMs())
   }
 
-  /** Starts to watch, whether or not any server or broker is up. */
+  /** Starts monitoring, whether or not any server or broker is up. */
   async start(): Promise<void> {
     const { clock, log } = this.#world
     const parts = this.#assemble(await this.#load())
@@ -71,7 +71,7 @@ export class Monitor {
     await alerter.start()
     if (this.#stopping.signal.aborted) return this.#close(parts)
     this.#parts = parts
-    if (alerter.notifier.receivers.names.length === 0) log.warn(nobodyIsTold)
+    if (alerter.notifier.receivers.names.length === 0) log.warn(noReceiverWarning)
     collector.start()
     publisher.start()
     this.#timers = [
@@ -96,7 +96,7 @@ export class Monitor {
     if (this.#parts !== null) await this.#close(this.#parts)
   }
 
-  /** The present state; null until every source has been sampled. `known`: the version of an earlier status. */
+  /** The current status; null until every source has been sampled. `known`: the version of an earlier status. */
   status(known: string | null = null): MonitorStatus | null {
     const alerter = this.#parts?.alerter
     return alerter?.isFresh ? this.#board.status(alerter, known) : null
@@ -186,7 +186,7 @@ export class Monitor {
       const saved = await this.#saved.read()
       return saved?.version === stateVersion && saved.engine?.view != null ? saved : null
     } catch (error) {
-      log.warn(`${this.#saved.path} cannot be read; the rules know only what comes from now on`, error)
+      log.warn(`${this.#saved.path} cannot be read; the rules start without history`, error)
       return null
     }
   }

@@ -1,4 +1,4 @@
-/** The records of the monitor's topics. Everything that reads the topics may rely on these shapes. */
+/** The records of the monitor's topics. Consumers may rely on these shapes. */
 
 export const topics = {
   logs: 'zookeeper-logs',
@@ -18,7 +18,7 @@ export interface LogRecord {
   /** Milliseconds since the Unix epoch. docs/alerts.md explains how the time zone of a log is found. */
   ts: number
   server: string
-  /** The server's own number; null where the line leaves it empty. */
+  /** The server's `myid`; null where the line leaves it empty. */
   myid: number | null
   cluster: string
   level: string
@@ -26,14 +26,14 @@ export interface LogRecord {
   class: string
   line: number
   message: string
-  /** Lines that followed without their own time. */
+  /** Continuation lines, such as a stack trace. */
   stack?: string
   /** Hash of the message without its numbers, addresses and paths: equal for messages of one kind. */
   template: string
   /** Parts that the template leaves out, in order. */
   params: string[]
   source: { kind: 'file'; file: string; offset: number }
-  /** The entry was longer than 64 KiB and is cut. */
+  /** The entry was longer than 64 KiB and was truncated. */
   truncated?: true
 }
 
@@ -67,7 +67,7 @@ export interface MetricsRecord {
   ts: number
   server: string
   cluster: string
-  /** `looking`: it answers but serves no clients; `down`: it does not answer. */
+  /** `looking`: it responds but serves no clients; `down`: it does not respond. */
   role: ServerRole
   /**
    * Keys of `mntr` without `zk_`, plus `zxid_epoch` and `zxid_counter`, `cnt_latency` and `sum_latency` of all requests,
@@ -79,11 +79,11 @@ export interface MetricsRecord {
   disk?: { totalBytes: number; freeBytes: number }
   /** The server's version, such as `3.9.3`. */
   version?: string
-  /** Missing if the server does not allow `conf`. Earlier releases left it out. */
+  /** Missing if the server does not allow `conf`. Missing in records of earlier releases. */
   settings?: ServerSettings
-  /** How long the server took to answer, in milliseconds. */
+  /** How long the server took to respond, in milliseconds. */
   scrapeMs: number
-  /** Reason why the answer is missing or incomplete. */
+  /** Why the response is missing or incomplete. */
   error?: string
 }
 
@@ -91,7 +91,7 @@ export interface MetricsRecord {
 export interface ServerSettings {
   /** In milliseconds. */
   tickTime: number
-  /** Ids of the servers that vote, in order. Empty for a single server. */
+  /** Ids of the voting members, in order. Empty for a standalone server. */
   voters: number[]
 }
 
@@ -99,7 +99,7 @@ export interface BrokerStatus {
   id: number
   /** `host:port`; null if the broker has been down since the monitor first asked. */
   address: string | null
-  /** Whether the broker answers, and is registered in the cluster. */
+  /** Whether the broker responds and is registered in the cluster. */
   isUp: boolean
   /** Why it counts as down. */
   error?: string
@@ -107,29 +107,29 @@ export interface BrokerStatus {
   /** Partitions that it leads, and partitions that it has a replica of. */
   leads: number
   holds: number
-  /** The log directory with the least space left; null if the broker does not report it. */
+  /** The log directory with the least free space; null if the broker does not report it. */
   disk: { totalBytes: number; freeBytes: number } | null
   /** Size of its replicas, when `traffic` was last sampled. Missing if it does not tell, and in records of earlier releases. */
   sizeBytes?: number
-  /** Time that 99 % of the recent produce requests took at most; null if the broker's metrics cannot be read. */
+  /** 99th percentile of the total time of recent produce requests; null if the broker's metrics cannot be read. */
   produceMs: number | null
-  /** Time in which the broker worked on each of 99 % of the recent reads of consumers, at most. Earlier releases left it out. */
+  /** 99th percentile of the local time of recent consumer fetches. Missing in records of earlier releases. */
   fetchMs?: number
-  /** Time that 99 % of the recent reads and writes waited at most before the broker began to serve them. */
+  /** 99th percentile of the request queue time of recent produce and fetch requests. */
   queuedMs?: number
-  /** When the certificate that it shows to clients expires: milliseconds since the Unix epoch. Missing without TLS. */
+  /** When the certificate that it presents to clients expires: milliseconds since the Unix epoch. Missing without TLS. */
   certificateEndsMs?: number
   /** Partitions whose records were lost with a disk of the broker. */
   lostLogs: number
-  /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not tell. */
+  /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not report it. */
   remoteStalledSeconds?: number
   /** How long its reads from remote storage have been failing; missing likewise. */
   remoteReadFailingSeconds?: number
-  /** Segments in remote storage that belong to no log any more, for the partitions that it leads. */
+  /** Orphaned segments: those in remote storage that no longer belong to any log, for the partitions that it leads. */
   orphanedSegments?: { topic: string; count: number }[]
-  /** Up to five topics to which it has refused writes in the last five minutes. */
+  /** Up to five topics for which it has failed produce requests in the last five minutes. */
   failingTopics?: string[]
-  /** Missing if it has no remote storage, or does not tell. */
+  /** Missing if it has no remote storage, or does not report it. */
   remote?: RemoteStorage
   /** Log directories that the broker has taken offline. */
   offlineLogDirs: number
@@ -142,31 +142,31 @@ export interface RemoteStorage {
   storedBytes: number
   /** Size of closed segments that still have to be copied there. */
   waitingBytes: number
-  /** Requests of the broker since its start, for which services charge. */
+  /** Requests that the broker has made since it started; storage services charge for them. */
   requests: number
 }
 
-/** Numbers from a broker's own metrics. Those that the broker does not have are missing. */
+/** Values from a broker's own metrics. Those that the broker does not have are missing. */
 export interface BrokerCounters {
-  /** Share of time, from 0 to 1, in which the threads for requests had nothing to do, and those for the network. */
+  /** Idle ratio, from 0 to 1, of the request handler threads and of the network threads. */
   idleRatio?: number
   networkIdleRatio?: number
   /** 1 if the broker considers itself the controller, else 0. */
   isController?: number
-  /** Bytes of the heap: of the JVM, or of JavaScript. */
+  /** Heap usage in bytes, of the JVM or of V8. */
   heapUsed?: number
   heapMax?: number
-  /** Since the broker's start: leaders elected from replicas that were not in sync, and replicas that fell behind. */
+  /** Unclean leader elections and ISR shrinks since the broker started. */
   uncleanElections?: number
   isrShrinks?: number
-  /** Partitions with a transaction that should have ended long ago, and partitions that cannot be compacted. */
+  /** Partitions with a late (hanging) transaction, and uncleanable partitions. */
   lateTransactions?: number
   uncleanable?: number
-  /** Threads that compact logs and have ended, and the share of new bytes, in percent, in the log that most needs to be compacted. */
+  /** Dead log cleaner threads, and the dirty ratio, in percent, of the log that most needs compaction. */
   deadCleaners?: number
   dirtyPercent?: number
   zookeeperExpires?: number
-  /** Batches of producers and reads of partitions, with those that failed, since the broker's start. */
+  /** Produced batches and partition fetches, in total and failed, since the broker started. */
   writes?: number
   failedWrites?: number
   reads?: number
@@ -186,32 +186,35 @@ export interface BrokersRecord {
   topics: number
   partitions: number
   /**
-   * Records written to all partitions. Only its growth has a meaning: after a restart, the monitor counts from another number.
+   * Records written to all partitions. Only its increase is meaningful: after a restart, the monitor counts from a different base.
    */
   written: number
   /**
-   * Partitions in trouble, each as `topic-partition`: all are counted, the first 20 named. A replica on a broker that is down counts
+   * Unhealthy partitions, each as `topic-partition`: all are counted, the first 20 named. A replica on a broker that is down counts
    * as neither leader nor in sync, even if the metadata still says so.
    */
   offline: Trouble
   underReplicated: Trouble
   underMinIsr: Trouble
-  /** Partitions with records whose high watermark has not advanced for ten seconds. Earlier releases left it out. */
+  /** Partitions with records whose high watermark has not advanced for ten seconds. Missing in records of earlier releases. */
   stalled?: Trouble
-  /** Set if no broker has provided metadata. The partitions are then judged by the last known metadata, if there is any. */
+  /** Set if no broker has provided metadata. The partitions are then evaluated with the last known metadata, if there is any. */
   error?: string
-  /** Partitions whose first replica is up but does not lead. */
+  /** Partitions whose preferred replica is up but is not the leader. */
   notPreferred: number
-  /** Partitions with one replica, though there are brokers for more. Earlier releases left it out. */
+  /**
+   * Partitions with a replication factor of 1, although there are enough brokers for more. Missing in records of earlier
+   * releases.
+   */
   singleCopy?: Trouble
   /**
-   * Partitions with several replicas that refuse writes with acks=all unless all are in sync, though there are brokers for more.
-   * Earlier releases left it out.
+   * Replicated partitions whose `min.insync.replicas` equals their replication factor, although there are enough brokers for
+   * more. Missing in records of earlier releases.
    */
   needAll?: Trouble
   /**
-   * Topics without new records for ten minutes, though they got some at this time on each of the last six days. Earlier releases left it
-   * out.
+   * Topics without new records for ten minutes, though they got some at this time on each of the last six days. Missing in records of
+   * earlier releases.
    */
   silentTopics?: Trouble
   /** Only in the topic, and there in every second record at most: the more topics have traffic, the rarer. */
@@ -250,8 +253,8 @@ export interface Trouble {
 }
 
 /**
- * Progress of a consumer group. `empty`: records wait and nobody reads them; `stuck`: a partition with waiting records
- * does not move; `new`: not watched for long enough.
+ * Progress of a consumer group. `empty`: it has lag but no members; `stuck`: the committed offset of a partition with lag
+ * does not advance; `new`: not observed for long enough.
  */
 export type GroupVerdict = 'keeping-up' | 'falling-behind' | 'stuck' | 'empty' | 'new'
 
@@ -262,34 +265,49 @@ export interface GroupRecord {
   group: string
   state: string
   members: number
-  /** Records that the group has not read yet. Transaction markers and aborted records at its committed offsets do not count. */
+  /**
+   * Consumer lag: records that the group has not consumed yet. Transaction markers and aborted records at its committed
+   * offsets do not count.
+   */
   lag: number
-  /** How long the oldest of them has waited, at least, in milliseconds; 0 if there is none. Earlier releases left it out. */
+  /**
+   * A lower bound on the age of the oldest of them, in milliseconds; 0 if there is none. Missing in records of earlier
+   * releases.
+   */
   oldestMs?: number
-  /** Sum of the end offsets of its partitions, whose growth is what was written. Earlier releases left it out. */
+  /**
+   * Sum of the end offsets of its partitions; its increase is the number of records written. Missing in records of earlier
+   * releases.
+   */
   written?: number
-  /** Changes of its members, or of their partitions, that the monitor has seen since its start. Earlier releases left it out. */
+  /**
+   * Rebalances (changes of members or assignments) that the monitor has seen since it started. Missing in records of earlier
+   * releases.
+   */
   rebalances?: number
   verdict: GroupVerdict
   /** If the group is stuck: up to five of the committed offsets that do not advance. */
   stuck?: { topic: string; partition: number; offset: number }[]
-  /** Unfinished jobs of a share group that members have or had. Missing for other groups, and if no broker counts them. */
+  /**
+   * A share group's delivered but unacknowledged records, by delivery count. Missing for other groups, and if no broker
+   * reports them.
+   */
   attempts?: readonly Attempts[]
 }
 
-/** Unfinished jobs of a share group that were given out equally often. */
+/** A share group's unacknowledged records that have the same delivery count. */
 export interface Attempts {
-  /** 1: members have the jobs for the first time. */
+  /** The delivery count: 1 for the first delivery. */
   attempt: number
-  /** Jobs that members work on. */
+  /** Records that members have acquired. */
   held: number
-  /** Jobs that members have given back, or kept for too long, and that wait for the next attempt. */
+  /** Records that were released, or whose acquisition lock expired, and that await redelivery. */
   released: number
 }
 
 /**
- * Stops notifications of alerts for some time. Topic `alert-silences`; key: an alert's fingerprint, a rule's name, or `maintenance`
- * and the name of a server or broker. A tombstone ends it early.
+ * Mutes the notifications of alerts for a period. Topic `alert-silences`; key: an alert's fingerprint, a rule's name, or
+ * `maintenance` and the name of a server or broker. A tombstone ends it early.
  */
 export interface Silence {
   /** Milliseconds since the Unix epoch. */
@@ -312,7 +330,7 @@ export type AlertState = 'pending' | 'firing' | 'resolved' | 'inactive'
 
 /** An alert after a change of its state. Topics `alerts` (the newest of each) and `alerts-history` (all); key: fingerprint. */
 export interface AlertRecord {
-  /** Identifies this transition for ever: receivers may drop a duplicate with the same id. */
+  /** Identifies this transition permanently: receivers may drop a duplicate with the same id. */
   id: string
   /** Hash of rule and labels, which identifies the alert. */
   fingerprint: string
@@ -349,7 +367,7 @@ export interface MonitorStatus {
   ageMs: number
   servers: MetricsRecord[]
   brokers: BrokersRecord | null
-  /** Changes whenever `alerts` or `history` do. With `?known=<version>`, both are left out if they are unchanged. */
+  /** Changes whenever `alerts` or `history` do. With `?known=<version>`, both are omitted if they are unchanged. */
   version: string
   /** Pending and firing alerts. */
   alerts?: AlertRecord[]

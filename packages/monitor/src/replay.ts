@@ -36,8 +36,8 @@ export async function* replay(
   engine.rules = rules
   const streams = await Promise.all(
     sources.map(async topic => {
-      const [place] = await offsetsOf(cluster, [{ topic, partition: 0 }], sinceMs)
-      const offsets = new Map([[0, place!.offset]])
+      const [found] = await offsetsOf(cluster, [{ topic, partition: 0 }], sinceMs)
+      const offsets = new Map([[0, found!.offset]])
       return readTopics(cluster, [{ topic, offsets }], { untilEnd: true })
     }),
   )

@@ -44,7 +44,7 @@ test('the error for an invalid setting names its key and the fix', () => {
     { receivers: [{ url: 'https://events.pagerduty.com', form: 'pagerduty' }] },
     /receivers\.0\.routingKey/,
   )
-  assert.throws(() => parseAlertSettings('{', 'alerts.json'), /is not JSON/)
+  assert.throws(() => parseAlertSettings('{', 'alerts.json'), /is not valid JSON/)
 })
 
 test('a file that is missing for a moment, while an editor saves it, changes nothing', async t => {

@@ -44,22 +44,19 @@ test('the error for an invalid monitor.json names the key', async () => {
   for (const [settings, message] of [
     [
       '{ "servers": [',
-      /^monitor\.json: the file is not JSON: .*\. Fix: docs\/operations\.md shows an example$/,
+      /^monitor\.json: the file is not valid JSON: .*\. Fix: docs\/operations\.md has an example$/,
     ],
-    [{ scrapeIntervalMs: 'n/a' }, /^monitor\.json: scrapeIntervalMs is not right: .*expected number/],
+    [{ scrapeIntervalMs: 'n/a' }, /^monitor\.json: scrapeIntervalMs is invalid: .*expected number/],
     [
       { servers: [{ name: 'zk1', address: 'a:0' }] },
-      /servers\.0\.address is not right: "a:0" .* is not host:port/,
+      /servers\.0\.address is invalid: "a:0" .* is not host:port/,
     ],
-    [{ servers: [] }, /servers is not right/],
+    [{ servers: [] }, /servers is invalid/],
     [
       { servers: [{ name: 'zk', address: 'a:2181,b:2181' }] },
-      /servers\.0\.address .* names several servers; each has an entry of its own/,
+      /servers\.0\.address .* names several servers; give each its own entry/,
     ],
-    [
-      { bootstrapServers: ['a:9092;b:9092'] },
-      /bootstrapServers\.0 .* give each broker as a string of its own/,
-    ],
+    [{ bootstrapServers: ['a:9092;b:9092'] }, /bootstrapServers\.0 .* list each broker as a separate string/],
   ] as const)
     await assert.rejects(read(settings), { name: 'ConfigError', message })
 })

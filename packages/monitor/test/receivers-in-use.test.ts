@@ -49,7 +49,7 @@ async function watch(cluster: TestCluster, more: Partial<MonitorConfig>) {
   }
 }
 
-const nobody = /No receiver is configured, so alerts show on the Alerts page only\. Fix: /
+const nobody = /No receiver is configured, so alerts appear only on the dashboard's Alerts page\. Fix: /
 
 test('a monitor logs whether any receiver is configured, and works while alerts.json cannot be read', {
   timeout: 60_000,

@@ -1,11 +1,11 @@
 /**
  * Access to the file system. Errors are Node's, with a `code` such as ENOENT or ENOSPC.
  *
- * Written bytes survive a crash of the process at once, but a power loss only after `sync`. A created, renamed or removed file
- * survives a power loss only after `syncDirectory` on its folder.
+ * Written bytes survive a crash of the process immediately, but a power loss only after `sync`. A created, renamed or removed
+ * file survives a power loss only after `syncDirectory` on its folder.
  */
 export interface Disk {
-  /** Most files and sockets that this process may have open; undefined if the system does not tell. */
+  /** Maximum number of open files and sockets for this process; undefined if the system does not report it. */
   readonly maxOpenFiles?: number | undefined
   /** @internal Whether names that differ only in case may be the same. False spares the caller a check. */
   readonly mayIgnoreCase?: boolean | undefined
@@ -34,12 +34,12 @@ export interface Disk {
   /** Size of the file system that holds `path`, and the space that this user can still use. */
   space(path: string): Promise<{ totalBytes: number; usableBytes: number }>
   /**
-   * Locks a file for the caller alone; creates it if it is missing. Rejects with FileLockedError if it is already locked, by this
-   * process or another one. The lock ends with `release`, or with the process, even after a crash.
+   * Locks a file exclusively; creates it if it is missing. Rejects with FileLockedError if it is already locked, by this process
+   * or another one. The lock is released by `release`, or when the process exits or crashes.
    */
   lock(path: string): Promise<FileLock>
   /**
-   * Returns access for a file system that may hang, such as a network mount. Its calls hold up no others, and reject with ETIMEDOUT after
+   * Returns access for a file system that may hang, such as a network mount. Its calls block no others, and reject with ETIMEDOUT after
    * `timeoutMs`. Missing where calls do not compete for threads.
    */
   isolated?(timeoutMs: number): FileAccess
@@ -67,7 +67,7 @@ export class FileLockedError extends Error {
 }
 
 export interface DiskFile {
-  /** Writes the buffers one after another, starting at `position`. Resolves when the system has taken all bytes. */
+  /** Writes the buffers one after another, starting at `position`. Resolves when the kernel has accepted all bytes. */
   write(buffers: readonly Uint8Array[], position: number): Promise<void>
   /** Like `write`, but resolves when the bytes survive a power loss. If it rejects, do not use the file any more. */
   writeDurably(buffers: readonly Uint8Array[], position: number): Promise<void>

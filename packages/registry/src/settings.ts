@@ -22,53 +22,58 @@ import { type Level, levels } from './store/records.ts'
 export const keys = {
   listeners: config.list({
     default: ['http://0.0.0.0:8081'],
-    about: 'Addresses on which the registry answers, such as http://0.0.0.0:8081 or https://0.0.0.0:8081.',
+    about: 'URLs on which the registry listens, such as http://0.0.0.0:8081 or https://0.0.0.0:8081.',
   }),
   'host.name': config.string({
     default: null,
     about:
-      'Name under which the other instances reach this one. Default: the host of the first listener, or the name of the machine.',
+      "Host name advertised to the other instances. Default: the host of the first listener, or the machine's host name.",
   }),
   'kafkastore.bootstrap.servers': config.list({
     default: [],
-    about: 'Addresses of brokers, such as PLAINTEXT://kafka1:9092.',
+    about: 'Bootstrap servers, such as PLAINTEXT://kafka1:9092.',
   }),
   'kafkastore.topic': config.string({ default: '_schemas', about: 'Topic that holds the schemas.' }),
   'kafkastore.topic.replication.factor': config.int({
     default: 3,
     min: 1,
-    about: 'Copies of the topic, if the registry creates it. Fewer if there are fewer brokers.',
+    about:
+      'Replication factor of the schemas topic, if the registry creates it. Capped at the number of brokers.',
   }),
-  'kafkastore.timeout.ms': config.int({ default: 10_000, min: 1, about: 'Time limit for writing a change.' }),
+  'kafkastore.timeout.ms': config.int({
+    default: 10_000,
+    min: 1,
+    about: 'Timeout for a write to the schemas topic.',
+  }),
   'schema.registry.group.id': config.string({
     default: 'schema-registry',
-    about: 'Group in which the instances elect the one that writes.',
+    about: 'Consumer group in which the instances elect their leader.',
   }),
   'kafkagroup.session.timeout.ms': config.int({
     default: 10_000,
     min: 1,
-    about: 'Time after which a silent instance is replaced as the writer.',
+    about: 'Session timeout after which an unresponsive leader is replaced.',
   }),
   'kafkagroup.heartbeat.interval.ms': config.int({
     default: 3_000,
     min: 1,
-    about: 'Time between two signs of life of an instance.',
+    about: "Interval between an instance's heartbeats to the group coordinator.",
   }),
   'leader.eligibility': config.boolean({
     default: true,
-    about: 'Whether this instance may be elected to write.',
+    about: 'Whether this instance may be elected leader.',
   }),
   'schema.compatibility.level': config.string({
     default: 'backward',
     oneOf: levels.map(level => level.toLowerCase()),
     ignoresCase: true,
-    about: 'Compatibility of subjects for which nothing is set.',
+    about: 'Default compatibility level, for subjects that have none configured.',
   }),
   'authentication.method': config.string({
     default: 'NONE',
     oneOf: ['NONE', 'BASIC'],
     about:
-      'BASIC: clients need the name and password of a user of the brokers, and the rights of that user decide.',
+      "BASIC: clients authenticate with the name and password of a user of the brokers, and that user's ACLs apply.",
   }),
 } as const
 
@@ -85,10 +90,10 @@ export interface ListenerSettings {
   readonly tls: Omit<TlsServer, 'onRefused'> | null
 }
 
-/** All that an instance of the registry needs to know. */
+/** The configuration of a registry instance. */
 export interface RegistrySettings {
   readonly listeners: readonly ListenerSettings[]
-  /** Name under which the other instances reach this one. */
+  /** Host name advertised to the other instances. */
   readonly hostName: string
   readonly brokers: Pick<ClusterOptions, 'bootstrapServers' | 'tls' | 'sasl'>
   readonly topic: string
@@ -99,11 +104,11 @@ export interface RegistrySettings {
   readonly heartbeatMs: number
   readonly mayWrite: boolean
   readonly defaultLevel: Level
-  /** Whether clients need a login of the brokers. */
+  /** Whether clients must authenticate as a user of the brokers. */
   readonly asksForLogin: boolean
 }
 
-/** The default settings for a registry on some brokers. */
+/** The default settings for a registry on the given brokers. */
 export function settingsFor(
   brokers: RegistrySettings['brokers'],
   listeners: readonly ListenerSettings[],
@@ -173,7 +178,7 @@ function listenerOf(text: string, tls: ListenerSettings['tls'], where: string): 
     throw new ConfigError({ key: 'listeners', value: text, where, problem, fix })
   }
   if (url === null || !/^https?:$/.test(url.protocol))
-    return fail('is no address', 'write http://0.0.0.0:8081')
+    return fail('is not a valid URL', 'write http://0.0.0.0:8081')
   if (url.protocol === 'https:' && tls === null)
     return fail('needs a certificate', 'set ssl.keystore.location')
   const port = url.port === '' ? (url.protocol === 'https:' ? 443 : 80) : Number(url.port)
@@ -216,7 +221,7 @@ async function brokerAccess(
   if (!/^(PLAINTEXT|SSL|SASL_PLAINTEXT|SASL_SSL)$/.test(protocol))
     fail(
       'security.protocol',
-      `is ${protocol}, which does not exist`,
+      `is ${protocol}, which is not a security protocol`,
       'use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL',
     )
   const tls = protocol.endsWith('SSL')
@@ -247,7 +252,7 @@ async function brokerAccess(
   return { ...(tls !== undefined && { tls }), sasl: { mechanism, username, password } }
 }
 
-/** Where clients reach a listener. */
+/** The URL at which clients reach a listener. */
 export function addressOf({ host, port, tls }: ListenerSettings): string {
   const shown = isWildcard(host) ? 'localhost' : host
   return `${tls === null ? 'http' : 'https'}://${formatAddress({ host: shown, port })}`

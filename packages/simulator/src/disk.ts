@@ -18,9 +18,9 @@ const busyPauseMs = 100
 export interface DiskFaults {
   /** Probability that a write or sync fails. */
   errorRate: number
-  /** Probability that a sync fails. Most errors of a drive show only then, because writes end in the system's memory. */
+  /** Probability that a sync fails. Most drive errors surface only then, because writes go to the page cache. */
   syncErrorRate: number
-  /** Shortest and longest duration of an operation. */
+  /** Minimum and maximum latency of an operation. */
   latencyMs: readonly [number, number]
   /** Probability that an operation takes a hundred times as long. */
   stallRate: number
@@ -68,7 +68,7 @@ export class SimulatedDisk {
     this.#settleNames(dirname(path))
   }
 
-  /** Replaces the disk at `path` by an empty one, while the machine is down. */
+  /** Replaces the disk at `path` with an empty one, while the machine is down. */
   replace(path: string): void {
     this.#removeTree(path)
     this.#folderOf(path).settle()
@@ -86,9 +86,9 @@ export class SimulatedDisk {
   }
 
   /**
-   * Damages one of the files for which `isStored` is true: flips a bit, loses a sector, or writes it to the wrong place. Never
-   * loses the last sectors of an open file, because that looks the same as a power loss. Returns a description of the damage;
-   * null if there is no such file.
+   * Corrupts one of the files for which `isStored` is true: flips a bit, loses a sector, or writes it to the wrong place.
+   * Never loses the last sectors of an open file, because that looks the same as a power loss. Returns a description of the
+   * damage; null if there is no such file.
    */
   corrupt(isStored: (path: string) => boolean, isOpen: (path: string) => boolean): string | null {
     const files = [...this.#root.files()].filter(([path]) => isStored(path)).sort(byPath)
@@ -126,7 +126,7 @@ export class SimulatedDisk {
 
   // ---- names ---------------------------------------------------------------------------------------------------------
 
-  /** Returns the folders on the way to `path` and its node; empty if one of them is missing. */
+  /** Returns the folders along `path` and its node; empty if one of them is missing. */
   #walk(path: string): Node[] {
     const way: Node[] = [this.#root]
     for (const name of path.split('/')) {
@@ -168,8 +168,8 @@ export class SimulatedDisk {
   }
 
   /**
-   * Makes the names in a folder durable, and the folder's own name too. Even a lying drive keeps folders: an empty disk would make
-   * the loss obvious.
+   * Makes the directory entries of a folder durable, and the folder's own entry too. Even a lying drive keeps folders: an empty
+   * disk would make the loss obvious.
    */
   #settleNames(path: string): void {
     const way = this.#walk(path).filter(node => node instanceof Folder)
@@ -225,7 +225,7 @@ export class SimulatedDisk {
 
   // ---- the interface for programs ------------------------------------------------------------------------------------
 
-  /** Returns the disk for one process of the machine. Operations do not complete after that process has ended. */
+  /** Returns the disk for one process of the machine. Operations do not complete after that process has exited. */
   accessFor(life: ProcessLifetime): Disk {
     const timed = <T>(operation: () => T): Promise<T> => this.#timed(life, operation)
     return {

@@ -4,7 +4,7 @@ import type { ProcessLifetime } from './machine.ts'
 import type { Timeline } from './timeline.ts'
 
 export interface NetworkFaults {
-  /** Shortest and longest time that a message takes. */
+  /** Minimum and maximum latency of a message. */
   latencyMs: readonly [number, number]
   /** Probability that a message takes fifty times as long. */
   stallRate: number
@@ -14,14 +14,14 @@ export interface NetworkFaults {
 
 export const soundNetwork: NetworkFaults = { latencyMs: [0.05, 0.5], stallRate: 0.001, resetRate: 0 }
 
-/** Most bytes in transit before a writer must wait. */
+/** Maximum number of bytes in flight before a writer must wait. */
 const windowBytes = 64 * 1024
 const firstEphemeralPort = 40_000
 
 /** Connections between machines. They keep the order of bytes, but can be slow, blocked or broken, and split data anywhere. */
 export class SimulatedNetwork {
   faults: NetworkFaults = { ...soundNetwork }
-  /** Changes data on its way to a host. Null: no changes. */
+  /** Alters data in transit to a host. Null: no changes. */
   onTheWay: ((bytes: Buffer, to: string) => Buffer) | null = null
   readonly #timeline: Timeline
   readonly #chance: Chance
@@ -81,14 +81,13 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Breaks each connection of a host at the next answer to it: its peers have processed the requests, but it does not learn
-   * that.
+   * Breaks each connection of a host at the next response to it: its peers have processed the requests, but it never finds out.
    */
   loseAnswersTo(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.breaksAtNextWrite = true
   }
 
-  /** Closes the connections of a process that has ended. */
+  /** Closes the connections of a process that has exited. */
   processEnded(host: string): void {
     this.#forget(host, end => end.abandon(true))
   }
@@ -100,8 +99,8 @@ export class SimulatedNetwork {
   }
 
   /**
-   * Gives a host without power a new address under the same name. New connections reach it there; old ones get no answer, not
-   * even a reset.
+   * Gives a host without power a new address under the same name. New connections reach it there; old ones get no response,
+   * not even a reset.
    */
   moveAway(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.lose()
@@ -361,7 +360,7 @@ class End implements Connection {
     this.#close(error)
   }
 
-  /** The process of this side has ended. `isToldOf` says whether the operating system closes the connection. */
+  /** The process of this side has exited. `isToldOf` says whether the operating system closes the connection. */
   abandon(isToldOf: boolean): void {
     if (isToldOf && !this.#isClosed) this.#send({ kind: 'end' })
     this.#isClosed = true
@@ -379,7 +378,7 @@ class End implements Connection {
   #receive(parcel: Parcel): void {
     if (this.#network.isWithoutPower(this.local.host)) return
     if (this.#isClosed) {
-      // The process has ended, so the operating system replies with a reset.
+      // The process has exited, so the operating system replies with a reset.
       if (parcel.kind === 'bytes' && this.#life.isOver) this.#send({ kind: 'reset' })
       return
     }

@@ -24,7 +24,7 @@ async function connected(seed: number) {
   return { world, near: near! as Connection, far: far[0]!, heard, text, closed }
 }
 
-/** Lets time pass until a simulated operation completes. */
+/** Advances time until a simulated operation completes. */
 async function finished<T>(world: World, operation: Promise<T>): Promise<T> {
   let isDone = false
   const done = operation.finally(() => {
@@ -35,7 +35,7 @@ async function finished<T>(world: World, operation: Promise<T>): Promise<T> {
   return done
 }
 
-test('timers run in order, and not after their process has ended', async () => {
+test('timers run in order, and not after their process has exited', async () => {
   const world = new World(1)
   const machine = world.machine('a')
   const { clock } = machine.start()

@@ -1,9 +1,12 @@
 import type { Clock, Disk, DiskFile, FileLock, Timer } from '@vivarium/platform'
 
-/** Turns in which members wait for nothing. After this number, they have answered their heartbeats, even if clients keep them busy. */
-const mostFreeTurns = 20
-/** Limit for a disk or a connection that hangs. */
-const longestRestMs = 1_000
+/**
+ * Maximum number of event loop turns without I/O. After this many, members have handled their heartbeats, even if clients keep
+ * them busy.
+ */
+const maxIdleTurns = 20
+/** Timeout for a hung disk or connection. */
+const idleTimeoutMs = 1_000
 
 /** Counts events in the members of a cluster, to find out when they are idle. */
 export class Activity {
@@ -11,7 +14,7 @@ export class Activity {
   calls = 0
   /** Unfinished disk operations. */
   pending = 0
-  /** Time of the last request of a client, apart from those that only keep its session alive. */
+  /** Time of the last request from a client, not counting heartbeats. */
   lastRequestMs: number = performance.now()
 
   /**
@@ -19,9 +22,9 @@ export class Activity {
    * slow machine gives them as many as a quick one.
    */
   async rest(isUnderWay: () => boolean): Promise<void> {
-    const deadlineMs = performance.now() + longestRestMs
+    const deadlineMs = performance.now() + idleTimeoutMs
     let [quietTurns, freeTurns] = [0, 0]
-    while (quietTurns < 2 && freeTurns < mostFreeTurns && performance.now() < deadlineMs) {
+    while (quietTurns < 2 && freeTurns < maxIdleTurns && performance.now() < deadlineMs) {
       const { calls } = this
       await new Promise(resolve => setImmediate(resolve))
       const isFree = this.pending === 0 && !isUnderWay()
@@ -32,8 +35,8 @@ export class Activity {
 }
 
 /**
- * Represents the process of an embedded server, from its start to its end. Every event for the server goes through `run`. While
- * the process is paused, events wait. After its end they are dropped, so that a killed server cannot do anything.
+ * Represents the process of an embedded server, from start to exit. Every event for the server goes through `run`. While the
+ * process is paused, events wait. After its exit they are dropped, so that a killed server cannot do anything.
  */
 export class ProcessLife {
   readonly #activity: Activity
@@ -73,7 +76,7 @@ export class ProcessLife {
     this.#onEnd.push(task)
   }
 
-  /** Ends the process. Resolves when its files are closed. */
+  /** Terminates the process. Resolves when its files are closed. */
   async end(): Promise<void> {
     if (this.#state === 'over') return
     this.#state = 'over'
@@ -86,7 +89,7 @@ export class ProcessLife {
     for (const lock of this.#locks) lock.release()
   }
 
-  /** Returns a clock whose timers end with this process. */
+  /** Returns a clock whose timers are cancelled when this process exits. */
   clock(clock: Clock): Clock {
     const timers = new Set<Timer>()
     this.onEnd(() => {
@@ -157,7 +160,7 @@ export class ProcessLife {
     }
   }
 
-  /** Carries out a disk operation. After the end of this process, it does not start, or its result is dropped. */
+  /** Runs a disk operation. Once this process has exited, it does not start, or its result is dropped. */
   #operation<T>(operation: () => Promise<T>): Promise<T> {
     return new Promise((resolve, reject) => {
       if (this.isOver) return

@@ -26,10 +26,10 @@ const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   bytesOut: 'kafka_server_brokertopicmetrics_bytesout_total',
 }
 
-/** Names to ask for, so that the page has only these. */
+/** Metric names to request, so that the response has only these. */
 export const counterMetrics: readonly string[] = Object.values(metricNames).map(name => name.split('{')[0]!)
 
-/** Reads the counters from a page for Prometheus. Those that it lacks are left out. */
+/** Reads the counters from a Prometheus metrics page. Missing ones are omitted. */
 export function readCounters(lines: readonly string[]): BrokerCounters {
   const counters: BrokerCounters = {}
   for (const [key, name] of Object.entries(metricNames) as [keyof BrokerCounters, string][]) {

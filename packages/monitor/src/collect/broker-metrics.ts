@@ -31,7 +31,7 @@ const names = {
   queueTimes: 'kafka_network_requestmetrics_requestqueuetimems',
 }
 const failedWrites = 'kafka_server_brokertopicmetrics_failedproducerequests_total'
-/** As long as WritesFail looks back. */
+/** The lookback window of WritesFail. */
 const failingForMs = 5 * 60_000
 const maxFailingTopics = 5
 
@@ -42,7 +42,7 @@ export const metricsQuery = [...new Set([...Object.values(names), ...counterMetr
 
 /** Reads the Prometheus metrics of one broker, also those of Apache's behind the JMX exporter. */
 export class BrokerMetrics {
-  /** Refused writes by topic, and when their number last rose. null before the first page. */
+  /** Failed produce requests by topic, and when their count last rose. null before the first scrape. */
   #failures: Map<string, { count: number; roseMs: number }> | null = null
 
   read(page: string, nowMs: number): Measured {

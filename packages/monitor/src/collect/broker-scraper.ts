@@ -14,7 +14,7 @@ import { TopicTraffic } from './topic-traffic.ts'
 import { WrittenRecords } from './written-records.ts'
 
 const pageTimeoutMs = 2_000
-/** A scrape waits this long for requests that go to any broker. Their results count for a later scrape. */
+/** A scrape waits this long for requests that go to any broker. Late results are used in a later scrape. */
 const optionalMs = 500
 /** With this replica id, ListOffsets returns the log end offset instead of the high watermark. */
 const debuggingReplicaId = -2
@@ -85,7 +85,9 @@ export class BrokerScraper implements AsyncDisposable {
     this.#silentTopics = new SilentTopics(this.#cluster)
   }
 
-  /** Probes the brokers. Unless `isDue`, scrapes them only if something has changed or is in trouble, and else returns null. */
+  /**
+   * Probes the brokers. Unless `isDue`, scrapes them only if something has changed or is unhealthy, and otherwise returns null.
+   */
   async scrape(isDue = true): Promise<BrokersRecord | null> {
     const ts = this.#clock.wallMs()
     const startMs = this.#clock.monotonicMs()

@@ -25,16 +25,17 @@ const msPerGroup = 2
 
 export interface CollectorEvents {
   /**
-   * `startedMs`: when it was requested, on the monotonic clock. `isNew` is false if a probe has only confirmed the last sample.
+   * `startedMs`: when the sample was requested, on the monotonic clock. `isNew` is false if a probe has only confirmed the last
+   * sample.
    */
   sample(sample: Sample, about: { startedMs: number; isNew: boolean }): void
   /** The log of this server or broker has new entries. */
   logGrew(name: string): void
-  /** Called for a bug. */
+  /** Called on an internal error. */
   fail(error: Error): void
 }
 
-/** Samples servers, brokers, consumer groups and logs. Each source has a loop of its own, so one that hangs delays no other. */
+/** Samples servers, brokers, consumer groups and logs. Each source has its own loop, so one that hangs delays no other. */
 export class Collector {
   readonly #config: MonitorConfig
   readonly #world: MonitorWorld
@@ -79,7 +80,7 @@ export class Collector {
     })
   }
 
-  /** How far the rules have read each log. */
+  /** The position up to which the rules have read each log. */
   get positions(): [string, Position][] {
     return this.#logs.flatMap(({ source, position }) => (position === null ? [] : [[source.name, position]]))
   }
@@ -111,7 +112,7 @@ export class Collector {
     await Promise.all([this.#cluster.close(), this.#brokers[Symbol.asyncDispose]()])
   }
 
-  /** Calls `task` again and again. It returns the interval until its next call. */
+  /** Calls `task` in a loop. The task returns the interval until its next call. */
   async #repeat(task: (startedMs: number) => Promise<number>): Promise<void> {
     const { clock } = this.#world
     const { signal } = this.#stopping
@@ -172,7 +173,7 @@ export class Collector {
     background(probing, this.#events.fail)
   }
 
-  /** Older brokers do not report the size of their disks, nor do those that are down. The disk of the log stands in. */
+  /** Older brokers do not report the size of their disks, nor do those that are down. Falls back to the disk of the log file. */
   async #addDisks({ brokers }: BrokersRecord): Promise<void> {
     for (const broker of brokers) {
       const logFile = this.#config.brokers.find(({ name }) => name === `broker-${broker.id}`)?.logFile

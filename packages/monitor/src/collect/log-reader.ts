@@ -48,7 +48,7 @@ export class LogReader {
   readonly #world: { files: LogFiles; clock: Clock }
   readonly #follower: LogFollower
   readonly #zone: LogZone
-  /** The last entry of the backlog: its written time, and when it was written on the monotonic clock. */
+  /** The last entry of the backlog: its timestamp, and when it was written on the monotonic clock. */
   #anchor: { writtenMs: number; atMs: number } | null = null
   #caughtUpMs = Number.NEGATIVE_INFINITY
 
@@ -118,7 +118,7 @@ export class LogReader {
     const source = { kind: 'file' as const, file: `${path}#${file}`, offset }
     const parsed = parseLogLine(head)
     if (parsed === null) {
-      const reason = 'the line has none of the supported layouts'
+      const reason = 'the line matches none of the supported layouts'
       return {
         record: { ts: clock.wallMs(), server, cluster, reason, raw: [head, ...more].join('\n'), source },
         ageMs: 0,

@@ -22,7 +22,7 @@ const retries = { initialMs: 100, maxMs: 2_000 }
 const deliveryTimeoutMs = 7 * 24 * 3_600_000
 /** A problem is logged when it has lasted this long: brokers that start together with the monitor need some seconds. */
 const logAfterMs = 10_000
-/** New records end the wait, so a long one only saves work. */
+/** New records end the wait early, so a long wait only saves requests. */
 const fetchMaxWaitMs = 5_000
 
 /** The monitor's access to its topics: JSON under string keys. Everything here may take as long as an outage lasts. */
@@ -53,7 +53,7 @@ export class Connection {
     this.signal = this.#closing.signal
   }
 
-  /** Repeats a task that needs the topics until it succeeds. Resolves to null if the connection is closed first. */
+  /** Retries a task that needs the topics until it succeeds. Resolves to null if the connection is closed first. */
   async retry<T>(what: string, task: () => Promise<T>): Promise<T | null> {
     const { clock, log } = this.#world
     const startMs = clock.monotonicMs()
@@ -89,7 +89,7 @@ export class Connection {
    */
   async send(lane: string, records: readonly Outgoing[]): Promise<void> {
     if (records.length === 0) return
-    // gzip is the one codec that kafkajs and every other client read without a plug-in.
+    // gzip is the one codec that kafkajs and every other client read without a plugin.
     const producer =
       this.#producers.get(lane) ?? new Producer(this.#cluster, { deliveryTimeoutMs, compression: 'gzip' })
     this.#producers.set(lane, producer)
@@ -102,7 +102,7 @@ export class Connection {
     }
   }
 
-  /** Resolves when `tail` sees all records that the brokers have of this topic, also those that were never acknowledged. */
+  /** Resolves when `tail` sees all records that the brokers hold for this topic, including those that were never acknowledged. */
   untilReplicated(topic: string): Promise<void> {
     return untilReplicated(this.#cluster, topic, this.signal)
   }

@@ -9,10 +9,10 @@ import { Connection, objectIn } from './connection.ts'
 import { LogShipper } from './log-shipper.ts'
 import { RecordBuffer } from './record-buffer.ts'
 
-/** Samples are written in batches, which compress far better. A change of state is written at once. */
+/** Samples are written in batches, which compress far better. A change of state is written immediately. */
 const flushMs = 10_000
 const mebibyte = 2 ** 20
-/** At a stop, the brokers get this long to store the last records. */
+/** At shutdown, the brokers get this long to store the last records. */
 const lastFlushMs = 1_000
 
 export interface PublisherEvents {
@@ -20,11 +20,11 @@ export interface PublisherEvents {
   silence(key: string, silence: Silence | null): void
   /** Called once, with the alerts that are open according to the topic. */
   reported(alerts: readonly AlertRecord[]): void
-  /** Called for a bug. */
+  /** Called on an internal error. */
   fail(error: Error): void
 }
 
-/** The monitor's side towards Kafka: publishes logs, samples and alerts, and reads silences. Nothing else ever waits for it. */
+/** The monitor's Kafka side: publishes logs, samples and alerts, and reads silences. Nothing else ever waits for it. */
 export class Publisher {
   readonly alerts: AlertLog
   readonly #world: MonitorWorld
@@ -98,7 +98,7 @@ export class Publisher {
       timestampMs: record?.ts ?? this.#world.clock.wallMs(),
     })
     const name = `${topic} ${key}`
-    // Soon, not now: the groups of one scrape share a batch.
+    // Deferred, so that the groups of one scrape share a batch.
     if (this.#states.get(name) !== state) this.#world.clock.soon(() => void buffer.flush())
     if (record === null) this.#states.delete(name)
     else this.#states.set(name, state)
@@ -129,7 +129,7 @@ export class Publisher {
   }
 }
 
-/** Where a sample goes, and the part of it whose change should be published at once. */
+/** Where a sample goes, and the part of it whose change should be published immediately. */
 function describe(sample: Exclude<Sample, { kind: 'log' }>): { topic: string; key: string; state: string } {
   if (sample.kind === 'server')
     return { topic: topics.metrics, key: sample.record.server, state: sample.record.role }

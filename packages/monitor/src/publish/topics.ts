@@ -49,8 +49,8 @@ export class MonitorTopics {
     if (missing.length === 0) return
     const { brokers, clock } = this.#cluster
     this.#firstSeenMs ??= clock.monotonicMs()
-    const isPatient = clock.monotonicMs() - this.#firstSeenMs < waitForBrokersMs
-    if (isPatient && brokers.size < Math.min(maxReplicas, this.#expectedBrokers))
+    const waitsForBrokers = clock.monotonicMs() - this.#firstSeenMs < waitForBrokersMs
+    if (waitsForBrokers && brokers.size < Math.min(maxReplicas, this.#expectedBrokers))
       throw new Error(`${brokers.size} of ${this.#expectedBrokers} brokers are up`)
     const replicationFactor = Math.min(maxReplicas, brokers.size)
     await new Admin(this.#cluster).createTopics(

@@ -1,8 +1,11 @@
 import { systemCalls } from './system-calls.ts'
 
-/** Short work on a file that takes longer has probably waited for a disk. */
+/** Short file I/O that takes longer than this has probably waited for a disk. */
 const longestMs = 0.25
-/** After such work, other threads do the like for this many times its duration: the event loop waits at most 1% of its time. */
+/**
+ * After slow I/O, use the thread pool for this many times its duration, so that the event loop blocks for at most 1% of its
+ * time.
+ */
 const waitRatio = 100
 
 /**
@@ -16,7 +19,7 @@ export class ShortWork {
     return nowMs >= this.#isSlowUntilMs
   }
 
-  /** Call it after work in the event loop. `hasWaited` tells whether more than other programs can have delayed it. */
+  /** Call it after I/O in the event loop. `hasWaited` says whether the thread may have blocked, as opposed to being preempted. */
   note(beganMs: number, endedMs: number, hasWaited: () => boolean): void {
     const tookMs = endedMs - beganMs
     if (tookMs > longestMs && hasWaited()) this.#isSlowUntilMs = endedMs + tookMs * waitRatio
@@ -64,7 +67,7 @@ const thisThread = 1
 /** The structure `rusage`. */
 const usage = new BigInt64Array(18)
 
-/** How often the event loop's thread has waited for something (ru_nvcsw). Turns that other programs had do not count. */
+/** How often the event loop's thread has blocked (ru_nvcsw, voluntary context switches). Preemption does not count. */
 function countWaits(): bigint {
   systemCalls()!.getrusage(thisThread, usage)
   return usage[16]!

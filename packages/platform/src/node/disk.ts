@@ -27,18 +27,20 @@ const { read, readdirSync, readFileSync, readSync, statSync, writev, writevSync 
 const { performance } = globalThis
 
 /**
- * Reads of up to this size run in the event loop, because most find their bytes in the system's memory and are done sooner than
- * another thread could begin.
+ * Reads of up to this size run in the event loop, because most hit the page cache and finish sooner than another thread could
+ * start.
  */
 const smallReadBytes = 128 * 1024
 
-/** Writes of up to this size run in the event loop, too: the system copies them to its memory sooner than another thread could begin. */
+/**
+ * Writes of up to this size run in the event loop, too: the kernel copies them to the page cache sooner than another thread could start.
+ */
 const smallWriteBytes = 16 * 1024
 
-/** A sync of so many new bytes may take long. */
+/** Syncing this many new bytes may take a long time. */
 const largeSyncBytes = 1024 * 1024
 
-/** Linux takes no more at once (IOV_MAX). */
+/** Linux accepts no more buffers in one call (IOV_MAX). */
 const maxBuffers = 1024
 
 const flags = {
@@ -83,7 +85,7 @@ export const nodeDisk: Disk = {
     ),
   statAll: async folder => (await orNull(statAll(folder))) ?? new Map(),
   syncDirectory: async path => {
-    // Windows cannot sync a directory (EPERM). NTFS journals changes of names itself.
+    // Windows cannot sync a directory (EPERM). NTFS journals directory changes itself.
     if (isWindows) return
     const handle = await open(path, constants.O_RDONLY)
     try {
@@ -118,7 +120,7 @@ export class NodeDiskFile implements DiskFile {
   /** The same file opened with O_DSYNC, so that one call writes and syncs. */
   #durable: FileHandle | null = null
   #unsyncedBytes = 0
-  /** Pending while another thread syncs the file: the handle does not know of that, and would close. */
+  /** Pending while another thread syncs the file: the handle does not know about that, and could be closed too early. */
   #syncing: Promise<unknown> = Promise.resolve()
 
   constructor(path: string, handle: FileHandle) {
@@ -176,7 +178,7 @@ export class NodeDiskFile implements DiskFile {
     // While another reader keeps the disk busy, those of recent records must not wait behind it in the threads.
     const isQuick = () => mayReadInEventLoop(beganMs) || isInPageCache(fd, position, into.length) === true
     if (into.length > smallReadBytes || !isQuick()) return readInBackground(fd, into, position)
-    // A regular file gives fewer bytes only at its end.
+    // A regular file returns a short read only at its end.
     const count = readSync(fd, into, 0, into.length, position)
     noteRead(beganMs)
     return count

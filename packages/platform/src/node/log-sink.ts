@@ -6,7 +6,7 @@ const { closeSync, existsSync, fstatSync, openSync, renameSync, rmSync, writeSyn
 const maxFileBytes = 10 * 1024 * 1024
 
 /**
- * Appends lines to a file, or to standard output for '-'. Each line is written at once, so that a killed process loses none.
+ * Appends lines to a file, or to standard output for '-'. Each line is written immediately, so that a killed process loses none.
  * With the environment variable VIVARIUM_LOG_FILE, '-' means that file instead, which is rotated by size.
  *
  * If a line cannot be written, because the disk is full or nobody reads the pipe, it is dropped: logging must not stop a server.

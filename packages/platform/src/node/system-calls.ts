@@ -3,10 +3,10 @@ import { createRequire } from 'node:module'
 // A CommonJS bundle has no `import.meta.url`.
 const require = createRequire(import.meta.url ?? __filename)
 
-/** Calls of the system that Node lacks. They return −1 if they fail, also when a socket is full. */
+/** System calls that Node lacks. They return −1 if they fail, also when a socket is full. */
 interface SystemCalls {
   send(socket: number, bytes: Uint8Array, length: number, flags: number): number
-  /** `offset` is a 64-bit integer, which the system advances. */
+  /** `offset` is a 64-bit integer, which the kernel advances. */
   sendfile(socket: number, file: number, offset: BigInt64Array, length: number): number
   getrusage(who: number, usage: BigInt64Array): number
   /** Reads a byte with preadv2, and discards it. */

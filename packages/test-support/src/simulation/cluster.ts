@@ -18,7 +18,7 @@ export class SimulatedBroker {
   #broker: KafkaBroker | null = null
   #boot: { isOver: boolean; isStarted: boolean } | null = null
   readonly #lines: string[] = []
-  /** The error with which the broker ended, if it has. */
+  /** The error with which the broker exited, if any. */
   failure: Error | null = null
   /** Called with each new broker before it starts. */
   onCreated: (broker: KafkaBroker) => void = () => {}
@@ -84,7 +84,7 @@ export class SimulatedBroker {
       log.error(exitMessage, error)
       if (error instanceof AssertionError || error instanceof TypeError) throw error
       this.failure = error
-      // As in main.ts, a fatal error ends the process.
+      // As in main.ts, a fatal error exits the process.
       this.kill()
     }
     const start = async () => {
@@ -108,7 +108,7 @@ export class SimulatedBroker {
     try {
       await this.#broker.stop()
     } catch (error) {
-      // The disk has failed. As in main.ts, the process still ends.
+      // The disk has failed. As in main.ts, the process still exits.
       this.failure = error as Error
     }
     if (!boot.isOver) this.kill()
@@ -191,7 +191,7 @@ export async function start({ world, ensemble, brokers }: SimulatedCluster): Pro
   )
 }
 
-/** Advances the virtual time until a task has ended. Rejects after a minute, since a healthy cluster needs less. */
+/** Advances the virtual time until a task has finished. Rejects after a minute, since a healthy cluster needs less. */
 export async function during<T>(world: World, what: string, task: Promise<T>): Promise<T> {
   let isOver = false
   const watched = task.finally(() => {
