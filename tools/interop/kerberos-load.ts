@@ -55,7 +55,7 @@ export class Load implements AsyncDisposable {
       (await this.#cluster.refresh([topic]))[0]!.partitions.every(({ isr }) => isr.length === this.#replicas)
     await until(
       async () => this.#failure !== null || (this.#count >= wanted && (await isInSync())),
-      () => `the load stands still at ${this.#count}, or the replicas are not in sync`,
+      () => `the load is stalled at ${this.#count}, or the replicas are not in sync`,
     )
     assert.ifError(this.#failure)
   }

@@ -18,7 +18,7 @@ export const describeRemoteLogs = api(
     logs: array({
       topicId: uuid(),
       partition: int32(),
-      /** An error message for each damaged segment. */
+      /** An error message for each corrupt segment. */
       unreadable: array(string()),
       /** The newest first. End offsets are exclusive. */
       lineages: array({

@@ -109,7 +109,10 @@ export interface BrokerStatus {
   holds: number
   /** The log directory with the least free space; null if the broker does not report it. */
   disk: { totalBytes: number; freeBytes: number } | null
-  /** Size of its replicas, when `traffic` was last sampled. Missing if it does not tell, and in records of earlier releases. */
+  /**
+   * Size of its replicas, when `traffic` was last sampled. Missing if it does not report it, and in records of earlier
+   * releases.
+   */
   sizeBytes?: number
   /** 99th percentile of the total time of recent produce requests; null if the broker's metrics cannot be read. */
   produceMs: number | null
@@ -217,7 +220,7 @@ export interface BrokersRecord {
    * earlier releases.
    */
   silentTopics?: Trouble
-  /** Only in the topic, and there in every second record at most: the more topics have traffic, the rarer. */
+  /** Present only in the topic's records, and in at most every second one; less often the more topics have traffic. */
   traffic?: TrafficSample
   scrapeMs: number
 }
@@ -243,7 +246,7 @@ export interface TopicCounters {
   /** Acknowledged batches, and the sum of their latencies. Apache's brokers count neither. */
   batches: number
   acknowledgeSeconds: number
-  /** Size of one replica of each partition; null if a broker does not tell. */
+  /** Size of one replica of each partition; null if a broker does not report it. */
   sizeBytes: number | null
 }
 
@@ -360,7 +363,7 @@ export interface AlertRecord {
   endsAt: number | null
 }
 
-/** The monitor's answer to `GET /status`, which does not depend on Kafka. */
+/** The monitor's response to `GET /status`, which does not depend on Kafka. */
 export interface MonitorStatus {
   cluster: string
   /** Time since the oldest of the samples below was taken. */

@@ -27,7 +27,7 @@ export interface Disk {
   stat(path: string): Promise<{ sizeBytes: number; modifiedMs: number; isDirectory: boolean } | null>
   /**
    * Returns the entries of a folder by their sorted names; none if there is no such folder. Costs a tenth of `list` and `stat`, but may
-   * hold up the event loop, so it is for the start and the end of a process. Some disks lack this.
+   * block the event loop, so it is for startup and shutdown. Some disks lack this.
    */
   statAll?(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>>
   syncDirectory(path: string): Promise<void>

@@ -8,7 +8,7 @@ import type { ProcessLifetime } from './machine.ts'
 export class WindowsRules {
   readonly #handles = new Map<File, Set<{ life: ProcessLifetime }>>()
 
-  /** Counts a file as open, until the returned function is called or the process has ended. */
+  /** Counts a file as open, until the returned function is called or the process has exited. */
   open(file: File, life: ProcessLifetime): () => void {
     const handle = { life }
     const handles = this.#handles.get(file) ?? new Set()
@@ -24,7 +24,7 @@ export class WindowsRules {
     return node instanceof Folder && node.files().some(([, file]) => this.#isOpen(file))
   }
 
-  /** The name under which a folder has this entry, or the name itself. */
+  /** Returns the name as the folder spells it, ignoring case; or the name itself if there is no such entry. */
   spelling(folder: Folder, name: string): string {
     if (folder.names.has(name)) return name
     const lower = name.toLowerCase()

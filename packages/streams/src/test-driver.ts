@@ -74,7 +74,7 @@ export class TestDriver {
       },
       globalView: node => this.#globals.view(node),
       wake: () => {},
-      // Virtual time stands still while calls are pending.
+      // Virtual time does not advance while calls are pending.
       retryAfter: (_, task) => after(0, task),
       timeoutAfter: after,
     }

@@ -308,7 +308,10 @@ class World {
     this.#break(leader, learner)
   }
 
-  /** Ends a server's role. It completes its writes first. A database that was only partly received is read again from disk. */
+  /**
+   * Makes a server leave its role, after it has completed its writes. A database that was only partly received is read
+   * again from disk.
+   */
   #leave(id: number): void {
     const server = this.#servers[id]!
     if (server.role === null) return

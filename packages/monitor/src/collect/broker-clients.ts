@@ -1,6 +1,6 @@
 import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
 
-/** A broker that takes longer to answer a probe counts as down. */
+/** A broker that takes longer to respond to a probe counts as down. */
 const timeoutMs = 3_000
 
 /**

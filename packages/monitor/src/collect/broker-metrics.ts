@@ -40,7 +40,7 @@ export const metricsQuery = [...new Set([...Object.values(names), ...counterMetr
   .map(name => `name[]=${name}`)
   .join('&')
 
-/** Reads the Prometheus metrics of one broker, also those of Apache's behind the JMX exporter. */
+/** Reads the Prometheus metrics of one broker, including Apache's behind the JMX exporter. */
 export class BrokerMetrics {
   /** Failed produce requests by topic, and when their count last rose. null before the first scrape. */
   #failures: Map<string, { count: number; roseMs: number }> | null = null

@@ -4,12 +4,12 @@ import type { BrokerClients } from './broker-clients.ts'
 
 /** The result of asking every broker for the cluster's metadata. */
 export interface Probe {
-  /** Addresses of the brokers that answer and are registered, by id. */
+  /** Addresses of the brokers that respond and are registered, by id. */
   up: ReadonlyMap<number, string>
   /** Why each other known broker is down. */
   down: ReadonlyMap<number, string>
   controllerId: number
-  /** Why no broker has answered; null if one has. */
+  /** Why no broker has responded; null if one has. */
   error: string | null
 }
 

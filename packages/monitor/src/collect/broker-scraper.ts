@@ -22,8 +22,8 @@ const debuggingReplicaId = -2
 type Disks = Pick<BrokerStatus, 'disk' | 'offlineLogDirs' | 'sizeBytes'>
 type Details = Measured & Disks & Pick<BrokerStatus, 'certificateEndsMs'>
 
-/** Collects the brokers' answers for a sample of the topics' traffic. */
-interface TrafficAnswers {
+/** Collects the brokers' responses for a sample of the topics' traffic. */
+interface TrafficResponses {
   sizes: Map<string, number>
   pages: Map<number, string>
 }
@@ -99,7 +99,7 @@ export class BrokerScraper implements AsyncDisposable {
     this.#lastProbe = summary
     const error = probe.error ?? (await this.#readMetadata(probe))
     const partitions = this.#partitions ?? []
-    const answers: TrafficAnswers | null =
+    const answers: TrafficResponses | null =
       error === null && this.#traffic.isDue(startMs) ? { sizes: new Map(), pages: new Map() } : null
     const [ends] = await Promise.all([
       this.#readOffsets(partitions, probe),
@@ -188,7 +188,7 @@ export class BrokerScraper implements AsyncDisposable {
   }
 
   /** A detail that cannot be read keeps its earlier value, so that a timeout resolves no alert. */
-  async #readDetails(id: number, address: string, answers: TrafficAnswers | null): Promise<void> {
+  async #readDetails(id: number, address: string, answers: TrafficResponses | null): Promise<void> {
     const at = address.lastIndexOf(':')
     const [disks, measured, certificateEndsMs] = await Promise.all([
       orNull(this.#readDisks(address, answers?.sizes)),
@@ -249,7 +249,7 @@ export class BrokerScraper implements AsyncDisposable {
     }
   }
 
-  /** Returns the high watermarks of the partitions whose leaders answer. */
+  /** Returns the high watermarks of the partitions whose leaders respond. */
   async #readOffsets(partitions: readonly Partition[], { up }: Probe): Promise<Map<string, number>> {
     const highWatermarks = new Map<string, number>()
     const logEnds = new Map<string, number>()

@@ -144,7 +144,7 @@ export class Collector {
   #watchLog(log: LogWatcher): void {
     const reading = this.#repeat(async startedMs => {
       const hasGrown = await log.read((record, ageMs) => {
-        // A refused write is an ERROR in the audit log, but no problem of the server.
+        // A refused write is an ERROR in the audit log, but not a problem with the server.
         if (log.source.audit === undefined && !isAuditEntry(record))
           this.#emit({ kind: 'log', record, ageMs }, startedMs)
       })

@@ -17,9 +17,9 @@ const concurrency = 32
 const deadlineMs = 15_000
 
 /**
- * Reads members and committed offsets of all groups whose coordinators answer. `known`: the groups of earlier scrapes, the one with
- * the oldest sample first. Such a group counts as deleted only if its coordinator says so, because ListGroups omits the groups of a
- * broker that is down.
+ * Reads members and committed offsets of all groups whose coordinators respond. `known`: the groups of earlier scrapes, the one
+ * with the oldest sample first. Such a group counts as deleted only if its coordinator says so, because ListGroups omits the groups
+ * of a broker that is down.
  */
 export async function readGroups(
   cluster: Cluster,

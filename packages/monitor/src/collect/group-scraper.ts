@@ -59,7 +59,7 @@ export class GroupScraper {
     for (const { group, stuck } of options.known ?? []) this.#watched.set(group, watch(stuck))
   }
 
-  /** The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker answers. */
+  /** The groups that can be sampled now, and the ids of those that were deleted. Rejects if no broker responds. */
   async scrape(): Promise<{ groups: GroupRecord[]; deleted: string[] }> {
     const ts = this.#clock.wallMs()
     const nowMs = this.#clock.monotonicMs()

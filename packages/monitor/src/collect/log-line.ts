@@ -125,8 +125,8 @@ function lineOf(written: Written, fields: Readonly<Record<string, string | undef
   }
 }
 
-// Zxids, names of groups and topics, addresses, paths, UUIDs, names with a number (partitions, servers), numbers. Earlier
-// alternatives may contain later ones.
+// The variable parts of a message: zxids, group and topic names, addresses, paths, UUIDs, names with a number (partitions,
+// servers), numbers. Earlier alternatives may contain later ones.
 const variable =
   /0x[0-9a-fA-F]+|(?<=\b(?:[Gg]roup|[Tt]opic|[Mm]ember) )[\w.-]+|\/?(?:\d{1,3}\.){3}\d{1,3}(?::\d+)?|\/[\w.-]+(?:\/[\w.-]*)*|\b[0-9a-f]{8}-[0-9a-f-]{27}\b|\b[a-zA-Z_][\w.-]*-\d+\b|-?\b\d+(?:\.\d+)?/g
 

@@ -24,7 +24,7 @@ const minIntervalMs = 10_000
 const msPerTopic = 100
 const msPerPartition = 3
 
-/** One scrape of the cluster. Brokers that have not answered are missing from the maps. */
+/** One scrape of the cluster. Brokers that have not responded are missing from the maps. */
 export interface Scraped {
   partitions: readonly Pick<Partition, 'topic' | 'name'>[]
   /** High watermarks, and sizes of the largest replicas, by `topic-partition`. */
@@ -45,7 +45,7 @@ export class TopicTraffic {
   readonly #listed = new Map<string, Listed>()
   /** The last values of each broker, by metric and topic. */
   readonly #values = new Map<number, Map<string, number>>()
-  /** null: the partition exists, but its leader has not answered yet. */
+  /** null: the partition exists, but its leader has not responded yet. */
   #ends: Map<string, number | null> | null = null
   #dueMs = 0
 

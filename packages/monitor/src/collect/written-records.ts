@@ -1,6 +1,6 @@
 /** Counts the records written to all partitions, from the growth of their end offsets. */
 export class WrittenRecords {
-  /** null: the partition exists, but its leader has not answered yet. */
+  /** null: the partition exists, but its leader has not responded yet. */
   #ends = new Map<string, number | null>()
   #total = 0
 

@@ -35,7 +35,7 @@ export const anomalyRules: readonly Rule[] = [
   }),
   rule({
     name: 'Unusual',
-    when: 'the log entries of one kind, or the requests to a server, in one minute exceed twice the usual maximum, at least `settledSeconds` seconds after the last restart',
+    when: 'the per-minute count of one kind of log entry, or of requests to a server, exceeds twice the usual maximum, at least `settledSeconds` seconds after the last restart',
     severity: 'info',
     forSeconds: 0,
     advice:

@@ -154,7 +154,7 @@ export const ensembleRules: readonly Rule[] = [
     find: view => {
       const leader = serving(view).find(({ role }) => role === 'leader')
       const { synced_followers: synced, quorum_size: voters } = leader?.values ?? {}
-      // ServerDown reports a server that does not answer.
+      // ServerDown reports a server that does not respond.
       const isAnyDown = view.expected.some(name => view.servers[name]?.role === 'down')
       if (synced === undefined || voters === undefined || synced >= voters - 1 || isAnyDown) return []
       const value = voters - 1 - synced

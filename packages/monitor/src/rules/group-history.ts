@@ -28,7 +28,7 @@ interface PartitionHistory {
   arrivals: Arrivals
 }
 
-/** Consumers commit every five seconds by default, so a shorter silence means nothing. */
+/** Consumers commit every five seconds by default, so a shorter gap is normal. */
 const judgedAfterMs = 25_000
 /**
  * Minimum time without a commit before a group or a member can count as stuck. Java's consumers may process one batch for

@@ -159,7 +159,8 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     withinSeconds: 60,
     matches: message(/failed to SASL authenticate/),
     summarize: count => `had ${count} authentication failures in the last minute`,
-    advice: 'A client has the wrong password or ticket, or somebody is guessing. The log names the address.',
+    advice:
+      'A client has the wrong password or ticket, or somebody is guessing passwords. The log names the address.',
   },
   QuotaExceeded: {
     entry: '"Quota exceeded"',

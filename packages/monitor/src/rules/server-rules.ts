@@ -213,7 +213,7 @@ export const serverRules: readonly Rule[] = [
     read: value('approximate_data_size'),
     summarize: bytes => `holds ${mebibytes(bytes)} of data`,
     advice:
-      'ZooKeeper keeps everything in memory. Store large values elsewhere, and only a reference in the znode.',
+      'ZooKeeper keeps everything in memory. Store large values elsewhere, and keep only a reference in the znode.',
   }),
   above({
     name: 'WatchCount',

@@ -9,8 +9,8 @@ const longestMs = 0.25
 const waitRatio = 100
 
 /**
- * Decides whether short work on files may run in the event loop. That is cheaper than another thread while the system's memory is all
- * it needs. The duration of earlier work decides, which costs no system call.
+ * Decides whether short file I/O may run in the event loop. That is cheaper than the thread pool as long as it hits the page cache.
+ * The duration of earlier I/O decides, which costs no system call.
  */
 export class ShortWork {
   #isSlowUntilMs = 0

@@ -103,7 +103,7 @@ export const nodeDisk: Disk = {
 }
 
 async function statAll(folder: string): Promise<Map<string, { sizeBytes: number; modifiedMs: number }>> {
-  // Timers and sockets get a turn, however many folders the caller asks for.
+  // Yields to the event loop, however many folders the caller asks for.
   await new Promise(setImmediate)
   const entries = new Map<string, { sizeBytes: number; modifiedMs: number }>()
   for (const name of readdirSync(folder).sort()) {
@@ -175,7 +175,7 @@ export class NodeDiskFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     const { fd } = this.#handle
     const beganMs = performance.now()
-    // While another reader keeps the disk busy, those of recent records must not wait behind it in the threads.
+    // While another reader keeps the disk busy, reads of recent records must not queue behind it in the thread pool.
     const isQuick = () => mayReadInEventLoop(beganMs) || isInPageCache(fd, position, into.length) === true
     if (into.length > smallReadBytes || !isQuick()) return readInBackground(fd, into, position)
     // A regular file returns a short read only at its end.

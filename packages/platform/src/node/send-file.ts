@@ -7,15 +7,15 @@ const MSG_DONTWAIT = 0x40
 const MSG_NOSIGNAL = 0x4000
 const MSG_MORE = 0x8000
 
-/** Each such piece is sent only if it is in the page cache. */
+/** Each chunk of this size is sent only if it is in the page cache. */
 const pieceBytes = 1024 * 1024
 
 /** Where the next `sendfile` begins. */
 const offset = new BigInt64Array(1)
 
 /**
- * Sends `head` and then a part of a file, as much as the socket takes at once. The file's bytes never enter this process. Returns the
- * number of bytes taken, which is 0 where the system lacks the call. Stops before bytes that must be read from a disk.
+ * Sends `head` and then a part of a file, as much as the socket accepts without blocking. The file's bytes never enter this process.
+ * Returns the number of bytes sent, which is 0 where the system lacks the call. Stops before bytes that must be read from a disk.
  */
 export function sendFile(
   socket: number,

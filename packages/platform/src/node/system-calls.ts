@@ -3,7 +3,7 @@ import { createRequire } from 'node:module'
 // A CommonJS bundle has no `import.meta.url`.
 const require = createRequire(import.meta.url ?? __filename)
 
-/** System calls that Node lacks. They return −1 if they fail, also when a socket is full. */
+/** System calls that Node lacks. They return −1 if they fail, including when a socket is full. */
 interface SystemCalls {
   send(socket: number, bytes: Uint8Array, length: number, flags: number): number
   /** `offset` is a 64-bit integer, which the kernel advances. */

@@ -99,7 +99,7 @@ export function configChange(body: unknown): ConfigChange {
   return { ...others, compatibilityLevel: level }
 }
 
-/** null: the client removes the mode. */
+/** Returns null if the client removes the mode. */
 export function modeChange(body: unknown): Mode | null {
   const { mode } = parsed(z.object({ mode: z.string().nullable() }), body)
   const found = mode === null ? null : modes.find(one => one === mode.toUpperCase())

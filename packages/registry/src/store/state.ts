@@ -3,7 +3,7 @@ import { canonicalContract } from './contracts.ts'
 import { guidOf } from './guid.ts'
 import type { Level, Mode, SchemaRecord, StoredConfig, StoredSchema } from './records.ts'
 
-/** The part of a schema that decides whether it gets an id of its own. */
+/** The part of a schema that decides whether it gets its own id. */
 export type SchemaContent = Pick<
   StoredSchema,
   'schema' | 'schemaType' | 'references' | 'metadata' | 'ruleSet'

@@ -59,7 +59,7 @@ export class GlobalTables {
     while (!this.#isClosed && !this.#cluster.isClosed) {
       for (const { topic, partition, records } of await this.#reader.poll(1_000)) {
         while (records.next()) this.task.take(topic, partition, records)
-        // No other process writes to this state, so changes can be applied at once.
+        // No other process writes to this state, so changes can be applied immediately.
         this.task.flush()
         this.task.committed(new Map())
         const end = open.get(`${topic} ${partition}`)

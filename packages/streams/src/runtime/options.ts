@@ -11,7 +11,7 @@ export interface StartOptions extends ClusterOptions {
   guarantee?: 'at-least-once' | 'exactly-once'
   /**
    * Folder for local state and the instance's identity, or `memory`. By default, a folder for temporary files. An instance that
-   * restarts with the same folder takes over from its predecessor at once.
+   * restarts with the same folder takes over from its predecessor immediately.
    */
   state?: 'memory' | { folder: string }
   /** Size of the instance's cache of deserialized store entries, estimated from their stored size: 32 MiB by default. */

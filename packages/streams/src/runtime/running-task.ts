@@ -64,7 +64,7 @@ export class RunningTask {
       partition: number
       engine: Engine
       queues: readonly PartitionQueue[]
-      /** By store, for those with a changelog of their own. */
+      /** By store, for those with their own changelog. */
       restored: ReadonlyMap<string, Restored>
       isExactlyOnce: boolean
     },

@@ -8,14 +8,14 @@ const hostPlaceholder = '_HOST'
 /** Replaces `_HOST` in a principal of this process. */
 export async function withOwnHost(principal: string): Promise<string> {
   if (parsePrincipal(principal)?.instance !== hostPlaceholder) return principal
-  // A machine whose name does not resolve is still called so.
+  // A machine whose name does not resolve keeps that name.
   const name = await ownName().catch(() => process.getBuiltinModule('node:os').hostname())
   return principal.replace(`/${hostPlaceholder}`, () => `/${name.toLowerCase()}`)
 }
 
 /**
  * Returns the principal of the server at `host`. `service` is its first component, or a principal that may contain `_HOST`. The
- * library's own rules for host names are bypassed, because the keytabs that people have were made for Java's.
+ * library's own rules for host names are bypassed, because the keytabs in use were made for Java's rules.
  */
 export async function servicePrincipal(
   service: string,
@@ -31,7 +31,10 @@ export async function servicePrincipal(
   return `${parts.primary}/${instance}${realm === null ? '' : `@${realm}`}`
 }
 
-/** As in Java, the canonical name replaces an address, and a short name that it starts with. Other names only on request. */
+/**
+ * As in Java, the canonical name replaces an address, and a short name that it starts with. Other names are replaced only
+ * if `canonicalize` is set.
+ */
 export async function kerberosHostName(host: string, canonicalize: boolean): Promise<string> {
   const name = host.toLowerCase().replace(/\.$/, '')
   const canonical = (await canonicalName(name))?.toLowerCase() ?? name

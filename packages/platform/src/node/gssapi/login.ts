@@ -48,7 +48,7 @@ export class KerberosLogin {
     return login
   }
 
-  /** Returns a valid ticket. Looks into a cache of the user's each time, because `kinit` and `kdestroy` change it. */
+  /** Returns a valid ticket. Rereads a user's ticket cache each time, because `kinit` and `kdestroy` change it. */
   async ticket(): Promise<Ticket> {
     const ticket = this.#ticket
     return ticket?.isOwn && Date.now() < ticket.expiresMs - marginMs ? ticket : this.#acquire('initiate')
@@ -143,7 +143,7 @@ export class KerberosLogin {
       const delayMs = renewalBackoffMs(login.#options, retries)
       const { isOwn, expiresMs } = login.#ticket!
       login.#warn(`${error.message}. The current ticket expires at ${new Date(expiresMs).toISOString()}`)
-      // An expired ticket cannot be renewed. The next connection looks into the cache again.
+      // An expired ticket cannot be renewed. The next connection rereads the cache.
       if (isOwn || Date.now() + delayMs < expiresMs) login.#schedule(delayMs, retries + 1)
     })
   }
@@ -189,7 +189,7 @@ async function ticketInCache(
   )
 }
 
-/** Renews a ticket of the user's as Apache's clients do, with `kinit -R`. */
+/** Renews a user's ticket as Apache's clients do, with `kinit -R`. */
 function renewWithKinit(
   { kinitCommand = 'kinit', krb5Conf }: KerberosOptions,
   ticket: Ticket,

@@ -189,7 +189,7 @@ export function defineOperations(library: Library) {
     /** Fails unless the keytab has a key for the principal. */
     inspectKeytab(keytab: Store, principal: string | null): void {
       using(open(), true, ({ credential }) => importKeytab(keytab, principal, credential))
-      // Heimdal has not looked into the keytab yet.
+      // Heimdal has not read the keytab yet.
       if (principal === null) return
       const entry = Buffer.alloc(structureBytes)
       library.getKey(krb5, keytabOf(keytab), principalOf(principal), 0, 0, entry)

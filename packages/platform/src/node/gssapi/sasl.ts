@@ -67,7 +67,7 @@ export class GssapiClient {
     return Buffer.from(token)
   }
 
-  /** Returns the answer to the server's token. */
+  /** Returns the response to the server's token. */
   async step(token: Buffer | null): Promise<Buffer> {
     const [id, attempt, state] = [this.#id, this.#attempt, this.#state]
     if (!token?.length || token.length > maxKerberosTokenBytes || state === 'new' || state === 'complete')

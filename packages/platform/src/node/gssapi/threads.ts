@@ -25,7 +25,7 @@ interface Job {
 type Outcome = { value: unknown } | { failure: Failure } | { cause: keyof typeof causes; detail?: string }
 
 const maxWaiting = 10_000
-/** Nobody waits this long for a connection, so the KDC is not asked for it any more. */
+/** No connection attempt waits this long, so older jobs are dropped without asking the KDC. */
 const staleMs = 30_000
 
 const pairs = (gssapi: string, krb5: string, folders = ['']) =>
@@ -127,7 +127,7 @@ export async function useKrb5Conf(path: string | undefined): Promise<void> {
   if (absolute === krb5Conf) return
   const refuse = (reason: string, fix: string, detail?: string) =>
     new KerberosError(`Cannot use ${path}`, { reason, fix }, detail)
-  // The library would silently do without a file that it cannot read.
+  // The library would silently ignore a file that it cannot read.
   const text = await process
     .getBuiltinModule('node:fs/promises')
     .readFile(absolute, 'utf8')

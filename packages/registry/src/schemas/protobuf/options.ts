@@ -34,8 +34,8 @@ const optionSchemas: ReadonlyMap<string, DescMessage> = new Map(
 )
 
 /**
- * Moves options between text and descriptor. One whose definition is not imported, which Confluent's registry accepts, is kept as an
- * `uninterpreted_option`.
+ * Converts options between text and descriptor. An option whose definition is not imported, which Confluent's registry accepts, is
+ * kept as an `uninterpreted_option`.
  */
 export class Options {
   readonly #symbols: Symbols

@@ -46,7 +46,7 @@ export function printFile(linked: Linked, style: PrintStyle = {}): string | null
 /** A declared message follows the message of a group, so text would shift its index. */
 class MisplacedGroupError extends Error {}
 
-/** The place where fields are written: its full name, and the messages that are written as part of their field. */
+/** The scope in which fields are written: its full name, and the messages that are written as part of their field. */
 interface Scope {
   readonly name: string
   readonly inlined: ReadonlyMap<string, Message>
