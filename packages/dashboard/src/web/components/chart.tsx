@@ -113,7 +113,8 @@ function optionsFor(
     legend: { show: false },
     scales: {
       x: { range: ({ data: [seconds] }) => (bounds.current ? [...bounds.current] : rangeOf(seconds)) },
-      y: { range: (_self, _min, max) => [0, max > 0 ? max * 1.1 : 1] },
+      // Lines at zero get whole ticks, because fractions of a byte or record would have equal labels.
+      y: { range: (_self, _min, max) => [0, max > 0 ? max * 1.1 : 2] },
     },
     axes: [
       {

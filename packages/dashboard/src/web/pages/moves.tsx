@@ -1,6 +1,6 @@
 import { useState } from 'preact/hooks'
 import type { MovePlan, MoveProgress, PlannedMove, RunningMoves } from '../../api/moves.ts'
-import { api, ask, useAnswer } from '../client.ts'
+import { type Asked, api, ask, useAnswer } from '../client.ts'
 import { Dialog, Field, openDialog } from '../components/dialog.tsx'
 import { Empty, Problem, Scroll } from '../components/page.tsx'
 import { byteRate, bytes, count, counted, span } from '../format.ts'
@@ -13,6 +13,8 @@ const planEveryMs = 10_000
 /** Reassignments in progress, or a plan for new ones. */
 export function Moves() {
   const { value: running, error } = useAnswer('moves', () => ask(api.moves.$get()), 2_000)
+  // Requested before it is known to be needed, because planning takes long in a large cluster.
+  const plan = usePlan((running?.moves.length ?? 0) > 0)
   return (
     <>
       <Problem text={error} />
@@ -21,7 +23,7 @@ export function Moves() {
       ) : (
         <>
           {running.limit === null ? null : <LeftLimit limit={running.limit} />}
-          <Planning />
+          <Planning {...plan} />
         </>
       )}
     </>
@@ -102,18 +104,20 @@ function LeftLimit({ limit }: { limit: number }) {
   )
 }
 
-function Planning() {
+/** Loads the plan for the goal in the URL, unless a reassignment is in progress. */
+function usePlan(isMoving: boolean): Asked<MovePlan | null> {
+  const goal = param('goal', 'size')
+  const query = goal.startsWith('broker-')
+    ? { goal: 'empty' as const, broker: Number(goal.slice('broker-'.length)) }
+    : { goal: goal === 'traffic' ? ('traffic' as const) : ('size' as const) }
+  const load = async () => (isMoving ? null : ask(api.moves.plan.$get({ query })))
+  return useAnswer(`plan ${goal} ${isMoving}`, load, planEveryMs)
+}
+
+function Planning({ value: plan, error }: Asked<MovePlan | null>) {
   const goal = param('goal', 'size')
   const brokers = live.value?.brokers?.brokers.map(({ id }) => id) ?? []
   const isEmptying = goal.startsWith('broker-')
-  const query = isEmptying
-    ? { goal: 'empty' as const, broker: Number(goal.slice('broker-'.length)) }
-    : { goal: goal === 'traffic' ? ('traffic' as const) : ('size' as const) }
-  const { value: plan, error } = useAnswer(
-    `plan ${goal}`,
-    () => ask(api.moves.plan.$get({ query })),
-    planEveryMs,
-  )
   return (
     <>
       <div class="tools">
