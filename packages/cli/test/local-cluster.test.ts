@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
+import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -55,4 +55,13 @@ test('the installation supplies the files that a folder of --config lacks, and a
 test('generated files keep the backslashes of Windows paths', () => {
   const path = String.raw`C:\users\tom\new data\u0041`
   assert.equal(parseProperties(overriding('dataDir=x', { dataDir: path }), '').get('dataDir')!.value, path)
+})
+
+test('the script of npm start needs no POSIX shell', () => {
+  const [program, ...args] = JSON.parse(readFileSync('package.json', 'utf8')).scripts.start.split(' ')
+  assert.equal(program, 'node')
+  assert.match(
+    execFileSync(process.execPath, [...args, '--help'], { encoding: 'utf8' }),
+    /--config <directory>/,
+  )
 })

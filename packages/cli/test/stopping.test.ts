@@ -34,17 +34,19 @@ test('a process is stopped gracefully without a signal, which Windows lacks', as
   assert.equal(kill.mock.callCount(), 0)
 })
 
-test('a stopping process may take any time while it makes progress', async t => {
+test('a stopping process may take any time while it makes progress, and few of its steps are reported', async t => {
   const child = await stubborn(t)
   let closed = 0
+  let reports = 0
   const stopped = await stopProcess(broker, child, {
     timeoutMs: 3_000,
     progressOf: async () => {
       if (++closed === 8) child.kill('SIGUSR2')
       return `it has closed ${closed} of 8 logs`
     },
-    onProgress: () => {},
+    onProgress: () => reports++,
   })
+  assert.ok(reports <= 3, `${reports} reports`)
   assert.deepEqual([stopped.isGraceful, stopped.how, closed], [true, 'exit code 0', 8])
 })
 

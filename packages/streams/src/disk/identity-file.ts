@@ -1,6 +1,7 @@
 import { existsSync, readFileSync, renameSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { fileLockRelease, tryFileLock } from '@harperfast/rocksdb-js'
+import { retryWhileBusySync } from '@vivarium/platform/internal'
 import type { Identity, IdentityRecord } from '../runtime/identity.ts'
 import { writingTo } from './folder-error.ts'
 
@@ -44,7 +45,7 @@ class IdentityFile implements Identity {
     else
       writingTo(this.#folder, () => {
         writeFileSync(`${this.#file}.tmp`, text, { flush: true })
-        renameSync(`${this.#file}.tmp`, this.#file)
+        retryWhileBusySync(() => renameSync(`${this.#file}.tmp`, this.#file))
       })
     this.#saved = text
   }
