@@ -32,6 +32,8 @@ export interface Me {
     name: string | null;
     role: Role;
     canLogOut: boolean;
+    topics?: readonly string[] | undefined;
+    groups?: readonly string[] | undefined;
 }
 export interface OtherCluster {
     name: string;
@@ -154,5 +156,6 @@ export declare const schema: $zod.z.ZodObject<{
     tokenFile: $zod.z.ZodOptional<$zod.z.ZodString>;
     peopleFile: $zod.z.ZodOptional<$zod.z.ZodString>;
     auditFile: $zod.z.ZodOptional<$zod.z.ZodString>;
+    formatsDirectory: $zod.z.ZodOptional<$zod.z.ZodString>;
     schemaRegistry: $zod.z.ZodOptional<$zod.z.ZodURL>;
 }, $zod.z.core.$strict>;

@@ -97,12 +97,12 @@ async function confirm(page: Page, action: string): Promise<void> {
 }
 
 /** The page leaves out a broker that takes too long to answer, as one on a busy machine may. Then this reads again. */
-async function openMessage(page: Page, value: string): Promise<void> {
+async function openRecord(page: Page, value: string): Promise<void> {
   const message = page.getByText(value)
-  await message.or(page.getByText('Nobody answers for partition')).first().waitFor(patient)
+  await message.or(page.getByText('does not respond')).first().waitFor(patient)
   if (await message.isVisible()) return message.click()
   await page.reload()
-  await openMessage(page, value)
+  await openRecord(page, value)
 }
 
 async function startApplication(): Promise<Running> {
@@ -180,10 +180,10 @@ test('a topic is created, written to and deleted from the page, each after a con
   await dialog.getByLabel('Name').fill('from-the-page')
   await dialog.getByRole('button', { name: 'Create topic' }).click()
   await page.getByRole('heading', { name: 'from-the-page' }).waitFor(patient)
-  await page.getByRole('button', { name: 'Write message' }).click()
+  await page.getByRole('button', { name: 'Produce record' }).click()
   await dialog.getByLabel('Value').fill('{"hello": "world"}')
-  await confirm(page, 'Write message')
-  await openMessage(page, '{"hello": "world"}')
+  await confirm(page, 'Produce')
+  await openRecord(page, '{"hello": "world"}')
   await shows(page.locator('pre.content'), '"hello": "world"')
   await page.getByRole('link', { name: 'Configs' }).click()
   await page.getByRole('button', { name: 'Delete topic …' }).click()
@@ -212,29 +212,29 @@ test('a topic gets settings and partitions, and loses its records', { skip }, as
   await page.close()
 })
 
-test('a message with a schema is written as JSON, and shown with its schema', { skip }, async () => {
+test('a record with a schema is produced as JSON, and shown with its schema', { skip }, async () => {
   const { page, dialog, problems } = await openAt('/topics/visits', { topic: 'visits' })
-  await page.getByRole('button', { name: 'Write message' }).click()
-  await dialog.getByLabel('Write as Avro: Visit').waitFor(patient)
+  await page.getByRole('button', { name: 'Produce record' }).click()
+  await dialog.getByLabel('Encode as Avro: Visit').waitFor(patient)
   await dialog.getByLabel('Value, as JSON').fill('{"page": 1}')
-  await dialog.getByRole('button', { name: 'Write message' }).click()
+  await dialog.getByRole('button', { name: 'Produce' }).click()
   await shows(dialog, /^value: /)
   await dialog.getByLabel('Value, as JSON').fill('{"page": "/start"}')
-  await confirm(page, 'Write message')
-  await openMessage(page, '{"page":"/start"}')
+  await confirm(page, 'Produce')
+  await openRecord(page, '{"page":"/start"}')
   await shows(page, 'Avro, 1: Visit')
-  // The refused message is the only error that the browser may report.
+  // The refused record is the only error that the browser may report.
   assert.equal(problems.length, 1, problems.join())
   await page.close()
 })
 
-test('a consumer group is moved after a preview, and deleted', { skip }, async () => {
+test('the offsets of a group are reset after a preview, and the group is deleted', { skip }, async () => {
   await using kafka = new Kafka({ bootstrapServers: cluster.bootstrapServers })
   await commitOffsets(kafka, [{ topic: 'zookeeper-logs', partition: 0, offset: 5 }], { groupId: 'readers' })
   const { page, dialog, problems } = await openAt('/groups/readers')
-  await page.getByRole('button', { name: 'Move …' }).click()
-  await shows(dialog, '5 records will be read again')
-  await confirm(page, 'Move')
+  await page.getByRole('button', { name: 'Reset offsets …' }).click()
+  await shows(dialog, '5 records will be consumed again')
+  await confirm(page, 'Reset offsets')
   await page
     .getByRole('row', { name: 'zookeeper-logs-0' })
     .getByRole('cell', { name: '0', exact: true })

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { readFile } from 'node:fs/promises'
 import { after, before, test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
 import {
@@ -9,7 +8,6 @@ import {
   createTopics,
   JobQueue,
   Producer,
-  readTopics,
 } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { silentLog } from '@vivarium/platform'
@@ -289,7 +287,7 @@ test('the rows of a list stay, and keep the focus, until a search is answered', 
     })
 })
 
-test('a message that the user reads stays in place while others arrive', { skip }, async () => {
+test('a record that the user reads stays in place while others arrive', { skip }, async () => {
   await write('orders', 'first', { total: 1 })
   const page = await open('/topics/orders?from=live', 1280)
   await shows(page, 'waiting for more')
@@ -299,7 +297,7 @@ test('a message that the user reads stays in place while others arrive', { skip 
   await opened.waitFor(patient)
   const before = await opened.boundingBox()
   for (let total = 3; total < 9; total++) await write('orders', 'more', { total })
-  const button = page.getByRole('button', { name: 'Show 6 new messages' })
+  const button = page.getByRole('button', { name: 'Show 6 new records' })
   await button.waitFor(patient)
   await keepPicture(page, 'reading-1280')
   assert.deepEqual(await opened.boundingBox(), before)
@@ -308,10 +306,10 @@ test('a message that the user reads stays in place while others arrive', { skip 
   await page.close()
 })
 
-test('a message that was written on the page appears among the others at once', { skip }, async () => {
+test('a record that was produced in the dashboard appears among the others at once', { skip }, async () => {
   const page = await open('/topics/orders', 1280)
-  await shows(page.locator('.messages'), 'Partition:offset')
-  await page.getByRole('button', { name: 'Write message' }).press('Enter', patient)
+  await shows(page.locator('.records'), 'Partition:offset')
+  await page.getByRole('button', { name: 'Produce record' }).press('Enter', patient)
   const dialog = page.getByRole('dialog')
   await dialog.getByLabel('Value').fill('{"by": "hand"}')
   await dialog.getByRole('button', { name: 'Add header' }).press('Enter')
@@ -319,8 +317,8 @@ test('a message that was written on the page appears among the others at once', 
   await dialog.getByLabel('Value of header 1').fill('a-7')
   assert.deepEqual(await barriers(page), [])
   await keepPicture(page, 'write-1280')
-  await dialog.getByRole('button', { name: 'Write message' }).press('Enter')
-  await page.locator('.messages').getByText('{"by": "hand"}').first().click(patient)
+  await dialog.getByRole('button', { name: 'Produce' }).press('Enter')
+  await page.locator('.records').getByText('{"by": "hand"}').first().click(patient)
   await shows(page.locator('.opened'), 'a-7')
   await page.close()
 })
@@ -328,6 +326,7 @@ test('a message that was written on the page appears among the others at once', 
 test('several topics are followed at once', { skip }, async () => {
   await createTopics(client, [{ name: 'payments', partitions: 1 }])
   const page = await open('/topics/orders?from=live', 400)
+  await page.getByRole('button', { name: 'More filters' }).click()
   await page.getByLabel('More topics').fill('payments')
   await page.waitForURL('**also=payments')
   await shows(page, 'waiting for more')
@@ -369,14 +368,14 @@ test('the page says whom a new schema would break, before it is registered', { s
   await page.close()
 })
 
-test('a group is not moved to a time before one is chosen', { skip }, async () => {
+test('offsets are not reset to a time before one is chosen', { skip }, async () => {
   await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'readers' })
   const page = await open('/groups/readers', 1280)
-  await page.getByRole('button', { name: 'Move …' }).click(patient)
+  await page.getByRole('button', { name: 'Reset offsets …' }).click(patient)
   const dialog = page.getByRole('dialog')
-  const move = dialog.getByRole('button', { name: 'Move', exact: true })
-  await shows(dialog, '1 record will be read again')
-  await dialog.getByLabel('Go on from').selectOption('A time')
+  const move = dialog.getByRole('button', { name: 'Reset offsets' })
+  await shows(dialog, '1 record will be consumed again')
+  await dialog.getByLabel('Reset to').selectOption('A time')
   await shows(dialog, 'Choose a time.')
   assert.ok(await move.isDisabled())
   await keepPicture(page, 'move-1280')
@@ -465,42 +464,6 @@ test('a client gets its ACLs, and the dashboard says who may do what', { skip },
   await page.close()
 })
 
-test('dead letters are downloaded, and copied back with key and headers', { skip }, async () => {
-  await createTopics(
-    client,
-    ['baskets', 'baskets-dead'].map(name => ({ name, partitions: 1 })),
-  )
-  const failure = [['__dlq.errors.topic', 'baskets'] as const, ['__dlq.errors.message', 'no price'] as const]
-  const headers = [['trace', 'a1'] as const, ...failure].map(
-    ([name, text]) => [name, Buffer.from(text)] as const,
-  )
-  await producer.send(['b1', 'b2'].map(key => ({ topic: 'baskets-dead', key, value: `of ${key}`, headers })))
-  const page = await open('/topics/baskets-dead', 1280)
-  const downloading = page.waitForEvent('download')
-  await page.getByRole('link', { name: 'Download' }).click(patient)
-  const lines = (await readFile(await (await downloading).path(), 'utf8')).trim().split('\n')
-  assert.deepEqual(
-    lines.map(line => JSON.parse(line).key.text),
-    ['b2', 'b1'],
-  )
-  await page.getByRole('button', { name: 'Copy to another topic …' }).press('Enter')
-  const dialog = page.getByRole('dialog')
-  assert.equal(await dialog.getByLabel('To topic').inputValue(), 'baskets')
-  assert.deepEqual(await barriers(page), [])
-  await keepPicture(page, 'copy-1280')
-  await dialog.getByRole('button', { name: 'Copy', exact: true }).press('Enter')
-  await shows(page, '2 messages copied to baskets')
-  const copies = []
-  for await (const records of readTopics(client, [{ topic: 'baskets', last: 9 }], { untilEnd: true }))
-    for (const { key, value, headers: kept } of records)
-      copies.push([`${key}`, `${value}`, kept.map(([name, content]) => `${name}=${content}`).join()])
-  assert.deepEqual(copies, [
-    ['b1', 'of b1', 'trace=a1'],
-    ['b2', 'of b2', 'trace=a1'],
-  ])
-  await page.close()
-})
-
 test('Ctrl-K finds a topic by a part of its name, and opens it', { skip }, async () => {
   const page = await open('/logs', 400)
   await page.getByRole('heading', { name: 'Logs' }).waitFor(patient)
@@ -545,7 +508,7 @@ test('the page of a group says why records wait', { skip }, async t => {
       await shows(page, 'Nobody reads: the group has no members.')
       await shows(page, /^The oldest unread record has waited for/)
       await page
-        .getByRole('img', { name: /^Records written and read, last: written 100\/s/ })
+        .getByRole('img', { name: /^Records produced and consumed, last: produced 100\/s/ })
         .waitFor(patient)
       assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
       assert.deepEqual(await barriers(page), [])

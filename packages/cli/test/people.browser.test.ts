@@ -77,7 +77,7 @@ test('somebody who may only read is offered no changes, and learns why', { skip 
   const page = await openAs('carl', '/topics/orders', 400)
   await page.getByText('{"total": 1}').click(patient)
   await page.getByRole('button', { name: 'Copy value' }).waitFor(patient)
-  for (const name of ['Write message', 'Write again …', 'Copy to another topic …'])
+  for (const name of ['Produce record', 'Produce again …', 'Delete key …', 'Copy …', 'Import …'])
     assert.equal(await page.getByRole('button', { name }).count(), 0, name)
   await keepPicture(page, 'reader-400')
   await page.goto(`${origin}/zookeeper/tree`)

@@ -67,3 +67,19 @@ test('however a hidden field is wrapped, its value appears in no key, value or h
     { seed: 55, numRuns: 500 },
   )
 })
+
+test('the errors of stream applications and of Spring are hidden too, and so are long binary keys and headers', () => {
+  for (const name of [
+    '__streams.errors.message',
+    '__streams.errors.stacktrace',
+    'kafka_dlt-exception-message',
+  ])
+    assert.equal(headerOf(name, `invalid address ${secret}`), '***')
+  const packed = Buffer.concat([
+    Buffer.of(0x81, 0xa5),
+    Buffer.from('email'),
+    Buffer.of(0xa6),
+    Buffer.from(secret),
+  ])
+  assert.deepEqual([String(mask.key(packed)), String(mask.header('context', packed))], ['***', '***'])
+})

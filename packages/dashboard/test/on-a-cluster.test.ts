@@ -12,8 +12,8 @@ import { InspectableCluster } from '../../test-support/src/inspectable-cluster.t
 import { registryWith } from '../../test-support/src/schema-registry.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { BrokerDetails } from '../src/api/brokers.ts'
-import type { MessageEvent, MessageView, TopicSchemas } from '../src/api/messages.ts'
 import type { MovePlan, RunningMoves } from '../src/api/moves.ts'
+import type { RecordEvent, RecordView, TopicSchemas } from '../src/api/records.ts'
 import type { StreamsDetails } from '../src/api/streams.ts'
 import { Access } from '../src/server/access.ts'
 import { createApi } from '../src/server/api.ts'
@@ -23,10 +23,11 @@ import { readAllOffsets } from '../src/server/group-offsets.ts'
 import { Groups } from '../src/server/groups.ts'
 import { LiveState } from '../src/server/live-state.ts'
 import { LogKinds } from '../src/server/log-kinds.ts'
-import { Messages } from '../src/server/messages.ts'
 import { Moves } from '../src/server/moves/moves.ts'
 import { Past } from '../src/server/past.ts'
 import { openToAll } from '../src/server/people/rights.ts'
+import { Records } from '../src/server/records/records.ts'
+import { Transfers } from '../src/server/records/transfers.ts'
 import { TopicRemarks } from '../src/server/remarks.ts'
 import { Schemas } from '../src/server/schemas/schemas.ts'
 import { Subjects } from '../src/server/schemas/subjects.ts'
@@ -47,13 +48,13 @@ before(async () => {
   brokers = await InspectableCluster.start(2)
   cluster = new Cluster({ bootstrapServers: brokers.bootstrap })
   const registry = await registryWith([{ subject: 'views-value', schema: visit }])
-  const messages = new Messages(cluster, new Schemas(new RegistryClient(registry.url)))
+  const records = new Records(cluster, new Schemas(new RegistryClient(registry.url)))
   const silences = new Silences(cluster)
   const znodes = new Znodes(() => new ZooKeeper({ connect: brokers.zooKeeperConnect }), silentLog)
   const moves = new Moves(cluster, nodeClock)
   closing.push(
     () => registry.close(),
-    () => messages.close(),
+    () => records.close(),
     () => silences.close(),
     () => znodes.close(),
     () => moves.close(),
@@ -67,7 +68,8 @@ before(async () => {
     topics,
     flow: new Flow(cluster, { topics, offsets, live }),
     remarks: new TopicRemarks(cluster, topics, offsets),
-    messages,
+    records,
+    transfers: new Transfers(records),
     live,
     groups: new Groups(cluster),
     streams: new Streams(cluster),
@@ -106,14 +108,14 @@ async function ask<T>(method: string, path: string, body?: unknown, status = 200
 async function read(
   topic: string,
   query: string,
-): Promise<{ messages: MessageView[]; events: MessageEvent[] }> {
+): Promise<{ messages: RecordView[]; events: RecordEvent[] }> {
   const response = await api.request(`/topics/${topic}/messages?${query}`)
   const lines = (await response.text()).trim().split('\n')
-  const events = lines.map(line => JSON.parse(line) as MessageEvent)
+  const events = lines.map(line => JSON.parse(line) as RecordEvent)
   return { events, messages: events.flatMap(event => ('messages' in event ? event.messages : [])) }
 }
 
-const values = (messages: readonly MessageView[]) =>
+const values = (messages: readonly RecordView[]) =>
   messages.map(({ value }) => (value !== null && 'text' in value ? value.text : null))
 
 test('partitions move as planned, with a limit that ends with them', async () => {
@@ -261,7 +263,7 @@ test('many topics are listed before their numbers are known', async () => {
   )
 })
 
-test('messages with a schema are written from JSON, searched by its fields, and read as JSON', async () => {
+test('records with a schema are produced from JSON, searched by its fields, and read as JSON', async () => {
   await ask('POST', '/topics', { name: 'views', partitions: 1 }, 201)
   const schemas = await ask<TopicSchemas>('GET', '/topics/views/schemas')
   assert.deepEqual(schemas, { key: null, value: { id: 1, kind: 'Avro', name: 'Visit', text: visit } })
@@ -278,7 +280,7 @@ test('messages with a schema are written from JSON, searched by its fields, and 
     messages.map(({ value }) => value),
     [help],
   )
-  assert.deepEqual((await ask<MessageView>('GET', '/topics/views/messages/0/1')).value, help)
+  assert.deepEqual((await ask<RecordView>('GET', '/topics/views/messages/0/1')).value, help)
   const wrong = { value: '{"page":1}', withSchema: ['value'] }
   assert.match(
     (await ask<{ error: string }>('POST', '/topics/views/messages', wrong, 400)).error,
@@ -286,11 +288,11 @@ test('messages with a schema are written from JSON, searched by its fields, and 
   )
 })
 
-test('messages are written, and read from any place', async () => {
+test('records are produced, and read from any position', async () => {
   await ask('POST', '/topics', { name: 'mail', partitions: 2 }, 201)
   for (let n = 0; n < 12; n++)
     await ask('POST', '/topics/mail/messages', { partition: n % 2, key: `k${n}`, value: `{"n":${n}}` }, 201)
-  const n = (messages: readonly MessageView[]) => values(messages).map(text => JSON.parse(text!).n)
+  const n = (messages: readonly RecordView[]) => values(messages).map(text => JSON.parse(text!).n)
   assert.deepEqual(n((await read('mail', 'partition=0')).messages), [10, 8, 6, 4, 2, 0])
   assert.deepEqual(n((await read('mail', 'from=oldest&partition=1&limit=2')).messages), [1, 3])
   assert.deepEqual(n((await read('mail', 'from=offset&at=4&partition=1')).messages), [9, 11])
@@ -302,7 +304,7 @@ test('messages are written, and read from any place', async () => {
   assert.deepEqual((await read('mail', 'limit=3')).events.at(-1), { finished: 'limit' })
 })
 
-test('a message can be written again unchanged, even if it is a tombstone or holds binary data', async () => {
+test('a record can be produced again unchanged, even if it is a tombstone or holds binary data', async () => {
   const message = { partition: 0, key: 'AAH/', value: '//4=', encoding: 'base64', headers: [['h', 'AAE=']] }
   await ask('POST', '/topics/mail/messages', message, 201)
   await ask('POST', '/topics/mail/messages', { partition: 0, key: 'k', value: null }, 201)
@@ -317,7 +319,7 @@ test('a message can be written again unchanged, even if it is a tombstone or hol
   await ask('GET', '/topics/mail/messages/0/999', undefined, 404)
 })
 
-test('following a topic shows new messages until the page is closed', async () => {
+test('a live tail shows new records until the page is closed', async () => {
   const response = await api.request('/topics/mail/messages?from=live')
   const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
   // The first report shows that the search follows the topic.
@@ -335,7 +337,7 @@ test('all records of a topic are deleted, and the topic can still be used', asyn
   assert.deepEqual(values((await read('mail', '')).messages), ['again'])
 })
 
-test('a group is moved as the preview announced, and deleted', async () => {
+test('the offsets of a group are reset as the preview announced, and the group is deleted', async () => {
   await ask('POST', '/topics', { name: 'jobs', partitions: 1 }, 201)
   for (let n = 0; n < 5; n++) await ask('POST', '/topics/jobs/messages', { key: null, value: 'x' }, 201)
   await commitOffsets(cluster, [{ topic: 'jobs', partition: 0, offset: 4 }], { groupId: 'workers' })

@@ -8,9 +8,12 @@ import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
+import { fc } from '../../test-support/src/fast-check.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { AuditEntry } from '../src/api/people.ts'
+import { createApi } from '../src/server/api.ts'
+import { sources } from '../src/server/monitor-topics.ts'
 
 // Each test sends requests as one of these people.
 
@@ -26,7 +29,7 @@ before(async () => {
   brokers = await InspectableCluster.start(1)
   client = new Cluster({ bootstrapServers: brokers.bootstrap })
   producer = new Producer(client)
-  const names = ['shop-orders', 'shop-copies', 'customers']
+  const names = ['shop-orders', 'shop-copies', 'customers', 'failures', ...sources.map(({ topic }) => topic)]
   await createTopics(
     client,
     names.map(name => ({ name, partitions: 1 })),
@@ -39,6 +42,8 @@ before(async () => {
       carl: { role: 'read', password },
       dora: { role: 'write', password, seesMasked: true },
       eve: { role: 'write' },
+      finn: { role: 'administer', topics: ['shop-*'] },
+      gina: { role: 'write', groups: ['shop-*'] },
     },
     masks: [{ topics: ['cust*'], fields: ['email', 'card.number'] }],
     proxy: { header: 'X-Forwarded-User', addresses: ['127.0.0.1'], others: 'read' },
@@ -71,7 +76,10 @@ const login = (name: string, password = 'correct horse') => ({
 
 function send(name: string, method: string, path: string, body?: object): Promise<Response> {
   const json = body === undefined ? {} : { body: JSON.stringify(body) }
-  const headers = { ...login(name), 'content-type': 'application/json' }
+  const headers = {
+    ...(['finn', 'gina'].includes(name) ? { 'x-forwarded-user': name } : login(name)),
+    'content-type': 'application/json',
+  }
   return fetch(`${origin}/api${path}`, { method, headers, ...json })
 }
 
@@ -108,7 +116,7 @@ test('each role may do what the ones before it may, and more', async () => {
   const message = { value: 'x' }
   assert.equal((await send('carl', 'GET', '/topics')).status, 200)
   const text = await refusal(send('carl', 'POST', '/topics/shop-orders/messages', message))
-  assert.equal(text, 'carl may not write a message to shop-orders: that needs the role write')
+  assert.equal(text, 'carl may not produce a record to shop-orders: that needs the role write')
   assert.equal((await send('ben', 'POST', '/topics/shop-orders/messages', message)).status, 201)
   await refusal(send('dora', 'POST', '/topics', topic))
   await refusal(send('dora', 'GET', '/znodes?path=/'))
@@ -155,6 +163,166 @@ test('masked fields reach nobody without the right to see them, by no way', asyn
   const copies = { to: 'shop-copies', messages: [{ partition: 0, offset: 0 }] }
   assert.match(await refusal(send('anna', 'POST', '/topics/customers/copies', copies)), /hidden from you/)
   assert.equal((await send('dora', 'POST', '/topics/customers/copies', copies)).status, 201)
+})
+
+test('no response of any route contains a masked value, or depends on one', async () => {
+  const secrets = ['S3CR3T-A', 'S3CR3T-Z']
+  const wrappers = fc.constantFrom<(inner: unknown) => unknown>(
+    inner => ({ 'shop.Card': inner }),
+    inner => [inner],
+    inner => JSON.stringify(inner),
+  )
+  const fields = fc.constantFrom<(secret: string) => unknown>(
+    secret => ({ EMail: secret }),
+    secret => ({ 'card.number': secret }),
+    secret => ({ card: { 'shop.Card': { number: secret } } }),
+  )
+  const shapes = fc.sample(fc.tuple(fields, fc.array(wrappers, { maxLength: 2 })), { numRuns: 20 })
+  // The two partitions of each topic differ in nothing but the hidden values.
+  const timestampMs = Date.now()
+  await createTopics(
+    client,
+    ['cust-twins', 'twins-dlq'].map(name => ({ name, partitions: 2 })),
+  )
+  for (const [partition, secret] of secrets.entries())
+    for (const topic of ['cust-twins', 'twins-dlq'])
+      await producer.send(
+        shapes.map(([field, wraps]) => {
+          const text = JSON.stringify(wraps.reduce((inner, wrap) => wrap(inner), field(secret)))
+          const headers = [
+            ['context', text],
+            ['email', secret],
+            ['__streams.errors.topic', 'cust-twins'],
+            ['__streams.errors.message', `cannot parse ${secret}`],
+          ] as const
+          return { topic, partition, timestampMs, key: text, value: text, headers }
+        }),
+      )
+  const ask = async (path: string, method = 'GET', body?: object) => {
+    const headers = { 'x-forwarded-user': 'eve', 'content-type': 'application/json' }
+    const response = await fetch(`${origin}/api${path}`, {
+      method,
+      headers,
+      body: body ? JSON.stringify(body) : null,
+    })
+    const text = await response.text()
+    const decoded = [...text.matchAll(/[\w+/]{8,}/g)].map(([word]) =>
+      Buffer.from(word, 'base64').toString('latin1'),
+    )
+    assert.doesNotMatch([text, ...decoded].join(), /S3CR3T-/i, `${method} ${path}`)
+    return text
+  }
+  const paths = ['EMail', 'card.number', 'key', 'value', 'headers', 'headers.email', 'size']
+  const queries = fc.record(
+    {
+      from: fc.constantFrom('newest', 'oldest'),
+      search: fc.constantFrom(
+        'T-A',
+        'EMail=x',
+        'EMail < "S3CR3TM"',
+        'headers.email.endsWith("A")',
+        'value[headers.email] == 1',
+        '***',
+      ),
+      columns: fc.subarray(paths).map(String),
+      sort: fc.constantFrom(...paths),
+      latest: fc.constant('true'),
+      valueFormat: fc.constantFrom('raw', 'msgpack', 'int64'),
+      keyFormat: fc.constantFrom('raw', 'msgpack'),
+      as: fc.constantFrom('csv', 'jsonl'),
+      download: fc.constant('true'),
+    },
+    { requiredKeys: [] },
+  )
+  const routes = new Set(
+    createApi({} as never).routes.flatMap(({ method, path }) => (method === 'GET' ? path : [])),
+  )
+  for (const topic of ['cust-twins', 'twins-dlq']) {
+    const pathOf = (route: string) => route.replace(':name', topic).replace(/:\w+/g, '0')
+    for (const route of routes) await ask(pathOf(route))
+    const reading = fc.constantFrom(...[...routes].filter(route => /\/(messages|export)/.test(route)))
+    await fc.assert(
+      fc.asyncProperty(reading, queries, async (route, query) => {
+        const [first, second] = await Promise.all(
+          [0, 1].map(async partition => {
+            const text = await ask(
+              `${pathOf(route)}?${new URLSearchParams({ ...query, partition: `${partition}` })}`,
+            )
+            // The number of progress reports depends on speed.
+            const lines = text.split('\n').filter(line => !/^{"(progress|notice)"/.test(line))
+            return lines.join().replace(/"partition":\d|(?<=twins,|dlq,)\d|\],?"?},{"messages":\[/g, '')
+          }),
+        )
+        assert.equal(first, second)
+      }),
+      { numRuns: 60 },
+    )
+    assert.match(await ask(`/topics/shop-orders/messages?also=${topic}`), /"isMasked":true/)
+    const messages = [{ partition: 0, offset: 0 }]
+    assert.match(
+      await ask(`/topics/${topic}/copies`, 'POST', { to: 'failures', messages }),
+      /hidden from you/,
+    )
+    let outcome = await ask(`/topics/${topic}/replays`, 'POST', { to: 'failures' })
+    while (outcome.includes('"running"')) outcome = await ask(`/topics/${topic}/transfers`)
+    assert.match(outcome, /hidden from you/)
+  }
+  assert.doesNotMatch(await ask('/topics/failures/messages'), /"offset"/)
+})
+
+test('the headers of a dead letter and patterns of topics do not lead a restricted user to other topics', async () => {
+  await createTopics(client, [{ name: 'shop-dlq', partitions: 1 }])
+  await producer.send([{ topic: 'shop-dlq', value: 'x', headers: [['__dlq.errors.topic', 'failures']] }])
+  await refusal(send('ben', 'POST', '/topics/shop-dlq/replays', { to: 'failures' }))
+  await send('ben', 'POST', '/topics/shop-dlq/replays', {})
+  const outcome = async (name: string) => (await send(name, 'GET', '/topics/shop-dlq/transfers')).text()
+  await until(
+    async () => (await outcome('finn')) === '[]' && (await outcome('ben')).includes('failures is not open'),
+    'no refusal',
+  )
+  await refusal(send('ben', 'GET', '/topics/shop-dlq/export?also=customers'))
+  await refusal(send('ben', 'POST', '/groups/shop-x/skip', { topic: 'customers', partition: 0, offset: 0 }))
+  await send('anna', 'GET', '/topics/shop-dlq/messages')
+  await until(async () => (await send('anna', 'GET', '/topics/dashboard-audit')).ok, 'no audit topic')
+  assert.doesNotMatch(
+    await (await send('carl', 'GET', '/topics/shop-dlq/messages?also=dashboard-*')).text(),
+    /audit/,
+  )
+})
+
+test('a restricted user silences only alerts about their own topics and groups, and changes nothing cluster-wide', async () => {
+  const labels = {
+    own: { group: 'shop-billing' },
+    foreign: { topic: 'customers' },
+    broker: { broker: 'broker-1' },
+  }
+  await producer.send(
+    Object.entries(labels).map(([fingerprint, about]) => {
+      const alert = {
+        id: fingerprint,
+        fingerprint,
+        rule: 'Rule',
+        state: 'firing',
+        labels: about,
+        ts: Date.now(),
+      }
+      return { topic: 'alerts', key: fingerprint, value: JSON.stringify(alert) }
+    }),
+  )
+  const silence = (name: string, key: string) => send(name, 'POST', '/silences', { key, minutes: 5 })
+  await until(async () => (await silence('ben', 'own')).status === 201, 'the own alert cannot be silenced')
+  for (const key of ['foreign', 'broker', 'Rule', 'maintenance broker-1']) {
+    await refusal(silence('ben', key))
+    assert.equal((await silence('dora', key)).status, 201)
+    await refusal(send('ben', 'DELETE', `/silences/${key}`))
+  }
+  assert.equal((await send('ben', 'DELETE', '/silences/own')).status, 200)
+  await refusal(send('gina', 'POST', '/topics/alert-silences/messages', { key: 'Rule', value: '{}' }))
+  assert.match(
+    await refusal(send('finn', 'PUT', '/access/users/finn', { password: 'very secret' })),
+    /whole cluster/,
+  )
+  await refusal(send('finn', 'DELETE', '/znodes?path=/config/topics/customers'))
 })
 
 test('a proxy can log people in', async () => {

@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, Producer } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
-import { Messages } from '../src/server/messages.ts'
+import { recordQuery } from '../src/api/records.ts'
+import { Records } from '../src/server/records/records.ts'
 import { Topics } from '../src/server/topics.ts'
 
 test('while a killed broker still counts as leader, the rest of the cluster is shown without delay', async () => {
@@ -13,7 +14,7 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
   await producer.send(
     [0, 1, 2, 3].map(partition => ({ topic: 'orders', partition, value: `in ${partition}` })),
   )
-  const messages = new Messages(client)
+  const records = new Records(client)
   const topics = new Topics(client)
   try {
     const dead = client.leaderOf('orders', 0)!
@@ -27,8 +28,9 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
     )
     const found: string[] = []
     const errors: string[] = []
-    const query = { from: 'newest', at: 0, search: '', limit: 10, also: '', download: 'false' } as const
-    for await (const event of messages.read('orders', query, new AbortController().signal, () => null)) {
+    const query = recordQuery.parse({})
+    const viewer = { masks: [], isOpen: () => true }
+    for await (const event of records.browse('orders', query, viewer, new AbortController().signal)) {
       if ('messages' in event) for (const { value } of event.messages) found.push(JSON.stringify(value))
       if ('error' in event) errors.push(event.error)
     }
@@ -36,10 +38,10 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
       found.sort(),
       alive.map(partition => JSON.stringify({ text: `in ${partition}` })),
     )
-    assert.match(errors.join(), /Nobody answers for partition/)
+    assert.match(errors.join(), /The leader of orders-0.* does not respond/)
     assert.ok(performance.now() - startMs < 5_000)
   } finally {
-    messages.close()
+    records.close()
     producer.stop()
     await client.close()
   }

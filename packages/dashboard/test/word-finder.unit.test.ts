@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { WordFinder } from '../src/server/word-finder.ts'
+import { WordFinder } from '../src/server/records/word-finder.ts'
 
 /** Finds the records that may contain all words. Each text is a record, and each list of texts is a buffer. */
 function found(words: readonly string[], buffers: readonly (readonly string[])[]): string[] {

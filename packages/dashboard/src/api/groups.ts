@@ -36,6 +36,8 @@ export interface GivenUpJobs {
 export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'members'> {
   /** Unfinished jobs of a queue that members have or had; null if they are not known, and for other groups. */
   attempts: NonNullable<GroupRecord['attempts']> | null
+  /** Some of the committed offsets that do not advance, if the group is stuck. */
+  stuck?: GroupRecord['stuck']
 }
 
 export interface GroupDetails {
@@ -99,3 +101,11 @@ export const offsetReset = z
   })
   .transform(({ at = 0, ...rest }) => ({ ...rest, at }))
 export type OffsetReset = z.output<typeof offsetReset>
+
+export const recordToSkip = z.strictObject({
+  topic: z.string().min(1),
+  partition: z.number().int().min(0),
+  /** The offset of the next record that the group would consume. */
+  offset: z.number().int().min(0),
+})
+export type RecordToSkip = z.output<typeof recordToSkip>

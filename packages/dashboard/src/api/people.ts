@@ -1,4 +1,6 @@
-/** Rights of a person on the page. Each role includes the ones before it. */
+import { matchesAny } from './patterns.ts'
+
+/** Permissions of a user of the dashboard. Each role includes the ones before it. */
 export const roles = ['read', 'write', 'administer'] as const
 export type Role = (typeof roles)[number]
 
@@ -9,7 +11,12 @@ export interface Me {
   role: Role
   /** Whether the page can end the session. A proxy's sessions end there. */
   canLogOut: boolean
+  /** Patterns of the topics and groups to which the user is restricted; missing: all. */
+  topics?: readonly string[] | undefined
+  groups?: readonly string[] | undefined
 }
+
+type Scope = Pick<Me, 'topics' | 'groups'>
 
 /** One line of the audit log. */
 export interface AuditEntry {
@@ -27,4 +34,19 @@ export interface AuditEntry {
 
 export function includesRole(role: Role, needed: Role): boolean {
   return roles.indexOf(role) >= roles.indexOf(needed)
+}
+
+/** Whether a user is restricted to some topics or groups, and so may change nothing that affects the whole cluster. */
+export function isRestricted({ topics, groups }: Scope): boolean {
+  return topics !== undefined || groups !== undefined
+}
+
+/** Whether an alert with these labels is about nothing but the user's own topics and groups. */
+export function isAlertInScope(user: Scope, { topic, group }: Readonly<Record<string, string>>): boolean {
+  if (!isRestricted(user)) return true
+  if (topic === undefined && group === undefined) return false
+  return (
+    (topic === undefined || matchesAny(user.topics, topic)) &&
+    (group === undefined || matchesAny(user.groups, group))
+  )
 }

@@ -1,6 +1,6 @@
 import type { AuditRecord } from '@vivarium/monitor'
 import { z } from 'zod'
-import type { Content } from './messages.ts'
+import type { Content } from './records.ts'
 
 export interface ZnodeAcl {
   scheme: string

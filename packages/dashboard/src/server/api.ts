@@ -6,11 +6,12 @@ import type { Groups } from './groups.ts'
 import { answerError } from './http.ts'
 import type { LiveState } from './live-state.ts'
 import type { LogKinds } from './log-kinds.ts'
-import type { Messages } from './messages.ts'
 import type { Moves } from './moves/moves.ts'
 import type { Past } from './past.ts'
 import type { Audit } from './people/audit.ts'
 import { demandDeclarations } from './people/rights.ts'
+import type { Records } from './records/records.ts'
+import type { Transfers } from './records/transfers.ts'
 import type { TopicRemarks } from './remarks.ts'
 import { accessRoutes } from './routes/access.ts'
 import { silenceRoutes } from './routes/alerts.ts'
@@ -21,11 +22,12 @@ import { flowRoutes } from './routes/flow.ts'
 import { groupRoutes, lagRoutes, readerRoutes } from './routes/groups.ts'
 import { historyRoutes } from './routes/history.ts'
 import { logRoutes } from './routes/logs.ts'
-import { messageRoutes } from './routes/messages.ts'
 import { moveRoutes } from './routes/moves.ts'
+import { recordRoutes } from './routes/records.ts'
 import { schemaRoutes } from './routes/schemas.ts'
 import { streamsRoutes } from './routes/streams.ts'
 import { topicRoutes } from './routes/topics.ts'
+import { transferRoutes } from './routes/transfers.ts'
 import { usageRoutes } from './routes/usage.ts'
 import { znodeRoutes } from './routes/znodes.ts'
 import type { Subjects } from './schemas/subjects.ts'
@@ -39,7 +41,8 @@ import type { Znodes } from './znodes.ts'
 export interface Services {
   live: LiveState
   topics: Topics
-  messages: Messages
+  records: Records
+  transfers: Transfers
   groups: Groups
   streams: Streams
   subjects: Subjects
@@ -62,7 +65,8 @@ export function createApi(services: Services) {
   const api = new Hono()
     .onError(answerError)
     .route('/topics', topicRoutes(services.topics))
-    .route('/topics', messageRoutes(services.messages))
+    .route('/topics', recordRoutes(services.records, services.transfers))
+    .route('/topics', transferRoutes(services.transfers))
     .route('/topics', readerRoutes(services.groups))
     .route('/groups', groupRoutes(services.groups))
     .route('/lag', lagRoutes(services.groups))
@@ -78,7 +82,7 @@ export function createApi(services: Services) {
     .route('/', usageRoutes(services.remarks, services.topics))
     .route('/history', historyRoutes(services.past, services.live))
     .route('/audit', auditRoutes(services.audit))
-    .route('/silences', silenceRoutes(services.silences))
+    .route('/silences', silenceRoutes(services.silences, services.live))
   demandDeclarations(api.routes)
   return api
 }

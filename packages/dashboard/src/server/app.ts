@@ -1,5 +1,6 @@
-import { Hono, type MiddlewareHandler } from 'hono'
+import { type Context, Hono, type MiddlewareHandler } from 'hono'
 import { bodyLimit } from 'hono/body-limit'
+import { except } from 'hono/combine'
 import { compress } from 'hono/compress'
 import { secureHeaders } from 'hono/secure-headers'
 import { createApi, type Services } from './api.ts'
@@ -7,10 +8,16 @@ import type { Broadcast } from './broadcast.ts'
 import { noteChanges } from './change-log.ts'
 import type { Exporter } from './exporter.ts'
 import { type GuardOptions, guard } from './guard.ts'
+import { hasJsonBody } from './http.ts'
 import { may, senderOf } from './people/rights.ts'
 import type { WebFiles } from './web-files.ts'
 
 const maxBodyBytes = 4 * 1024 * 1024
+
+/** A file of records may have any size, because it is read as a stream. */
+function isImport(c: Context): boolean {
+  return /^\/api\/topics\/[^/]+\/import$/.test(c.req.path) && !hasJsonBody(c)
+}
 
 /** The HTTP side: the built page, the stream of live state, and the API. */
 export function createApp(options: {
@@ -41,7 +48,7 @@ export function createApp(options: {
       // With the default, browsers would hide from the login where its form comes from.
       referrerPolicy: 'same-origin',
     }),
-    bodyLimit({ maxSize: maxBodyBytes }),
+    except(isImport, bodyLimit({ maxSize: maxBodyBytes })),
   )
   app.use(noteChanges(onChange, senderOf))
   app.use(...logins)

@@ -33,7 +33,13 @@ export class Broadcast {
     if (this.#listeners.size >= maxListeners)
       return c.json({ error: `${maxListeners} pages are open already; close one.` }, 503)
     const { person, canLogOut } = visitOf(c)
-    const me = { name: person.name, role: person.role, canLogOut }
+    const me = {
+      name: person.name,
+      role: person.role,
+      canLogOut,
+      topics: person.topics,
+      groups: person.groups,
+    }
     /** Leaves out the groups that are not open to the person. */
     const open = (update: Update): Update =>
       update.groups === undefined || person.groups === undefined

@@ -35,7 +35,9 @@ const schema = z.strictObject({
   peopleFile: z.string().optional(),
   /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile`. */
   auditFile: z.string().optional(),
-  /** Address of a schema registry, with which messages are shown and written. May contain a user and a password. */
+  /** Directory with `.proto` files, and with a `formats.json` that says how the keys and values of topics are encoded. */
+  formatsDirectory: z.string().optional(),
+  /** URL of a schema registry, with which records are decoded and encoded. May contain a user and a password. */
   schemaRegistry: z.url({ protocol: /^https?$/, error: 'is not an http or https address' }).optional(),
 })
 

@@ -1,27 +1,24 @@
-import type { Content } from '../api/messages.ts'
+import { isUtf8 } from 'node:buffer'
+import type { Content } from '../api/records.ts'
 
-const decoder = new TextDecoder('utf-8', { fatal: true })
-
-/**
- * Converts bytes for the page: to text if they are UTF-8 without control characters, else to base64. Shortened to `limit`
- * bytes.
- */
+/** Converts bytes to text if they are UTF-8 without control characters, else to base64. Truncates them to `limit` bytes. */
 export function contentOf(bytes: Buffer, limit: number = Number.POSITIVE_INFINITY): Content {
-  const shown = bytes.length > limit ? bytes.subarray(0, limit) : bytes
-  const cut = bytes.length > limit ? { cut: bytes.length } : {}
-  const text = textOf(shown, bytes.length > limit)
-  return text === null ? { base64: shown.toString('base64'), ...cut } : { text, ...cut }
+  if (bytes.length <= limit) {
+    const text = textOf(bytes)
+    return text === null ? { base64: bytes.toString('base64') } : { text }
+  }
+  const cut = bytes.length
+  // The cut may fall into the middle of a character, which has four bytes at most.
+  for (let end = limit; end >= Math.max(0, limit - 3); end--) {
+    const text = textOf(bytes.subarray(0, end))
+    if (text !== null) return { text, cut }
+  }
+  return { base64: bytes.toString('base64', 0, limit), cut }
 }
 
-function textOf(bytes: Buffer, isCut: boolean): string | null {
-  // A cut may fall into the middle of a character, which has four bytes at most.
-  for (let end = bytes.length; end >= Math.max(0, bytes.length - (isCut ? 3 : 0)); end--) {
-    try {
-      const text = decoder.decode(bytes.subarray(0, end))
-      return /[\0-\x08\x0e-\x1f]/.test(text) ? null : text
-    } catch {
-      // The bytes up to here are not valid UTF-8.
-    }
-  }
-  return null
+/** null for binary data. */
+export function textOf(bytes: Buffer): string | null {
+  if (!isUtf8(bytes)) return null
+  const text = bytes.toString()
+  return /[\0-\x08\x0e-\x1f]/.test(text) ? null : text
 }

@@ -30,7 +30,6 @@ import { addressOf } from './http.ts'
 import { LiveState } from './live-state.ts'
 import { LogKinds } from './log-kinds.ts'
 import { login } from './login.ts'
-import { Messages } from './messages.ts'
 import { fetchStatus } from './monitor-status.ts'
 import { sources } from './monitor-topics.ts'
 import { Moves } from './moves/moves.ts'
@@ -39,6 +38,9 @@ import { Audit } from './people/audit.ts'
 import { PeopleFile } from './people/people-file.ts'
 import { peopleLogin } from './people/people-login.ts'
 import { openToAll } from './people/rights.ts'
+import { type Formats, loadFormats } from './records/formats.ts'
+import { Records } from './records/records.ts'
+import { Transfers } from './records/transfers.ts'
 import { TopicRemarks } from './remarks.ts'
 import { Schemas } from './schemas/schemas.ts'
 import { Subjects } from './schemas/subjects.ts'
@@ -112,13 +114,14 @@ export class Dashboard {
     const { host, port, readOnly: isReadOnly, tls } = this.#config
     const audit = this.#config.peopleFile === undefined ? null : this.#createAudit()
     const { logins, token } = await this.#logins(audit)
+    const formats = await loadFormats(this.#world.disk, this.#config.formatsDirectory, this.#log)
     const app = createApp({
       guard: { host, isReadOnly },
       logins,
       files: new WebFiles(webRoot),
       broadcast: this.#broadcast,
       exporter: new Exporter(this.#cluster, () => this.#state.members),
-      services: this.#createServices(audit),
+      services: this.#createServices(audit, formats),
       onChange: text => this.#log.info(text),
     })
     this.#server = new WebServer(app, tls, (client, problem) =>
@@ -162,7 +165,7 @@ export class Dashboard {
     return audit
   }
 
-  #createServices(audit: Audit | null) {
+  #createServices(audit: Audit | null, formats: Formats) {
     const { network, clock, random } = this.#world
     const { servers, schemaRegistry, zookeeper, client, superUsers } = this.#config
     const connect = servers.map(({ address }) => address).join(',')
@@ -171,11 +174,13 @@ export class Dashboard {
       schemaRegistry === undefined ? null : new RegistryClient(schemaRegistry, { ca: client?.tls?.ca })
     const schemas = registry === null ? null : new Schemas(registry)
     const topics = new Topics(this.#cluster)
+    const records = new Records(this.#cluster, schemas, formats)
     const offsets = new Cached(() => readAllOffsets(this.#cluster))
     const services = {
       live: this.#state,
       topics,
-      messages: new Messages(this.#cluster, schemas),
+      records,
+      transfers: new Transfers(records),
       groups: new Groups(this.#cluster, id => this.#state.group(id)),
       streams: new Streams(this.#cluster),
       subjects: new Subjects(registry, this.#cluster),
@@ -194,7 +199,8 @@ export class Dashboard {
       moves: new Moves(this.#cluster, clock),
       audit,
     }
-    this.#services.push(services.messages, services.silences, services.znodes, services.moves)
+    this.#services.push(services.records, services.silences, services.znodes, services.moves)
+    this.#services.push(services.transfers)
     return services
   }
 

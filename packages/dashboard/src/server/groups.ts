@@ -19,12 +19,14 @@ import type {
   OffsetMove,
   OffsetReset,
   Reader,
+  RecordToSkip,
 } from '../api/groups.ts'
 import { isService } from '../api/service-groups.ts'
 import { readable } from './broker-pings.ts'
 import { type GroupOffsets, offsetsOfGroups } from './group-offsets.ts'
 import { RequestError } from './http.ts'
 import { readAt } from './read-at.ts'
+import { readStretches } from './stretches.ts'
 
 /** Partitions of which the page shows the age of the oldest unread record. */
 const mostDated = 20
@@ -154,8 +156,8 @@ export class Groups {
   #lookAt(id: string): GroupLook | null {
     const record = this.#recordOf(id)
     if (record === null) return null
-    const { verdict, lag, members, attempts = null } = record
-    return { verdict, lag, members, attempts }
+    const { verdict, lag, members, attempts = null, stuck } = record
+    return { verdict, lag, members, attempts, ...(stuck && { stuck }) }
   }
 
   async #givenUp(id: string): Promise<GivenUpJobs | null> {
@@ -221,12 +223,48 @@ export class Groups {
       return { ...place, from, to: Math.min(Math.max(wanted, start), end) }
     })
     if (reset.isPreview) return moves
-    if (members.length > 0)
-      throw new RequestError(409, `${id} has ${members.length} members; stop them before you move the group`)
+    if (members.length > 0) throw hasMembers(id, 'reset its offsets')
     const places = moves.map(({ to, topic: name, partition }) => ({ topic: name, partition, offset: to }))
     if (type === 'share') await this.#admin.alterShareGroupOffsets(id, places)
     else await this.#admin.alterConsumerGroupOffsets(id, places)
     return moves
+  }
+
+  /**
+   * Commits the offset after the next record of one partition. `offset` names that record, so that nothing else is skipped if the
+   * group has advanced meanwhile.
+   */
+  async skip(id: string, { topic, partition, offset }: RecordToSkip): Promise<OffsetMove> {
+    const [{ type, members }] = await this.#admin.describeConsumerGroups([id])
+    if (type === 'share')
+      throw new RequestError(
+        400,
+        `${id} is a share group, which gives a record up at its delivery count limit`,
+      )
+    if (members.length > 0) throw hasMembers(id, 'skip a record')
+    const position = { topic, partition }
+    const [committed] = await this.#admin.listConsumerGroupOffsets(id, [position], { requireStable: true })
+    if (committed === undefined)
+      throw new RequestError(404, `${id} has no committed offset in ${nameOf(position)}`)
+    const next = await this.#nextOffset(committed)
+    if (next !== offset) {
+      const actual = next === null ? 'it has consumed all records' : `its next record is at offset ${next}`
+      throw new RequestError(409, `${id} is not at offset ${offset} of ${nameOf(position)}: ${actual}`)
+    }
+    await this.#admin.alterConsumerGroupOffsets(id, [{ ...position, offset: offset + 1 }])
+    return { ...position, from: committed.offset, to: offset + 1 }
+  }
+
+  /** The offset of the first record from a position on, which may be a transaction marker or a gap; null if there is none. */
+  async #nextOffset(position: PartitionOffset): Promise<number | null> {
+    const [{ offset: end }] = (await offsetsOf(this.#cluster, [position], 'latest')) as [PartitionOffset]
+    for await (const { records } of readStretches(
+      this.#cluster,
+      [{ ...position, end }],
+      new AbortController().signal,
+    ))
+      if (records.next()) return records.offset
+    return null
   }
 
   async delete(id: string): Promise<void> {
@@ -234,7 +272,7 @@ export class Groups {
       await this.#admin.deleteConsumerGroups([id])
     } catch (error) {
       if (!(error instanceof ServerError) || error.code !== errorCode.NON_EMPTY_GROUP) throw error
-      throw new RequestError(409, `${id} has members; stop them before you delete the group`)
+      throw hasMembers(id, 'delete the group')
     }
   }
 
@@ -259,6 +297,10 @@ export class Groups {
     const counts = new Map(topics.map(({ name, partitions }) => [name, partitions.length]))
     return places.filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
   }
+}
+
+function hasMembers(id: string, action: string): RequestError {
+  return new RequestError(409, `${id} has active members; stop them before you ${action}`)
 }
 
 function readerOf(readers: readonly { clientId: string }[]): string | null {

@@ -18,9 +18,19 @@ export class RequestError extends Error {
   }
 }
 
+/** Whether the body is one JSON value. This accepts every content type that `body` accepts. */
+export function hasJsonBody(c: Context): boolean {
+  return /^application\/([^;]*\+)?json\b/i.test(c.req.header('content-type') ?? '')
+}
+
 /** Validates a JSON body. */
 export function body<T extends z.ZodType>(schema: T) {
-  return validator('json', value => parsed(schema, value))
+  return validator('json', (value, c) => {
+    // The validator takes any other body for `{}`, which would drop the options of a request silently.
+    if (!hasJsonBody(c))
+      throw new RequestError(400, 'the body needs the header content-type: application/json')
+    return parsed(schema, value)
+  })
 }
 
 /** Validates query parameters. They arrive as text, so numbers need `z.coerce`. */

@@ -1,8 +1,6 @@
 import { type Cluster, Producer } from '@vivarium/kafka-client'
 import type { Silence } from '@vivarium/monitor'
-
-/** The monitor reads silences from this topic. */
-const topic = 'alert-silences'
+import { silencesTopic as topic } from './people/person.ts'
 
 /** Stops notifications for some time, by a record in a topic that the monitor reads. */
 export class Silences {

@@ -13,8 +13,9 @@ export async function* readStretches(
   cluster: Cluster,
   stretches: readonly Stretch[],
   signal: AbortSignal,
+  { isReadCommitted = false } = {},
 ): AsyncGenerator<Fetched> {
-  const reader = new PartitionReader(cluster, { outOfRange: 'earliest' })
+  const reader = new PartitionReader(cluster, { outOfRange: 'earliest', isReadCommitted })
   const wake = () => reader.wake()
   signal.addEventListener('abort', wake)
   try {

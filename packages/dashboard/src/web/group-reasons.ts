@@ -11,6 +11,7 @@ export interface GroupRates {
 const noise = 0.05
 /** One member or partition stands out if it has more than this share of the waiting records. */
 const standsOut = 0.5
+const maxStalled = 3
 
 /** Explains in sentences why records wait, the most important reason first. */
 export function reasonsOf(group: GroupDetails, { written, read }: GroupRates, nowMs: number): string[] {
@@ -43,6 +44,22 @@ export function reasonsOf(group: GroupDetails, { written, read }: GroupRates, no
   const oldest = oldestOf(partitions)
   if (oldest !== null) reasons.push(`The oldest unread record has waited for ${span(nowMs - oldest)}.`)
   return reasons
+}
+
+/**
+ * The partitions in which a group may be stuck on a record: those that the monitor names, or, if its members have crashed or were
+ * stopped, those whose next record has waited longest. A share group has no single next record.
+ */
+export function stalledPartitions({ look, members, partitions, isQueue }: GroupDetails): GroupPartition[] {
+  if (isQueue) return []
+  const isStuck = ({ topic, partition, committed }: GroupPartition) =>
+    look?.stuck?.some(one => one.topic === topic && one.partition === partition && one.offset === committed)
+  const stuck = partitions.filter(isStuck)
+  if (stuck.length > 0 || members.length > 0) return stuck
+  return partitions
+    .filter(({ oldestMs }) => oldestMs !== null)
+    .sort((a, b) => a.oldestMs! - b.oldestMs!)
+    .slice(0, maxStalled)
 }
 
 /** The member with the most waiting records; null if no member has any. In a queue, they wait for any member. */

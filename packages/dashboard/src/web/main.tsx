@@ -8,6 +8,7 @@ import './styles/parts.css'
 import './styles/pages.css'
 import './styles/operations.css'
 import './styles/narrow.css'
+import './styles/records.css'
 
 connect()
 listenToKeys()

@@ -100,6 +100,11 @@ export class RecordCursor {
     return new DamagedRecordsError('', { firstOffset, nextOffset: lastOffset + 1 }, error)
   }
 
+  /** @internal The batch of the current record. Its `buffer` holds all fetched batches, control batches included. */
+  get batch(): BatchCursor {
+    return this.#batches
+  }
+
   /** Position after the record in `buffer`. */
   get end(): number {
     return this.#at

@@ -1,7 +1,9 @@
-import { errorHeaders } from '../../api/dead-letters.ts'
-import { matchesPattern } from './person.ts'
+import { isErrorHeader } from '../../api/dead-letters.ts'
+import { matchesAny } from '../../api/patterns.ts'
+import { textOf } from '../content.ts'
+import { isRawJSON, parseLosslessly } from '../exact-json.ts'
 
-/** Fields that only some people may see. */
+/** Fields that only some users may see. */
 export interface MaskRule {
   /** Patterns of the names of topics. */
   topics: readonly string[]
@@ -14,7 +16,7 @@ export interface MaskRule {
   keys?: boolean | undefined
 }
 
-/** Hides parts of the messages of one topic. */
+/** Hides parts of records. */
 export interface Mask {
   key(bytes: Buffer | null): Buffer | null
   value(bytes: Buffer | null): Buffer | null
@@ -25,14 +27,17 @@ const stars = '***'
 const hidden = Buffer.from(stars)
 /** A zero and the id of a schema. */
 const schemaHeaderBytes = 5
+/** Binary keys and headers up to this size are taken for numbers. Longer ones may hold fields in an unknown format. */
+const numberBytes = 8
 
-/** The mask for a topic; null if none of the rules is about it. */
-export function maskFor(rules: readonly MaskRule[], topic: string): Mask | null {
-  const own = rules.filter(({ topics }) => topics.some(pattern => matchesPattern(pattern, topic)))
+/** The mask that hides what any of these topics hides; null if no rule applies to them. */
+export function maskFor(rules: readonly MaskRule[], ...names: readonly string[]): Mask | null {
+  const own = rules.filter(({ topics }) => names.some(name => matchesAny(topics, name)))
   if (own.length === 0) return null
   const paths = own.flatMap(({ fields }) => fields.map(stepsOf))
   const hidesKeys = own.some(({ keys }) => keys === true)
   const asText = (bytes: Buffer, way: Path) => {
+    if (bytes.length > numberBytes && textOf(bytes) === null) return hidden
     const text = bytes.toString()
     const masked = maskedText(text, way, paths)
     return masked === text ? bytes : Buffer.from(masked)
@@ -66,10 +71,7 @@ function isHidden(way: Path, paths: readonly Path[]): boolean {
 
 /** The error of a dead letter often quotes the value that could not be processed. Where the record came from is harmless. */
 function mayQuoteRecord(name: string): boolean {
-  return (
-    errorHeaders.some(start => name.startsWith(start)) &&
-    !/(topic|partition|offset|group|count|attempts|tries)$/i.test(name)
-  )
+  return isErrorHeader(name) && !/(topic|partition|offset|group|count|attempts|tries)$/i.test(name)
 }
 
 /** Masks the JSON in a text. Other text is hidden as a whole if it seems to assign a hidden field, as `email=…` or cut-off JSON does. */
@@ -88,7 +90,7 @@ function maskedText(text: string, way: Path, paths: readonly Path[]): string {
 /** The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be searched. */
 function maskedJson(text: string, way: Path, paths: readonly Path[], mayBeString = false): string | null {
   try {
-    const content: unknown = JSON.parse(text, keepDigits)
+    const content: unknown = parseLosslessly(text)
     const isSearchable = typeof content === 'string' ? mayBeString : isContainer(content)
     return isSearchable ? JSON.stringify(masked(content, way, paths)) : null
   } catch (error) {
@@ -109,18 +111,5 @@ function masked(content: unknown, way: Path, paths: readonly Path[]): unknown {
 }
 
 function isContainer(content: unknown): content is object {
-  return typeof content === 'object' && content !== null && !isDigits(content)
-}
-
-// TypeScript does not know these two yet.
-const { rawJSON, isRawJSON: isDigits } = JSON as unknown as {
-  rawJSON(text: string): object
-  isRawJSON(value: unknown): boolean
-}
-
-/** Numbers with more digits than JavaScript keeps stay as they are written. */
-function keepDigits(_name: string, value: unknown, { source }: { source?: string } = {}): unknown {
-  return typeof value === 'number' && source !== undefined && String(value) !== source
-    ? rawJSON(source)
-    : value
+  return typeof content === 'object' && content !== null && !isRawJSON(content)
 }

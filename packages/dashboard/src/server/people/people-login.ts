@@ -85,10 +85,12 @@ export function peopleLogin(options: PeopleLoginOptions): MiddlewareHandler {
         ? c.json({ error: 'Log in first.' }, 401)
         : c.html(namePage('Log in to see the cluster.'), 401)
     const { name, seesMasked } = person
+    const masks = seesMasked ? [] : settings.masks
     receive(c, {
       person,
       canLogOut: sentByProxy === null,
-      maskOf: topic => (seesMasked ? null : maskFor(settings.masks, topic)),
+      masks,
+      maskOf: topic => maskFor(masks, topic),
       note: entry => note({ ts: Date.now(), person: name, address: addressOf(c), ...entry }),
     })
     return next()

@@ -1,8 +1,8 @@
 import { assert } from '@vivarium/platform'
 import type { Context, MiddlewareHandler } from 'hono'
-import { type AuditEntry, includesRole, type Role } from '../../api/people.ts'
-import { addressOf, RequestError } from '../http.ts'
-import type { Mask } from './masks.ts'
+import { type AuditEntry, includesRole, isRestricted, type Role } from '../../api/people.ts'
+import { addressOf, hasJsonBody, RequestError } from '../http.ts'
+import type { Mask, MaskRule } from './masks.ts'
 import { everybody, type Kind, mayUse, type Person } from './person.ts'
 
 /** Longest value in the description of an action. */
@@ -13,7 +13,9 @@ export interface Visit {
   person: Person
   /** Whether the page can end the session. */
   canLogOut: boolean
-  /** Hides the fields of a topic's messages that this person may not see; null if there are none. */
+  /** The masks that apply to this user. */
+  masks: readonly MaskRule[]
+  /** Hides the fields of a topic's records that this user may not see; null if there are none. */
   maskOf(topic: string): Mask | null
   /** Writes a line into the audit log. */
   note(entry: Pick<AuditEntry, 'action' | 'result' | 'reason'>): void
@@ -21,7 +23,7 @@ export interface Visit {
 
 /** Lets everybody do everything. */
 export const openToAll: MiddlewareHandler = (c, next) => {
-  receive(c, { person: everybody, canLogOut: false, maskOf: () => null, note: () => {} })
+  receive(c, { person: everybody, canLogOut: false, masks: [], maskOf: () => null, note: () => {} })
   return next()
 }
 
@@ -58,24 +60,35 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * - `{to}` is replaced by the value, `{to=}` by `to=` and the value; missing values are left out,
  * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the person may use what has this name.
  *
+ * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make it, unless the handler
+ * `checksScope` itself.
+ *
  * The audit log has all actions that need more than the role `read`, and those with `isNoted`.
  */
-export function may(role: Role, action: string, { isNoted = role !== 'read' } = {}): Declaration {
+export function may(
+  role: Role,
+  action: string,
+  { isNoted = role !== 'read', checksScope = false } = {},
+): Declaration {
+  const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|group|subject):/.test(action)
   const handler: MiddlewareHandler = async (c, next) => {
     const { person, note } = visitOf(c)
     const values = await valuesIn(c)
     const described = describe(action, values)
-    const problem = includesRole(person.role, role)
-      ? hiddenFrom(person, action, values)
-      : `that needs the role ${role}`
+    const problem = !includesRole(person.role, role)
+      ? `that needs the role ${role}`
+      : isClusterWide && c.req.method !== 'GET' && isRestricted(person)
+        ? 'that affects the whole cluster, and they are restricted to some topics or groups'
+        : hiddenFrom(person, action, values)
     if (problem !== null) {
       note({ action: described, result: 'refused', reason: problem })
       throw new RequestError(403, `${person.name} may not ${described}: ${problem}`)
     }
     await next()
     if (!isNoted || values.isPreview === true) return
+    const reason = c.error?.message ?? `status ${c.res.status}`
     if (c.res.ok) note({ action: described, result: 'done' })
-    else note({ action: described, result: 'failed', reason: c.error?.message ?? `status ${c.res.status}` })
+    else note({ action: described, result: c.res.status === 403 ? 'refused' : 'failed', reason })
   }
   return Object.assign(handler, { role })
 }
@@ -94,9 +107,8 @@ const places = / ?\{(?:(topic|group|subject):)?(\w+)(=?)\}/g
 
 /** The path decides before the body, and the body before the query, as in the handlers. */
 async function valuesIn(c: Context): Promise<Record<string, unknown>> {
-  const isJson = c.req.header('content-type')?.includes('json') === true
   // The check of the body reports bad JSON.
-  const body: unknown = isJson ? await c.req.json().catch(() => null) : null
+  const body: unknown = hasJsonBody(c) ? await c.req.json().catch(() => null) : null
   return { ...c.req.query(), ...(typeof body === 'object' ? body : null), ...c.req.param() }
 }
 

@@ -1,17 +1,34 @@
-import { Hono } from 'hono'
+import { type Context, Hono } from 'hono'
 import { newSilence } from '../../api/alerts.ts'
-import { body } from '../http.ts'
-import { may } from '../people/rights.ts'
+import { isAlertInScope, isRestricted } from '../../api/people.ts'
+import { body, RequestError } from '../http.ts'
+import type { LiveState } from '../live-state.ts'
+import { may, visitOf } from '../people/rights.ts'
 import type { Silences } from '../silences.ts'
 
-export function silenceRoutes(silences: Silences) {
+export function silenceRoutes(silences: Silences, live: LiveState) {
+  /** The name of a rule and a maintenance window cover the alerts of other users too, so restricted users need a fingerprint. */
+  const checkScope = (c: Context, key: string) => {
+    const { person: user } = visitOf(c)
+    if (!isRestricted(user)) return
+    const { alerts, history } = live.snapshot(Date.now())
+    const alert = [...alerts, ...history].find(({ fingerprint }) => fingerprint === key)
+    if (alert === undefined || !isAlertInScope(user, alert.labels))
+      throw new RequestError(
+        403,
+        `${user.name} may only silence single alerts about their own topics and groups`,
+      )
+  }
+  const options = { checksScope: true }
   return new Hono()
-    .post('/', may('write', 'silence {key} {minutes=}'), body(newSilence), async c => {
+    .post('/', may('write', 'silence {key} {minutes=}', options), body(newSilence), async c => {
       const { key, minutes, note } = c.req.valid('json')
+      checkScope(c, key)
       await silences.add(key, minutes, note)
       return c.json({ done: true } as const, 201)
     })
-    .delete('/:key', may('write', 'end the silence of {key}'), async c => {
+    .delete('/:key', may('write', 'end the silence of {key}', options), async c => {
+      checkScope(c, c.req.param('key'))
       await silences.end(c.req.param('key'))
       return c.json({ done: true } as const)
     })

@@ -1,5 +1,5 @@
 import { Hono } from 'hono'
-import { lagQuery, offsetReset } from '../../api/groups.ts'
+import { lagQuery, offsetReset, recordToSkip } from '../../api/groups.ts'
 import type { Groups } from '../groups.ts'
 import { body, query } from '../http.ts'
 import { isOpenTo, may } from '../people/rights.ts'
@@ -14,9 +14,15 @@ export function groupRoutes(groups: Groups) {
     )
     .post(
       '/:id/offsets',
-      may('write', 'move group {group:id} in {topic:topic} {partition=} {to=} {at=}'),
+      may('write', 'reset the offsets of group {group:id} in {topic:topic} {partition=} {to=} {at=}'),
       body(offsetReset),
       async c => c.json(await groups.reset(c.req.param('id'), c.req.valid('json'))),
+    )
+    .post(
+      '/:id/skip',
+      may('write', 'skip record {partition}:{offset} of {topic:topic} for group {group:id}'),
+      body(recordToSkip),
+      async c => c.json(await groups.skip(c.req.param('id'), c.req.valid('json'))),
     )
     .delete('/:id', may('administer', 'delete group {group:id}'), async c => {
       await groups.delete(c.req.param('id'))

@@ -1,8 +1,8 @@
 import avsc from 'avsc'
+import { rawJSON } from '../exact-json.ts'
 import { type Codec, checkUnderstood, parseExactly } from './codec.ts'
 
-/** Prints a number with all its digits. TypeScript has no type for it yet. */
-const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown }
+const unnamedTypes = ['boolean', 'int', 'long', 'float', 'double', 'bytes', 'string', 'array', 'map']
 
 /** Keeps all digits of numbers that JavaScript would round. */
 const long = avsc.types.LongType.__with({
@@ -36,6 +36,7 @@ export function avroCodec(schema: string, references: readonly string[]): Codec 
   return {
     kind: 'Avro',
     name: type.name ?? '',
+    unionBranches: new Set([...unnamedTypes, ...Object.keys(registry)]),
     read: bytes => type.toString(isPlain ? bytes : type.fromBuffer(bytes)),
     write: json => {
       const typed = parseExactly(json)

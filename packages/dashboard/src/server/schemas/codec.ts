@@ -4,6 +4,8 @@ export interface Codec {
   readonly kind: string
   /** Name of the schema's type, if it has one. */
   readonly name: string
+  /** Names of the types in which the JSON wraps the values of unions, as Avro's does. */
+  readonly unionBranches?: ReadonlySet<string>
   read(bytes: Buffer): string
   /** Throws an error that users understand if the text does not match the schema. */
   write(json: string): Buffer

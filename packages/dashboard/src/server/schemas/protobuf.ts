@@ -5,7 +5,7 @@ import { type Codec, checkUnderstood, parseExactly } from './codec.ts'
 
 /** Deepest nesting of a message type that a record may use. */
 const maxDepth = 32
-const asJson = { longs: String, enums: String, bytes: String, defaults: true, json: true }
+export const asJson = { longs: String, enums: String, bytes: String, defaults: true, json: true }
 
 interface MessageDescriptor {
   readonly name: string

@@ -1,5 +1,5 @@
 import type { RegistryClient, StoredSchema } from '@vivarium/kafka-client/formats'
-import type { SchemaView, TopicSchemas } from '../../api/messages.ts'
+import type { SchemaView, TopicSchemas } from '../../api/records.ts'
 import { avroCodec } from './avro.ts'
 import { type Codec, jsonCodec } from './codec.ts'
 import { protobufCodec } from './protobuf.ts'
@@ -64,6 +64,12 @@ export class Schemas {
     }
   }
 
+  /** The `unionBranches` of the schema of these bytes. */
+  unionBranchesOf(bytes: Buffer, subject: string): ReadonlySet<string> | undefined {
+    const known = this.#known.get(`${idOf(bytes)} ${subject}`)
+    return known == null || 'problem' in known ? undefined : known.unionBranches
+  }
+
   /** The newest schemas of a topic's keys and values. */
   async of(topic: string): Promise<TopicSchemas> {
     const [key, value] = await Promise.all(
@@ -79,11 +85,17 @@ export class Schemas {
 
   /** Writes JSON with the newest schema of a subject. */
   async write(subject: string, json: string): Promise<Buffer> {
+    return (await this.encoderOf(subject))(json)
+  }
+
+  /** The same for many values, with one request to the registry. */
+  async encoderOf(subject: string): Promise<(json: string) => Buffer> {
     const schema = await this.#registry.version(subject, 'latest')
     if (schema === null) throw new Error(`the schema registry has no subject ${subject}`)
     const head = Buffer.alloc(headBytes)
     head.writeInt32BE(schema.id, 1)
-    return Buffer.concat([head, (await this.#codecOf(schema)).write(json)])
+    const codec = await this.#codecOf(schema)
+    return json => Buffer.concat([head, codec.write(json)])
   }
 
   async #codecOf(schema: StoredSchema): Promise<Codec> {

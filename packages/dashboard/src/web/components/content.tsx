@@ -1,9 +1,9 @@
-import type { Content } from '../../api/messages.ts'
+import type { Content } from '../../api/records.ts'
 import { bytes, hexDump, prettyJson } from '../format.ts'
 
 /** Shows a key or value on one line. */
 export function ContentLine({ content }: { content: Content | null }) {
-  if (content === null) return <span class="soft">none</span>
+  if (content === null) return <span class="soft">null</span>
   if ('base64' in content)
     return <span class="soft">binary, {bytes(content.cut ?? sizeOf(content.base64))}</span>
   return <>{content.text === '' ? <span class="soft">empty</span> : content.text.slice(0, 400)}</>
@@ -16,11 +16,11 @@ export function ContentBlock({ content }: { content: Content | null }) {
   return (
     <>
       <pre class="content">{text === '' ? '(empty)' : text}</pre>
-      {content.cut === undefined ? null : <p class="soft">The beginning of {bytes(content.cut)}.</p>}
+      {content.cut === undefined ? null : <p class="soft">Truncated; the whole has {bytes(content.cut)}.</p>}
     </>
   )
 }
 
 function sizeOf(base64: string): number {
-  return Math.floor((base64.length * 3) / 4)
+  return Math.floor((base64.replace(/=+$/, '').length * 3) / 4)
 }

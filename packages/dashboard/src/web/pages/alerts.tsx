@@ -1,6 +1,7 @@
 import { failedIn, maintenanceKey, underMaintenance } from '@vivarium/monitor/silencing'
 import { useState } from 'preact/hooks'
 import type { Brief } from '../../api/live.ts'
+import { isAlertInScope, isRestricted } from '../../api/people.ts'
 import { type AlertEntry, entriesOf, worstFirst } from '../alert-entries.ts'
 import { api, ask } from '../client.ts'
 import { AlertHistory, logOf, useAlertChanges } from '../components/alert-history.tsx'
@@ -8,7 +9,7 @@ import { Dialog, Field, openDialog, say } from '../components/dialog.tsx'
 import { Mark, Marked } from '../components/mark.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
 import { count, counted, dateTime, span } from '../format.ts'
-import { firing, freshness, live, may, nowMs, silenceOf, unlistedLike } from '../live.ts'
+import { firing, freshness, live, may, me, nowMs, silenceOf, unlistedLike } from '../live.ts'
 import { href } from '../location.ts'
 
 type Alert = Brief['alerts'][number]
@@ -26,7 +27,7 @@ export function Alerts() {
   return (
     <>
       <PageHead title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}>
-        {!may('write') ? null : (
+        {!may('write') || isRestricted(me.value) ? null : (
           <button type="button" onClick={() => openDialog(<PlanMaintenance />)}>
             Planned work …
           </button>
@@ -88,7 +89,7 @@ function Firing({ alert, follows, alike }: AlertEntry) {
           />
         )}
       </div>
-      {!may('write') || silence !== undefined ? null : (
+      {!may('write') || !isAlertInScope(me.value, alert.labels) || silence !== undefined ? null : (
         <button
           type="button"
           onClick={() =>
@@ -170,8 +171,8 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
       : []),
     { key: alert.fingerprint, text: 'This alert alone' },
     { key: alert.rule, text: `Every alert of ${alert.rule}` },
-  ]
-  const [key, setKey] = useState(isMany ? alert.rule : keys[0]!.key)
+  ].filter(one => one.key === alert.fingerprint || !isRestricted(me.value))
+  const [key, setKey] = useState(keys.at(isMany ? -1 : 0)!.key)
   const [minutes, setMinutes] = useState(60)
   const [note, setNote] = useState('')
   return (
@@ -255,7 +256,7 @@ function Length({ minutes, choose }: { minutes: number; choose(minutes: number):
 function SilenceRow({ silence: { key, until, note } }: { silence: Brief['silences'][number] }) {
   const changes = useAlertChanges()
   const worked = underMaintenance(key)
-  const alert = changes.find(({ fingerprint }) => fingerprint === key)
+  const alert = [...firing.value, ...changes].find(({ fingerprint }) => fingerprint === key)
   const about = worked === null ? (alert?.annotations.summary ?? key) : `Work on ${worked}`
   return (
     <li>
@@ -264,7 +265,7 @@ function SilenceRow({ silence: { key, until, note } }: { silence: Brief['silence
         until {dateTime(until, nowMs.value)}
         {note === '' ? '' : `: ${note}`}
       </span>{' '}
-      {!may('write') ? null : (
+      {!may('write') || !isAlertInScope(me.value, alert?.labels ?? {}) ? null : (
         <button
           type="button"
           class="quiet"

@@ -4,28 +4,42 @@ import { api, ask } from '../client.ts'
 import { Dialog, Field, Note } from '../components/dialog.tsx'
 import { count, counted } from '../format.ts'
 import { go } from '../location.ts'
+import { Select } from '../records/inputs.tsx'
 
 const targets = [
-  ['earliest', 'The first record'],
-  ['latest', 'The end'],
+  ['earliest', 'Earliest'],
+  ['latest', 'Latest'],
   ['time', 'A time'],
   ['offset', 'An offset'],
-  ['shift', 'So many records on (or back, with a minus)'],
+  ['shift', 'Shift by (negative: back)'],
 ] as const
 
 /** Resets the offsets of a group in a topic. The preview comes from the server. */
-export function MoveGroup({ group }: { group: GroupDetails }) {
+export function ResetOffsets({ group }: { group: GroupDetails }) {
   const { id, members } = group
   const topics = [...new Set(group.partitions.map(({ topic }) => topic))]
   const [topic, setTopic] = useState(topics[0] ?? '')
+  const [partition, setPartition] = useState('')
   const [to, setTo] = useState<OffsetReset['to']>('earliest')
   const [typed, setTyped] = useState('')
   const [moves, setMoves] = useState<readonly OffsetMove[]>([])
   const [problem, setProblem] = useState('')
+  const numbers = group.partitions.flatMap(one => (one.topic === topic ? String(one.partition) : []))
   const needsNumber = to !== 'earliest' && to !== 'latest'
   const at = needsNumber ? numberIn(typed, to) : 0
   const move = (isPreview: boolean) =>
-    ask(api.groups[':id'].offsets.$post({ param: { id }, json: { topic, to, at: at ?? 0, isPreview } }))
+    ask(
+      api.groups[':id'].offsets.$post({
+        param: { id },
+        json: {
+          topic,
+          ...(partition !== '' && { partition: Number(partition) }),
+          to,
+          at: at ?? 0,
+          isPreview,
+        },
+      }),
+    )
   useEffect(() => {
     setMoves([])
     setProblem('')
@@ -38,34 +52,44 @@ export function MoveGroup({ group }: { group: GroupDetails }) {
     return () => {
       isOver = true
     }
-  }, [topic, to, at])
+  }, [topic, partition, to, at])
   if (members.length > 0)
     return (
-      <Note title={`Move ${id}`}>
+      <Note title={`Reset the offsets of ${id}`}>
         <p>
-          The group has {counted(members.length, 'member')}. Stop them first: a running consumer would go on
-          from where it is.
+          The group has {counted(members.length, 'member')}. Stop them first: Kafka resets only the offsets of
+          an empty group.
         </p>
       </Note>
     )
   return (
     <Dialog
-      title={`Move ${id}`}
-      action="Move"
+      title={`Reset the offsets of ${id}`}
+      action="Reset offsets"
       isReady={moves.length > 0}
       run={async () => {
         await move(false)
-        return `${id} goes on from there`
+        return `Reset the offsets of ${id}`
       }}
     >
       <Field label="Topic">
-        <select value={topic} onChange={event => setTopic(event.currentTarget.value)}>
-          {topics.map(name => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
+        <Select
+          value={topic}
+          options={topics.map(name => [name, name])}
+          onChange={name => {
+            setTopic(name)
+            setPartition('')
+          }}
+        />
       </Field>
-      <Field label="Go on from">
+      <Field label="Partition">
+        <Select
+          value={partition}
+          options={[['', 'All partitions'], ...numbers.map(one => [one, one] as const)]}
+          onChange={setPartition}
+        />
+      </Field>
+      <Field label="Reset to">
         <select
           value={to}
           onChange={event => {
@@ -110,7 +134,7 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
   const again = sum(by => -by)
   const skipped = sum(by => by)
   const effects = [
-    again > 0 ? `${counted(again, 'record')} will be read again` : '',
+    again > 0 ? `${counted(again, 'record')} will be consumed again` : '',
     skipped > 0 ? `${counted(skipped, 'record')} will be skipped` : '',
   ].filter(text => text !== '')
   return (
@@ -158,7 +182,7 @@ export function DeleteGroup({ group: { id, members } }: { group: GroupDetails })
       <p>
         {members.length > 0
           ? `The group has ${counted(members.length, 'member')}. Stop them first.`
-          : 'How far it has read is forgotten. A consumer that starts under this name begins anew.'}
+          : 'Its committed offsets are deleted. A consumer with this group ID then starts as auto.offset.reset says.'}
       </p>
     </Dialog>
   )

@@ -5,17 +5,18 @@ import { Lines } from '../components/lines.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
 import { count, counted, rate, shortCount, span } from '../format.ts'
-import { lagOf, readBy, reasonsOf, slowestMember, sumOf } from '../group-reasons.ts'
+import { lagOf, readBy, reasonsOf, slowestMember, stalledPartitions, sumOf } from '../group-reasons.ts'
 import { may, nowMs } from '../live.ts'
 import { href } from '../location.ts'
 import { range } from '../range.ts'
-import { DeleteGroup, MoveGroup } from './group-dialogs.tsx'
+import { DeleteGroup, ResetOffsets } from './group-dialogs.tsx'
 import { Jobs } from './group-jobs.tsx'
 import { verdictOf } from './group-row.tsx'
+import { NextRecord, recordHref, SkipRecord } from './next-record.tsx'
 
 const pastEveryMs = 30_000
 
-/** One consumer group: its offset and its reader in each partition. */
+/** One consumer group: its committed offset and its consumer in each partition. */
 export function Group({ id }: { id: string }) {
   const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), 3_000)
   const verdict = verdictOf(group?.look)
@@ -28,15 +29,15 @@ export function Group({ id }: { id: string }) {
         about={
           group === null ? undefined : (
             <Marked state={verdict.state}>
-              {verdict.text}; {counted(lag ?? 0, 'record')} to read, {counted(group.members.length, 'member')}
+              {verdict.text}; lag {count(lag)}, {counted(group.members.length, 'member')}
             </Marked>
           )
         }
       >
         {!may('write') || group === null ? null : (
           <>
-            <button type="button" onClick={() => openDialog(<MoveGroup group={group} />)}>
-              Move …
+            <button type="button" onClick={() => openDialog(<ResetOffsets group={group} />)}>
+              Reset offsets …
             </button>
             {!may('administer') ? null : (
               <button type="button" class="danger" onClick={() => openDialog(<DeleteGroup group={group} />)}>
@@ -54,7 +55,7 @@ export function Group({ id }: { id: string }) {
   )
 }
 
-/** Why records wait, and how that came about. */
+/** Explains the lag, and shows its history. */
 function Reasons({ group }: { group: GroupDetails }) {
   const chosen = range.value
   const bounds = chosen?.bounds() ?? lastHour()
@@ -75,15 +76,18 @@ function Reasons({ group }: { group: GroupDetails }) {
           <li key={reason}>{reason}</li>
         ))}
       </ul>
+      {stalledPartitions(group).map(position => (
+        <NextRecord key={`${position.topic}-${position.partition}`} group={group} position={position} />
+      ))}
       <h2>{chosen?.text ?? 'The last hour'}</h2>
       <Problem text={error} />
       {past !== null && points.length === 0 ? (
-        <p class="soft">The monitor did not look at the group in that time.</p>
+        <p class="soft">The monitor has no samples of the group from that time.</p>
       ) : (
         <div class="charts">
           <Lines
-            title="Records written and read"
-            names={['written', 'read']}
+            title="Records produced and consumed"
+            names={['produced', 'consumed']}
             data={[
               seconds,
               points.map(({ writtenPerSecond }) => writtenPerSecond),
@@ -93,8 +97,8 @@ function Reasons({ group }: { group: GroupDetails }) {
             bounds={shown}
           />
           <Lines
-            title="Records to read"
-            names={['to read']}
+            title="Lag"
+            names={['lag']}
             data={[seconds, points.map(({ lag }) => lag)]}
             format={shortCount}
             bounds={shown}
@@ -113,12 +117,13 @@ function lastHour(): { from: string; to: string } {
 function Details({ group }: { group: GroupDetails }) {
   const most = Math.max(1, ...group.partitions.map(partition => lagOf(partition) ?? 0))
   const slowest = slowestMember(group)
+  const maySkip = may('write') && !group.isQueue
   return (
     <>
       <h2>Partitions</h2>
       {group.partitions.length === 0 ? (
         <Empty>
-          <p>The group has read nothing yet.</p>
+          <p>The group has no committed offsets yet.</p>
         </Empty>
       ) : (
         <Scroll label="Partitions">
@@ -126,32 +131,58 @@ function Details({ group }: { group: GroupDetails }) {
             <thead>
               <tr>
                 <th>Partition</th>
-                <th>Read by</th>
-                <th class="number">Next to read</th>
-                <th class="number">End</th>
-                <th class="number">To read</th>
-                <th class="number wide">Oldest unread</th>
+                <th class="wide">Consumer</th>
+                <th class="number">Committed offset</th>
+                <th class="number wide">Log end offset</th>
+                <th class="number">Lag</th>
+                <th class="number wide">Time lag</th>
                 <th class="bar-column wide">Share</th>
+                {maySkip ? (
+                  <th>
+                    <span class="hidden">Actions</span>
+                  </th>
+                ) : null}
               </tr>
             </thead>
             <tbody>
-              {group.partitions.map(({ topic, partition, committed, end, reader, oldestMs }) => {
-                const lag = lagOf({ committed, end })
+              {group.partitions.map(position => {
+                const { topic, partition, committed, end, reader, oldestMs } = position
+                const lag = lagOf(position)
                 return (
                   <tr key={`${topic}-${partition}`}>
                     <th scope="row">
-                      <a href={href(['topics', topic], { partition: String(partition) })}>
+                      <a
+                        href={
+                          lag
+                            ? recordHref(position, committed!)
+                            : href(['topics', topic], { partition: String(partition) })
+                        }
+                      >
                         {topic}-{partition}
                       </a>
                     </th>
-                    <td>{reader ?? <span class="soft">nobody</span>}</td>
+                    <td class="wide">{reader ?? <span class="soft">none</span>}</td>
                     <td class="number">{count(committed)}</td>
-                    <td class="number">{count(end)}</td>
+                    <td class="number wide">{count(end)}</td>
                     <td class="number">{count(lag)}</td>
                     <td class="number wide">{oldestMs === null ? '–' : span(nowMs.value - oldestMs)}</td>
                     <td class="wide">
                       <div class="bar" style={{ width: `${((lag ?? 0) / most) * 100}%` }} />
                     </td>
+                    {!maySkip ? null : (
+                      <td class="number">
+                        {!lag ? null : (
+                          <button
+                            type="button"
+                            class="quiet"
+                            aria-label={`Skip the next record of ${topic}-${partition}`}
+                            onClick={() => openDialog(<SkipRecord group={group} position={position} />)}
+                          >
+                            Skip …
+                          </button>
+                        )}
+                      </td>
+                    )}
                   </tr>
                 )
               })}
@@ -169,7 +200,7 @@ function Details({ group }: { group: GroupDetails }) {
               <tr>
                 <th>Client</th>
                 <th>Host</th>
-                <th class="number">To read</th>
+                <th class="number">Lag</th>
                 <th>Partitions</th>
               </tr>
             </thead>

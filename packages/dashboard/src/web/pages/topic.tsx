@@ -6,14 +6,14 @@ import { SettingsTable } from '../components/settings-table.tsx'
 import { bytes, counted } from '../format.ts'
 import { may } from '../live.ts'
 import { href } from '../location.ts'
-import { Messages } from './messages.tsx'
+import { Records } from '../records/browser.tsx'
+import { ProduceRecord } from '../records/produce-record.tsx'
 import { Producers } from './producers.tsx'
 import { Readers } from './readers.tsx'
 import { TopicRemarks } from './remarks.tsx'
 import { TopicCharts } from './topic-charts.tsx'
 import { ChangeSetting, DeleteTopic, EmptyTopic } from './topic-dialogs.tsx'
 import { Partitions } from './topic-partitions.tsx'
-import { WriteMessage } from './write-message.tsx'
 
 /** One topic: its records, metrics, partitions, producers, groups or configuration. */
 export function Topic({ name, view }: { name: string; view: string }) {
@@ -42,15 +42,15 @@ export function Topic({ name, view }: { name: string; view: string }) {
           Show flow
         </a>
         {!may('write') ? null : (
-          <button type="button" class="primary" onClick={() => openDialog(<WriteMessage topic={name} />)}>
-            Write message
+          <button type="button" class="primary" onClick={() => openDialog(<ProduceRecord topic={name} />)}>
+            Produce record
           </button>
         )}
       </PageHead>
       <TopicRemarks topic={name} />
       <Tabs
         tabs={[
-          tab('Messages', ''),
+          tab('Records', ''),
           tab('Metrics', 'metrics'),
           tab('Partitions', 'partitions'),
           tab('Producers', 'producers'),
@@ -64,7 +64,7 @@ export function Topic({ name, view }: { name: string; view: string }) {
       {view === 'producers' ? <Producers topic={name} /> : null}
       {view === 'groups' ? <Readers topic={name} /> : null}
       {view === 'settings' && topic !== null ? <Settings topic={topic} /> : null}
-      {view === '' ? <Messages topic={name} partitions={topic?.partitions.length ?? 0} /> : null}
+      {view === '' ? <Records topic={name} partitions={topic?.partitions.length ?? 0} /> : null}
     </>
   )
 }

@@ -73,6 +73,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
         monitor: `${protection === null ? 'http' : 'https'}://${formatAddress({ host, port: monitorPort })}`,
       }),
     readOnly: options.readOnly,
+    formatsDirectory: at('formats'),
     tokenFile: dashboardToken(options),
     asksForToken: asksForToken(options),
     ...(options.asksForNames && {

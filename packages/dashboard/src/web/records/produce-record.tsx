@@ -1,16 +1,35 @@
 import { useState } from 'preact/hooks'
-import type { Content, MessageView, SchemaView } from '../../api/messages.ts'
+import type { Content, RecordView, SchemaView } from '../../api/records.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { Dialog, Field } from '../components/dialog.tsx'
+import { Dialog, Field, Note } from '../components/dialog.tsx'
 import { Problem } from '../components/page.tsx'
 import { prettyJson } from '../format.ts'
+import { base64Of, isTruncated, loadRecord } from './whole-record.ts'
 
 type Part = 'key' | 'value'
-type Header = readonly [name: string, text: string]
+/** A value of null stays null until the user types into it. */
+type Header = readonly [name: string, text: string | null]
 const parts = ['key', 'value'] as const
 
-/** Writes a message, which may begin as a copy of another. */
-export function WriteMessage({ topic, copy }: { topic: string; copy?: MessageView }) {
+/** Produces a copy of a listed record, which the user may edit. The list has only the beginning of long records. */
+export function ProduceAgain({ topic, record }: { topic: string; record: RecordView }) {
+  // Only the schemas of a registry can encode JSON, so anything else is edited as it is stored.
+  const formatOf = (part: Part) => (record[part]?.schema === undefined ? 'raw' : '')
+  const { value: whole, error } = useAnswer('whole record', () =>
+    loadRecord(topic, record, { keyFormat: formatOf('key'), valueFormat: formatOf('value') }),
+  )
+  if (whole !== null && !isTruncated(whole)) return <ProduceRecord topic={topic} copy={whole} />
+  const problem =
+    whole === null ? error : 'The record is too large to edit here. Select it and copy it instead.'
+  return problem === null ? null : (
+    <Note title={`Produce to ${topic}`}>
+      <Problem text={problem} />
+    </Note>
+  )
+}
+
+/** Produces a record, which may begin as a copy of another. */
+export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordView }) {
   const { value: schemas, error } = useAnswer(`schemas of ${topic}`, () =>
     ask(api.topics[':name'].schemas.$get({ param: { name: topic } })),
   )
@@ -23,13 +42,15 @@ export function WriteMessage({ topic, copy }: { topic: string; copy?: MessageVie
     key: textOf(copy?.key, isBinary),
     value: textOf(copy?.value, isBinary),
   })
-  /** Parts that are written without a schema, although the topic has one. */
+  /** Parts that are produced without a schema, although the topic has one. */
   const [plain, setPlain] = useState<readonly Part[]>(
     copy === undefined ? [] : parts.filter(part => !isDecoded(copy[part])),
   )
   const [headers, setHeaders] = useState<readonly Header[]>(
-    copied.map(([name, content]) => [name, textOf(content, isBinary)]),
+    copied.map(([name, content]) => [name, content && textOf(content, isBinary)]),
   )
+  const [isTombstone, setTombstone] = useState(copy?.value === null)
+  const hasEmptyKey = copy?.key != null && textOf(copy.key, false) === ''
   const [partition, setPartition] = useState('')
   const withSchema = parts.filter(part => schemas?.[part] != null && !plain.includes(part))
   const choice = (part: Part) => (
@@ -45,26 +66,26 @@ export function WriteMessage({ topic, copy }: { topic: string; copy?: MessageVie
     withSchema.includes(part) ? `${text}, as JSON` : isBinary ? `${text}, as base64` : text
   return (
     <Dialog
-      title={`Write to ${topic}`}
-      action="Write message"
+      title={`Produce to ${topic}`}
+      action="Produce"
       run={async () => {
         const json = {
-          key: texts.key === '' ? null : texts.key,
-          value: texts.value,
+          key: texts.key === '' && !hasEmptyKey ? null : texts.key,
+          value: isTombstone ? null : texts.value,
           headers: headers
-            .filter(([name]) => name !== '')
-            .map(([name, text]): [string, string] => [name, text]),
+            .filter(([name, text]) => name !== '' || text !== '')
+            .map(([name, text]): [string, string | null] => [name, text]),
           encoding: isBinary ? ('base64' as const) : ('text' as const),
           withSchema,
           ...(partition === '' ? {} : { partition: Number(partition) }),
         }
         await ask(api.topics[':name'].messages.$post({ param: { name: topic }, json }))
-        return `The message is in ${topic}`
+        return `Produced a record to ${topic}`
       }}
     >
       <Problem text={error} />
       <div class="side">
-        <Field label={label('Key', 'key')} hint="Empty: none">
+        <Field label={label('Key', 'key')} hint={hasEmptyKey ? 'Empty: an empty key' : 'Empty: null'}>
           <input
             value={texts.key}
             onInput={event => setTexts({ ...texts, key: event.currentTarget.value })}
@@ -83,15 +104,29 @@ export function WriteMessage({ topic, copy }: { topic: string; copy?: MessageVie
       {choice('key')}
       <Field label={label('Value', 'value')}>
         <textarea
+          disabled={isTombstone}
           class="mono"
           rows={8}
           value={texts.value}
           onInput={event => setTexts({ ...texts, value: event.currentTarget.value })}
         />
       </Field>
-      {choice('value')}
+      <label class="check">
+        <input
+          type="checkbox"
+          checked={isTombstone}
+          onChange={event => setTombstone(event.currentTarget.checked)}
+        />
+        Tombstone
+      </label>
+      {isTombstone ? null : choice('value')}
       <Headers headers={headers} isBinary={isBinary} onChange={setHeaders} />
-      <p>Every consumer of the topic will get it. A message cannot be taken back.</p>
+      {copy?.transaction === 'aborted' || copy?.transaction === 'open' ? (
+        <Problem
+          text={`The transaction of the original is ${copy.transaction}, but this copy will be committed.`}
+        />
+      ) : null}
+      <p>Every consumer of the topic will receive it. A record cannot be taken back.</p>
     </Dialog>
   )
 }
@@ -118,8 +153,8 @@ function Headers(props: {
           />
           <input
             aria-label={`Value of header ${index + 1}`}
-            placeholder="Value"
-            value={text}
+            placeholder={text === null ? 'null' : 'Value'}
+            value={text ?? ''}
             onInput={event => change(index, [name, event.currentTarget.value])}
             autocomplete="off"
           />
@@ -152,7 +187,7 @@ function SchemaChoice(props: {
     <div>
       <label class="check">
         <input type="checkbox" checked={isUsed} onChange={event => onChange(event.currentTarget.checked)} />
-        Write as {kind}
+        Encode as {kind}
         {name === '' ? '' : `: ${name}`}
       </label>
       <details>
@@ -172,6 +207,5 @@ function textOf(content: Content | null | undefined, asBase64: boolean): string 
   if (content == null) return ''
   if ('base64' in content) return content.base64
   if (isDecoded(content)) return prettyJson(content.text) ?? content.text
-  if (!asBase64) return content.text
-  return btoa(String.fromCharCode(...new TextEncoder().encode(content.text)))
+  return asBase64 ? base64Of(content) : content.text
 }

@@ -1,0 +1,139 @@
+import type { OutgoingRecord, TopicInfo } from '@vivarium/kafka-client'
+import type { Content, ImportQuery } from '../../api/records.ts'
+import { RequestError } from '../http.ts'
+import { type Schemas, subjectsOf } from '../schemas/schemas.ts'
+import type { Formats } from './formats.ts'
+import { atLine, type FileRecord } from './import-files.ts'
+import type { Transfer } from './transfer.ts'
+
+const maxBatchRecords = 2_000
+const maxBatchBytes = 4 * 1024 * 1024
+
+type Part = 'key' | 'value'
+
+/** Converts the records of a file to those of a topic. */
+export class Import {
+  readonly #topic: TopicInfo
+  readonly #query: ImportQuery
+  readonly #schemas: Schemas | null
+  readonly #formats: Formats
+  readonly #encoders = new Map<Part, (json: string) => Buffer>()
+
+  constructor(topic: TopicInfo, query: ImportQuery, schemas: Schemas | null, formats: Formats) {
+    this.#topic = topic
+    this.#query = query
+    this.#schemas = schemas
+    this.#formats = formats
+  }
+
+  /** Passes the records to `send` in batches, without those of aborted and open transactions. */
+  async run(
+    file: AsyncIterable<FileRecord>,
+    transfer: Transfer,
+    send: (batch: OutgoingRecord[]) => Promise<void>,
+  ): Promise<void> {
+    let batch: OutgoingRecord[] = []
+    let bytes = 0
+    const flush = async () => {
+      transfer.signal.throwIfAborted()
+      await send(batch)
+      transfer.view.written += batch.length
+      batch = []
+      bytes = 0
+    }
+    for await (const record of file) {
+      if (record.transaction === 'aborted' || record.transaction === 'open') {
+        transfer.skip(record.transaction)
+        continue
+      }
+      for (const part of ['key', 'value'] as const)
+        if (record[part]?.schema !== undefined) await this.#loadSchema(record, part)
+      const outgoing = atLine(record.line, () => this.#convert(record))
+      batch.push(outgoing)
+      bytes += (outgoing.key?.length ?? 0) + (outgoing.value?.length ?? 0)
+      for (const [name, content] of outgoing.headers!) bytes += name.length + (content?.length ?? 0)
+      if (batch.length >= maxBatchRecords || bytes >= maxBatchBytes) await flush()
+    }
+    if (batch.length > 0) await flush()
+  }
+
+  async #loadSchema(record: FileRecord, part: Part): Promise<void> {
+    const content = record[part]!
+    const subject = subjectsOf(this.#topic.name)[part]
+    if (typeof content.raw === 'string') {
+      const raw = Buffer.from(content.raw, 'base64')
+      if (this.#schemas?.isNew(raw, subject)) await this.#schemas.learn(raw, subject)
+    } else if ('text' in content && !this.#encoders.has(part))
+      try {
+        if (this.#schemas === null) throw new Error('the dashboard has no schema registry')
+        this.#encoders.set(part, await this.#schemas.encoderOf(subject))
+      } catch (error) {
+        throw new RequestError(
+          400,
+          `line ${record.line}: the ${part} needs a schema, but ${(error as Error).message}`,
+        )
+      }
+  }
+
+  #convert({ key, value, headers, partition, ts }: FileRecord): OutgoingRecord {
+    const { name: topic, partitions } = this.#topic
+    const record: OutgoingRecord = {
+      topic,
+      key: key && this.#bytesOf(key, 'key'),
+      value: value && this.#bytesOf(value, 'value'),
+      headers: headers.map(([name, content]) => [name, content && plainBytes(content)]),
+    }
+    if (this.#query.keepsPartitions === 'true' && partition !== undefined) {
+      if (!isNatural(partition) || partition >= partitions.length)
+        throw new Error(`${topic} has no partition ${JSON.stringify(partition)}`)
+      record.partition = partition
+    }
+    if (this.#query.keepsTimestamps === 'true' && ts !== undefined) {
+      if (!isNatural(ts))
+        throw new Error('the timestamp is neither a date nor milliseconds since the Unix epoch')
+      record.timestampMs = ts
+    }
+    return record
+  }
+
+  #bytesOf(content: Content, part: Part): Buffer {
+    const { raw, schema, format } = content
+    if (raw !== undefined) {
+      const bytes = fromBase64(raw)
+      const decoded = 'text' in content ? this.#decode(bytes, content, part) : undefined
+      if ('text' in content && decoded !== undefined && decoded !== content.text) {
+        const fix =
+          format === undefined ? 'Remove "raw" to encode the text with the latest schema' : 'Undo the edit'
+        throw new Error(`the text of the ${part} is not what its "raw" bytes decode to. ${fix}`)
+      }
+      return bytes
+    }
+    if ('base64' in content || content.cut !== undefined) return plainBytes(content)
+    if (format !== undefined)
+      throw new Error(`the ${part} was decoded as ${format}. Export it as JSON Lines, which keeps its bytes`)
+    return schema === undefined ? plainBytes(content) : this.#encoders.get(part)!(content.text)
+  }
+
+  /** Undefined if this dashboard does not know the schema or format. */
+  #decode(bytes: Buffer, { format }: Content, part: Part): string | undefined {
+    if (format === undefined)
+      return this.#schemas?.read(bytes, subjectsOf(this.#topic.name)[part])?.bytes.toString()
+    return this.#formats.names.includes(format) ? this.#formats.named(format).decode?.(bytes) : undefined
+  }
+}
+
+function plainBytes(content: Content): Buffer {
+  if (content.cut !== undefined) throw new Error(`only the beginning of ${content.cut} bytes was exported`)
+  return 'text' in content ? Buffer.from(content.text) : fromBase64(content.base64)
+}
+
+/** `Buffer.from` would skip invalid characters silently. */
+export function fromBase64(text: string): Buffer {
+  if (typeof text !== 'string' || !/^[\w+/\s-]*={0,2}\s*$/.test(text))
+    throw new RequestError(400, 'not valid base64')
+  return Buffer.from(text, 'base64')
+}
+
+function isNatural(value: unknown): value is number {
+  return Number.isSafeInteger(value) && (value as number) >= 0
+}

@@ -1,0 +1,213 @@
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
+import type { RecordCursor } from '@vivarium/kafka-client/internal'
+import type { RecordSelection, ScanProgress, TransactionEnd } from '../../api/records.ts'
+import { readStretches, type Stretch } from '../stretches.ts'
+import { Decoder, type DecoderOptions } from './decoder.ts'
+import { Filter } from './filter.ts'
+import { LatestOffsets } from './latest-offsets.ts'
+import { lengthOf, nameOf, positionsIn, type Ranges, roundsAround } from './ranges.ts'
+import { type Metadata, ScannedRecord } from './record.ts'
+import { Transactions } from './transactions.ts'
+import { WordFinder } from './word-finder.ts'
+
+/** A step of a scan. It may be empty, so that callers can report progress while nothing matches. */
+export interface Chunk {
+  records: ScannedRecord[]
+  /** Says which records could not be read. Those after them can. */
+  damage?: string
+  /** Only in a live tail. */
+  ended?: TransactionEnd[]
+}
+
+const maxChunkRecords = 2_000
+/** A scan lets other requests in after this time. */
+const sliceMs = 20
+
+/**
+ * Reads the records of a selection: finds the state of their transactions, decodes and masks them, and only then filters them.
+ * Browsing, export and replay all read through a scan. Memory does not grow with the number of records.
+ */
+export class Scan {
+  readonly topic: string
+  readonly ranges: Ranges
+  readonly filter: Filter
+  readonly progress: ScanProgress
+  readonly #cluster: Cluster
+  readonly #selection: RecordSelection
+  readonly #decoders: ReadonlyMap<string, Decoder>
+  readonly #finder: WordFinder
+  readonly #only: ReadonlySet<string> | null
+  readonly #startMs: number
+  readonly #endMs: number
+  #latest: ReadonlyMap<string, LatestOffsets> | null = null
+
+  constructor(
+    cluster: Cluster,
+    topic: string,
+    selection: RecordSelection,
+    ranges: Ranges,
+    decoding: Omit<DecoderOptions, 'keyFormat' | 'valueFormat'>,
+  ) {
+    const { from, at, start, end, only, search, latest, keyFormat, valueFormat } = selection
+    const topics = [...new Set(ranges.stretches.map(stretch => stretch.topic))]
+    const decoderOf = (name: string) =>
+      new Decoder(name, { ...decoding, ...(name === topic ? { keyFormat, valueFormat } : noFormats) })
+    this.topic = topic
+    this.ranges = ranges
+    this.filter = new Filter(search)
+    const passes = latest === 'true' ? 2 : 1
+    this.progress = {
+      scanned: 0,
+      total: from === 'live' ? null : passes * lengthOf(ranges.stretches),
+      bytes: 0,
+    }
+    this.#cluster = cluster
+    this.#selection = selection
+    this.#decoders = new Map(topics.map(name => [name, decoderOf(name)]))
+    this.#finder = new WordFinder(this.filter.requiredTexts)
+    this.#only = only === '' ? null : new Set(positionsIn(only).map(one => `${one.partition}:${one.offset}`))
+    this.#startMs = Math.max(
+      start ?? Number.NEGATIVE_INFINITY,
+      from === 'time' ? at : Number.NEGATIVE_INFINITY,
+    )
+    this.#endMs = end ?? Number.POSITIVE_INFINITY
+  }
+
+  /** Yields the matches in these stretches, in the order of each partition. */
+  async *read(
+    signal: AbortSignal,
+    stretches: readonly Stretch[] = this.ranges.stretches,
+  ): AsyncGenerator<Chunk> {
+    if (this.#selection.latest === 'true' && this.#latest === null) yield* this.#findLatest(signal)
+    const own = stretches.filter(({ topic }) => topic === this.topic)
+    const rounds = this.#only === null ? [stretches] : roundsAround(own, positionsIn(this.#selection.only))
+    for (const round of rounds)
+      yield* this.#visit(round, signal, (cursor, metadata) => this.#match(cursor, metadata))
+  }
+
+  async *#findLatest(signal: AbortSignal): AsyncGenerator<Chunk> {
+    const latest = new Map([...this.#decoders.keys()].map(topic => [topic, new LatestOffsets()]))
+    yield* this.#visit(this.ranges.stretches, signal, ({ key }, metadata) => {
+      if (key !== null && isCommitted(metadata) && this.#isInTime(metadata))
+        latest.get(metadata.topic)!.add(key, metadata)
+      return null
+    })
+    this.#latest = latest
+  }
+
+  /** Producers set the timestamps, so any offset after the start may have any time. */
+  #isInTime({ ts }: Metadata): boolean {
+    return ts >= this.#startMs && ts < this.#endMs
+  }
+
+  #match(cursor: RecordCursor, metadata: Metadata): ScannedRecord | null | Promise<ScannedRecord | null> {
+    const { buffer, keyStart, valueStart, valueEnd } = cursor
+    const decoder = this.#decoders.get(metadata.topic)!
+    const mayMatch =
+      this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])
+    if (!mayMatch || !this.#isSelected(cursor, metadata)) {
+      if (valueStart >= 0 && !decoder.isMasked) this.progress.bytes += valueEnd - valueStart
+      return null
+    }
+    const stored = { key: cursor.key, value: cursor.value, headers: cursor.headers }
+    const test = () => {
+      const record = new ScannedRecord(metadata, decoder.decode(stored))
+      // The stored size would tell the length of a masked value.
+      this.progress.bytes += (record.visible.stored ?? record.visible).value?.length ?? 0
+      return this.filter.matches(record) ? record : null
+    }
+    return decoder.needsSchemas(stored) ? decoder.loadSchemas(stored).then(test) : test()
+  }
+
+  #isSelected(cursor: RecordCursor, metadata: Metadata): boolean {
+    if (!this.#isInTime(metadata) || (this.#selection.committed === 'true' && !isCommitted(metadata)))
+      return false
+    if (this.#only !== null && !this.#only.has(`${metadata.partition}:${metadata.offset}`)) return false
+    if (this.#latest === null) return true
+    const { key, valueStart } = cursor
+    return key !== null && valueStart >= 0 && this.#latest.get(metadata.topic)!.has(key, metadata)
+  }
+
+  async *#visit(
+    stretches: readonly Stretch[],
+    signal: AbortSignal,
+    select: (
+      cursor: RecordCursor,
+      metadata: Metadata,
+    ) => ScannedRecord | null | Promise<ScannedRecord | null>,
+  ): AsyncGenerator<Chunk> {
+    const isLive = this.#selection.from === 'live'
+    // A live tail cannot look ahead for markers, so the brokers hold records back until these are written.
+    const isReadCommitted = isLive && this.#selection.committed === 'true'
+    const partitions = new Map(
+      stretches.map(one => [
+        nameOf(one),
+        { end: one.end, transactions: new Transactions(this.#cluster, one) },
+      ]),
+    )
+    for await (const fetched of readStretches(this.#cluster, stretches, signal, { isReadCommitted })) {
+      const { topic, partition, records: cursor } = fetched
+      const { end, transactions } = partitions.get(nameOf(fetched))!
+      const markers = transactions.advance(cursor.batch.buffer)
+      if (isLive && markers.length > 0) {
+        const first = Map.groupBy(markers, ({ producerId }) => producerId)
+        const ended = [...first].map(([producerId, [one]]) => ({
+          topic,
+          partition,
+          producerId,
+          transaction: one!.outcome,
+        }))
+        yield { records: [], ended }
+      }
+      let records: ScannedRecord[] = []
+      let sliceEndMs = performance.now() + sliceMs
+      for (let step = advance(cursor); step !== false && !signal.aborted; step = advance(cursor)) {
+        if (step !== true) {
+          if (step.firstOffset < end) yield { records: [], damage: `${nameOf(fetched)}: ${step.message}` }
+          continue
+        }
+        const { offset, timestampMs: ts, batch } = cursor
+        if (offset >= end) break
+        const producerId = batch.isTransactional ? batch.producerId : undefined
+        const metadata: Metadata = { topic, partition, offset, ts, producerId, transaction: undefined }
+        if (producerId !== undefined)
+          metadata.transaction =
+            transactions.outcomeOf(producerId, offset) ??
+            (isReadCommitted
+              ? 'committed'
+              : isLive
+                ? 'open'
+                : await transactions.lookAhead(producerId, offset, signal))
+        this.progress.scanned++
+        const selected = select(cursor, metadata)
+        const record = selected instanceof Promise ? await selected : selected
+        if (record !== null) records.push(record)
+        if (records.length < maxChunkRecords && performance.now() < sliceEndMs) continue
+        yield { records }
+        await nextTurn()
+        records = []
+        sliceEndMs = performance.now() + sliceMs
+      }
+      yield { records }
+    }
+    signal.throwIfAborted()
+  }
+}
+
+const noFormats = { keyFormat: '', valueFormat: '' }
+
+/** Moves to the next record. Returns false at the end, and the error of a damaged batch. */
+function advance(cursor: RecordCursor): boolean | DamagedRecordsError {
+  try {
+    return cursor.next()
+  } catch (error) {
+    if (error instanceof DamagedRecordsError) return error
+    throw error
+  }
+}
+
+/** Whether consumers with `read_committed` get the record. */
+export function isCommitted({ transaction }: Metadata): boolean {
+  return transaction === undefined || transaction === 'committed'
+}

@@ -1,0 +1,194 @@
+import { type OutgoingRecord, Producer } from '@vivarium/kafka-client'
+import type {
+  ExportQuery,
+  ImportQuery,
+  RecordCopies,
+  RecordSelection,
+  ReplayRequest,
+  TransferView,
+} from '../../api/records.ts'
+import { RequestError } from '../http.ts'
+import { maskFor } from '../people/masks.ts'
+import { Copier, type CopierOptions } from './copier.ts'
+import { exported, streamOf } from './export.ts'
+import { Import } from './import.ts'
+import { recordsIn } from './import-files.ts'
+import { positionsIn } from './ranges.ts'
+import { noRecord, type Records, type Viewer } from './records.ts'
+import type { Scan } from './scan.ts'
+import { type Owner, Transfer, TransferList } from './transfer.ts'
+
+const deliveryTimeoutMs = 30_000
+
+/** The user who starts a transfer, with the topic that it is about. */
+export type Requester = Viewer & Owner
+
+/** Exports, imports and replays records. Each streams in batches, and reads no faster than its destination writes. */
+export class Transfers {
+  readonly list: TransferList = new TransferList()
+  readonly #records: Records
+
+  constructor(records: Records) {
+    this.#records = records
+  }
+
+  /** Rejects if a transfer of these records could not start now. */
+  async check(requester: Requester, selection: RecordSelection): Promise<void> {
+    await this.#completeScan(requester, selection)
+    this.list.demandRoom()
+  }
+
+  /** The stream fails if the export does, so that a partial file is not taken for a complete one. */
+  async export(
+    requester: Requester,
+    query: Omit<ExportQuery, 'isPreview'>,
+  ): Promise<ReadableStream<Uint8Array>> {
+    const scan = await this.#completeScan(requester, query)
+    const transfer = this.list.start('export', requester)
+    const { stream, ended } = streamOf(exported(scan, query, transfer), transfer)
+    void transfer.run(() => ended)
+    return stream
+  }
+
+  /** Resolves when the import has ended. The records before a bad line may have been produced; a preview finds it first. */
+  async import(
+    requester: Requester,
+    query: ImportQuery,
+    upload: { body: AsyncIterable<Uint8Array>; sizeBytes: number | null },
+  ): Promise<TransferView> {
+    const { cluster, schemas, formats } = this.#records
+    const converter = new Import(await cluster.topic(requester.topic), query, schemas, formats)
+    const isPreview = query.isPreview === 'true'
+    const transfer = isPreview ? new Transfer('import') : this.list.start('import', requester)
+    transfer.view.targets = [requester.topic]
+    async function* counted() {
+      let bytes = 0
+      for await (const chunk of upload.body) {
+        bytes += chunk.length
+        transfer.view.share = upload.sizeBytes ? bytes / upload.sizeBytes : null
+        yield chunk
+      }
+    }
+    const file = recordsIn(counted(), query.as)
+    const error = await transfer.run(() =>
+      isPreview
+        ? converter.run(file, transfer, async () => {})
+        : this.#producing(send => converter.run(file, transfer, send)),
+    )
+    if (error === null) return transfer.view
+    const before = isPreview ? '' : ` (${transfer.view.written} records were imported before)`
+    throw new RequestError(error instanceof RequestError ? error.status : 502, error.message + before)
+  }
+
+  /** Resolves when the replay has started. `onEnd` gets its result. */
+  async replay(
+    requester: Requester,
+    request: ReplayRequest,
+    onEnd: (view: TransferView) => void,
+  ): Promise<TransferView> {
+    await this.#checkCopying(requester, request.to)
+    const scan = await this.#completeScan(requester, { ...request.where, also: '' })
+    const transfer = this.list.start('replay', requester)
+    void transfer
+      .run(() => this.#producing(send => this.#replay(scan, requester, request, transfer, send)))
+      .then(() => onEnd(transfer.view))
+    return transfer.view
+  }
+
+  async #replay(scan: Scan, requester: Requester, request: ReplayRequest, transfer: Transfer, send: Send) {
+    const copier = this.#copier(requester, request, transfer)
+    const next = new Map(request.resumeAt.map(({ partition, offset }) => [partition, offset]))
+    const stretches = scan.ranges.stretches.map(one => ({
+      ...one,
+      offset: Math.max(one.offset, next.get(one.partition) ?? 0),
+    }))
+    const named = positionsIn(request.where.only).filter(
+      ({ partition, offset }) => offset >= (next.get(partition) ?? 0),
+    )
+    let found = 0
+    transfer.view.resume = request
+    for await (const { records, damage } of scan.read(transfer.signal, stretches)) {
+      transfer.signal.throwIfAborted()
+      if (damage !== undefined) throw new Error(damage)
+      transfer.follow(scan)
+      if (records.length === 0) continue
+      const copies = await copier.copiesOf(records)
+      await send(copies)
+      found += records.length
+      const { partition, offset } = records.at(-1)!.metadata
+      next.set(partition, offset + 1)
+      const resumeAt = [...next].map(([index, at]) => ({ partition: index, offset: at }))
+      Object.assign(transfer.view, { targets: [...copier.targets.keys()], resume: { ...request, resumeAt } })
+      transfer.view.written += copies.length
+    }
+    if (request.where.search === '') transfer.skip('deleted', named.length - found)
+  }
+
+  /** Copies a few records in the given order. Rejects before anything is produced if one of them no longer exists. */
+  async copy(
+    requester: Requester,
+    request: RecordCopies,
+  ): Promise<Pick<TransferView, 'written' | 'skipped'>> {
+    const { topic } = requester
+    await this.#checkCopying(requester, request.to)
+    const found = await this.#records.at(topic, request.messages, requester)
+    const byPosition = new Map(found.map(one => [`${one.metadata.partition}:${one.metadata.offset}`, one]))
+    const records = request.messages.map(({ partition, offset }) => {
+      const record = byPosition.get(`${partition}:${offset}`)
+      if (record === undefined) throw noRecord({ topic, partition, offset })
+      return record
+    })
+    const transfer = new Transfer('replay')
+    const copies = await this.#copier(requester, request, transfer).copiesOf(records)
+    await this.#producing(send => send(copies))
+    return { written: copies.length, skipped: transfer.view.skipped }
+  }
+
+  close(): void {
+    this.list.cancelAll()
+  }
+
+  async #checkCopying({ topic, masks }: Requester, to: string | undefined): Promise<void> {
+    if (maskFor(masks, topic) !== null)
+      throw new RequestError(
+        403,
+        `Some fields of ${topic} are hidden from you, so you cannot copy its records`,
+      )
+    if (to !== undefined) await this.#records.cluster.topic(to)
+  }
+
+  #copier(
+    viewer: Viewer,
+    options: Omit<CopierOptions, 'isOpen' | 'read' | 'onSkip'>,
+    transfer: Transfer,
+  ): Copier {
+    return new Copier(this.#records.cluster, {
+      ...options,
+      isOpen: viewer.isOpen,
+      read: (topic, positions) => this.#records.at(topic, positions, viewer),
+      onSkip: reason => transfer.skip(reason),
+    })
+  }
+
+  /** Rejects if a partition is unavailable, because the result would be incomplete. */
+  async #completeScan(requester: Requester, selection: RecordSelection): Promise<Scan> {
+    if (selection.from === 'live') throw new RequestError(400, 'from: a live tail has no end')
+    const scan = await this.#records.scan(requester.topic, selection, requester)
+    if (scan.ranges.problem !== null) throw new RequestError(503, scan.ranges.problem)
+    return scan
+  }
+
+  /** Each transfer has its own producer, so that a failure leaves no records to be retried. */
+  async #producing(work: (send: Send) => Promise<void>): Promise<void> {
+    const producer = new Producer(this.#records.cluster, { deliveryTimeoutMs })
+    try {
+      await work(async batch => {
+        if (batch.length > 0) await producer.send(batch)
+      })
+    } finally {
+      producer.stop()
+    }
+  }
+}
+
+type Send = (batch: OutgoingRecord[]) => Promise<void>

@@ -1,0 +1,92 @@
+import { Hono } from 'hono'
+import { exportQuery, importQuery, recordCopies, replayRequest } from '../../api/records.ts'
+import { body, hasJsonBody, query, RequestError } from '../http.ts'
+import { may, visitOf } from '../people/rights.ts'
+import type { Transfers } from '../records/transfers.ts'
+import { fileOf, requesterOf } from './records.ts'
+
+const maxDrainedBytes = 256 * 1024 * 1024
+
+export function transferRoutes(transfers: Transfers) {
+  return new Hono()
+    .get(
+      '/:name/export',
+      may('read', 'export records of {topic:name} {topic:also} {isPreview=}', { isNoted: true }),
+      query(exportQuery),
+      async c => {
+        const wanted = c.req.valid('query')
+        if (wanted.isPreview === 'true') {
+          await transfers.check(requesterOf(c), wanted)
+          return c.json({ done: true } as const)
+        }
+        return fileOf(c, wanted.as, () => transfers.export(requesterOf(c), wanted))
+      },
+    )
+    .post(
+      '/:name/import',
+      may('write', 'import records to {topic:name} {isPreview=}'),
+      query(importQuery),
+      async c => {
+        const file = c.req.raw.body
+        if (hasJsonBody(c) || file === null)
+          throw new RequestError(
+            400,
+            'Send the file as the body, with content-type: application/octet-stream',
+          )
+        const reader = file.getReader()
+        const upload = { body: chunksOf(reader), sizeBytes: Number(c.req.header('content-length')) || null }
+        try {
+          return c.json(await transfers.import(requesterOf(c), c.req.valid('query'), upload))
+        } finally {
+          await drain(reader)
+        }
+      },
+    )
+    .post(
+      '/:name/replays',
+      may('write', 'replay records of {topic:name} {topic:to=}'),
+      body(replayRequest),
+      async c => {
+        const { note } = visitOf(c)
+        const requester = requesterOf(c)
+        const started = await transfers.replay(
+          requester,
+          c.req.valid('json'),
+          ({ state, written, targets, error }) =>
+            note({
+              action: `replay ${written} records of ${requester.topic} to ${targets.join(', ') || 'no topic'}`,
+              ...(state === 'done' ? { result: 'done' } : { result: 'failed', reason: error ?? 'cancelled' }),
+            }),
+        )
+        return c.json(started, 202)
+      },
+    )
+    .post(
+      '/:name/copies',
+      may('write', 'copy records of {topic:name} to {topic:to}'),
+      body(recordCopies),
+      async c =>
+        c.json({ done: true, ...(await transfers.copy(requesterOf(c), c.req.valid('json'))) } as const, 201),
+    )
+    .get('/:name/transfers', may('read', 'see the transfers of {topic:name}'), c =>
+      c.json(transfers.list.of(requesterOf(c)).map(({ view }) => view)),
+    )
+    .delete('/:name/transfers/:id', may('read', 'cancel a transfer of {topic:name}'), c => {
+      transfers.list.remove(c.req.param('id'), requesterOf(c))
+      return c.json({ done: true } as const)
+    })
+}
+
+/** Unlike the stream's own iterator, this does not cancel it when a loop ends early, which would close the connection. */
+async function* chunksOf(reader: ReadableStreamDefaultReader<Uint8Array>): AsyncGenerator<Uint8Array> {
+  for (let next = await reader.read(); !next.done; next = await reader.read()) yield next.value
+}
+
+/** Reads the rest of an import that has ended early, because clients may not see a response before their upload is complete. */
+async function drain(reader: ReadableStreamDefaultReader<Uint8Array>): Promise<void> {
+  let bytes = 0
+  for await (const chunk of chunksOf(reader)) {
+    bytes += chunk.length
+    if (bytes > maxDrainedBytes) return
+  }
+}

@@ -1,0 +1,80 @@
+import { useEffect, useState } from 'preact/hooks'
+import type { TransferView } from '../../api/records.ts'
+import { ask, changed } from '../client.ts'
+import { Dialog, Field, say } from '../components/dialog.tsx'
+import { Problem } from '../components/page.tsx'
+import { counted } from '../format.ts'
+import { Checkbox, Select } from './inputs.tsx'
+import { skippedIn } from './transfer-words.ts'
+import { expectTransfer } from './transfers.tsx'
+import { urlOf } from './view.ts'
+
+const fileFormats = [
+  ['jsonl', 'JSON Lines with key, value and headers'],
+  ['csv', 'CSV'],
+  ['lines', 'Plain lines: each is a value'],
+] as const
+
+/** Produces the records of a file. The server checks the whole file first, so that a bad line causes no partial import. */
+export function ImportRecords({ topic }: { topic: string }) {
+  const [file, setFile] = useState<File | null>(null)
+  const [as, setAs] = useState('jsonl')
+  const [keepsPartitions, setKeepsPartitions] = useState(false)
+  const [keepsTimestamps, setKeepsTimestamps] = useState(false)
+  const [preview, setPreview] = useState<TransferView | Error | null>(null)
+  const upload = (isPreview: boolean, signal: AbortSignal | null = null) => {
+    const flags = Object.entries({ keepsPartitions, keepsTimestamps, isPreview }).filter(([, isSet]) => isSet)
+    const url = urlOf(topic, 'import', { as, ...Object.fromEntries(flags.map(([name]) => [name, 'true'])) })
+    const headers = { 'content-type': 'application/octet-stream' }
+    return ask<TransferView>(fetch(url, { method: 'POST', headers, body: file, signal }))
+  }
+  useEffect(() => {
+    setPreview(null)
+    if (file === null) return
+    const stopping = new AbortController()
+    const show = (result: TransferView | Error) => stopping.signal.aborted || setPreview(result)
+    upload(true, stopping.signal).then(show, show)
+    return () => stopping.abort()
+  }, [file, as, keepsPartitions, keepsTimestamps])
+  const choose = (chosen: File | null) => {
+    setFile(chosen)
+    const extension = chosen?.name.split('.').at(-1)?.toLowerCase()
+    setAs(extension === 'csv' || extension === 'tsv' ? 'csv' : extension === 'txt' ? 'lines' : 'jsonl')
+  }
+  const checked = preview instanceof Error ? null : preview
+  return (
+    <Dialog
+      title={`Import to ${topic}`}
+      action="Import"
+      isReady={checked !== null && checked.written > 0}
+      run={async () => {
+        upload(false).then(changed, error => say(error.message))
+        expectTransfer()
+        return 'The import has started. Keep this tab open'
+      }}
+    >
+      <Field label="File">
+        <input type="file" onChange={event => choose(event.currentTarget.files?.[0] ?? null)} />
+      </Field>
+      <Field label="Read it as">
+        <Select value={as} options={fileFormats} onChange={setAs} />
+      </Field>
+      {as === 'lines' ? null : (
+        <div>
+          <Checkbox label="Keep partitions" checked={keepsPartitions} onChange={setKeepsPartitions} />
+          <Checkbox label="Keep timestamps" checked={keepsTimestamps} onChange={setKeepsTimestamps} />
+        </div>
+      )}
+      <Problem text={preview instanceof Error ? preview.message : null} />
+      <p role="status">
+        {checked !== null
+          ? [`${counted(checked.written, 'record')} will be produced.`, ...skippedIn(checked.skipped)].join(
+              ' ',
+            )
+          : file !== null && preview === null
+            ? 'Checking the file …'
+            : ''}
+      </p>
+    </Dialog>
+  )
+}

@@ -1,0 +1,123 @@
+import { type Signal, signal } from '@preact/signals'
+import type { RecordEvent, RecordView, TransactionEnd } from '../../api/records.ts'
+import { askForLogin } from '../client.ts'
+
+/** Most records kept in a live tail, and most that are held back. */
+const maxFollowed = 500
+const maxErrors = 3
+
+export interface Reading {
+  records: readonly RecordView[]
+  /** New records that are not shown yet, newest first. */
+  held: readonly RecordView[]
+  scanned: number
+  total: number | null
+  bytes: number
+  /** `starting` until the server has found the first record; `end` and `limit` as the server reports; `stopped` by the user. */
+  state: 'starting' | 'reading' | 'end' | 'limit' | 'stopped'
+  notice: string | null
+  errors: readonly string[]
+}
+
+const nothing: Reading = {
+  records: [],
+  held: [],
+  scanned: 0,
+  total: null,
+  bytes: 0,
+  state: 'starting',
+  notice: null,
+  errors: [],
+}
+
+export const isRunning = ({ state }: Reading): boolean => state === 'starting' || state === 'reading'
+
+/** Reads a topic's records as the server finds them. */
+export class RecordStream {
+  readonly reading: Signal<Reading> = signal(nothing)
+  #stopping = new AbortController()
+  #isHolding = false
+  readonly #topic: string
+
+  constructor(topic: string) {
+    this.#topic = topic
+  }
+
+  /** Starts a new search, and stops the one in progress. */
+  start(url: string, isLive: boolean): void {
+    this.#stopping.abort()
+    this.#stopping = new AbortController()
+    this.reading.value = nothing
+    void this.#read(url, isLive, this.#stopping.signal)
+  }
+
+  /** Holds new records back while the user reads one, which would otherwise move. */
+  hold(isHolding: boolean): void {
+    this.#isHolding = isHolding
+    const { records, held } = this.reading.value
+    if (!isHolding && held.length > 0)
+      this.#set({ records: [...held, ...records].slice(0, maxFollowed), held: [] })
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    if (isRunning(this.reading.value)) this.#set({ state: 'stopped' })
+  }
+
+  #set(change: Partial<Reading>): void {
+    this.reading.value = { ...this.reading.value, ...change }
+  }
+
+  async #read(url: string, isLive: boolean, signal: AbortSignal): Promise<void> {
+    try {
+      const response = await fetch(url, { signal })
+      askForLogin(response)
+      if (!response.ok) throw new Error((await response.json()).error)
+      const reader = response.body!.pipeThrough(new TextDecoderStream()).getReader()
+      let rest = ''
+      for (;;) {
+        const { done, value } = await reader.read()
+        if (done) break
+        const lines = (rest + value).split('\n')
+        rest = lines.pop()!
+        for (const line of lines) if (!signal.aborted) this.#take(JSON.parse(line), isLive)
+      }
+      // The server has sent the reason as an error.
+      if (!signal.aborted && isRunning(this.reading.value)) this.#set({ state: 'stopped' })
+    } catch (error) {
+      if (!signal.aborted) this.#set({ state: 'stopped', errors: [(error as Error).message] })
+    }
+  }
+
+  #take(event: RecordEvent, isLive: boolean): void {
+    if ('messages' in event) this.#add(event.messages, isLive)
+    else if ('progress' in event) this.#set({ ...event.progress, state: 'reading' })
+    else if ('finished' in event) this.#set({ state: event.finished })
+    else if ('notice' in event) this.#set(event)
+    else if ('ended' in event) this.#end(event.ended)
+    else this.#set({ errors: [...new Set([...this.reading.value.errors, event.error])].slice(-maxErrors) })
+  }
+
+  /** Updates the records of a transaction that was open when they arrived. */
+  #end({ topic, partition, producerId, transaction }: TransactionEnd): void {
+    const isIn = (record: RecordView) =>
+      record.transaction === 'open' &&
+      record.producerId === producerId &&
+      record.partition === partition &&
+      (record.topic ?? this.#topic) === topic
+    const updated = (list: readonly RecordView[]) =>
+      list.map(one => (isIn(one) ? { ...one, transaction } : one))
+    const { records, held } = this.reading.value
+    if (records.some(isIn) || held.some(isIn)) this.#set({ records: updated(records), held: updated(held) })
+  }
+
+  /** A live tail shows records newest first. */
+  #add(found: readonly RecordView[], isLive: boolean): void {
+    const { records, held } = this.reading.value
+    const list = isLive && this.#isHolding ? 'held' : 'records'
+    const known = list === 'held' ? held : records
+    this.#set({
+      [list]: isLive ? [...found.toReversed(), ...known].slice(0, maxFollowed) : [...known, ...found],
+    })
+  }
+}

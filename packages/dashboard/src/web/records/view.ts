@@ -1,0 +1,69 @@
+import { param } from '../location.ts'
+import { isZone, localZone } from './time-zones.ts'
+
+// The URL holds the state of the record browser.
+
+/** Parameters below "More filters". */
+export const optionNames = [
+  'start',
+  'end',
+  'also',
+  'latest',
+  'committed',
+  'keyFormat',
+  'valueFormat',
+] as const
+/** Parameters that a saved filter keeps. */
+export const savedNames = [
+  ...optionNames,
+  ...['from', 'at', 'partition', 'search', 'columns', 'sort', 'descending'],
+] as const
+
+export const defaultColumns = 'key,value'
+
+export function isLive(): boolean {
+  return param('from') === 'live'
+}
+
+export function zone(): string {
+  const name = param('zone', localStorage.getItem('time zone') ?? localZone)
+  return isZone(name) ? name : localZone
+}
+
+export function columns(): string[] {
+  return param('columns', defaultColumns)
+    .split(',')
+    .filter(name => name !== '')
+}
+
+/** The columns whose texts the server looks up. */
+export function fieldColumns(): string[] {
+  return columns().filter(name => !['key', 'value', 'size'].includes(name))
+}
+
+/** Links of the form `from=time&at=2026-03-29T14:05` give the start in local time. */
+export function start(): string {
+  return param('start', param('from') === 'time' ? String(Date.parse(param('at')) || '') : '')
+}
+
+export function order(): string {
+  return param('from') === 'time' ? 'oldest' : param('from', 'newest')
+}
+
+/** The parameters that choose records, as the API takes them. */
+export function selection(): Record<string, string> {
+  const all = {
+    ...Object.fromEntries([...optionNames, 'partition', 'search'].map(name => [name, param(name)])),
+    from: order(),
+    at: order() === 'offset' && /^\d+$/.test(param('at')) ? param('at') : '',
+    ...(isLive() ? { latest: '', start: '', end: '' } : { start: start() }),
+  }
+  return Object.fromEntries(Object.entries(all).filter(([, value]) => value !== ''))
+}
+
+/** The URL of a route of a topic. Colons and commas stay as they are, which keeps long lists of records short. */
+export function urlOf(topic: string, route: string, query: Record<string, string>): string {
+  const given = Object.entries(query).filter(([, value]) => value !== '')
+  const search = new URLSearchParams(given).toString().replaceAll('%3A', ':').replaceAll('%2C', ',')
+  return `/api/topics/${encodeURIComponent(topic)}/${route}?${search}`
+}

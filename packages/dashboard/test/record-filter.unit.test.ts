@@ -1,0 +1,131 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { contentOf } from '../src/server/content.ts'
+import type { Payload } from '../src/server/records/decoder.ts'
+import { Filter } from '../src/server/records/filter.ts'
+import { columnsAt, ScannedRecord } from '../src/server/records/record.ts'
+
+const metadata = {
+  topic: 'orders',
+  partition: 1,
+  offset: 7,
+  ts: 1e12,
+  transaction: undefined,
+  producerId: undefined,
+}
+const recordOf = (payload: Payload, unionBranches?: ReadonlySet<string>) =>
+  new ScannedRecord(metadata, {
+    ...payload,
+    stored: payload,
+    valueDecoding: unionBranches && { unionBranches },
+  })
+const withValue = (text: string, unionBranches?: ReadonlySet<string>) =>
+  recordOf({ key: null, value: Buffer.from(text), headers: [] }, unionBranches)
+const matcher = (search: string) => (payload: Payload) => new Filter(search).matches(recordOf(payload))
+
+const order = {
+  key: Buffer.from('customer-7'),
+  value: Buffer.from('{"customer":{"id":7,"name":"Ada Lovelace"},"total":12.5}'),
+  headers: [['trace', Buffer.from('abc123')]] as const,
+}
+
+test('a record matches if all words occur in key, value or headers, in upper or lower case', () => {
+  const finds = (search: string, expected: boolean) => assert.equal(matcher(search)(order), expected, search)
+  finds('', true)
+  finds('ada', true)
+  finds('CUSTOMER-7 lovelace', true)
+  finds('ada grace', false)
+  finds('"ada lovelace"', true)
+  finds('"lovelace ada"', false)
+  finds('trace', true)
+  finds('abc123', true)
+})
+
+test('path.to.field=value searches a field of a JSON value', () => {
+  const finds = (search: string, expected: boolean) => assert.equal(matcher(search)(order), expected, search)
+  finds('customer.id=7', true)
+  finds('customer.id=8', false)
+  finds('total=12.5 ada', true)
+  finds('customer.id.deeper=7', false)
+  const list = { key: null, value: Buffer.from('{"tags":["red","blue"]}'), headers: [] }
+  assert.deepEqual([matcher('tags.1=blue')(list), matcher('tags.0=blue')(list)], [true, false])
+  assert.equal(matcher('id=7')({ key: null, value: Buffer.from('id, but no JSON'), headers: [] }), false)
+})
+
+test('text is distinguished from binary data, even if it is cut within a character', () => {
+  assert.deepEqual(contentOf(Buffer.from('héllo')), { text: 'héllo' })
+  assert.deepEqual(contentOf(Buffer.from('héllo'), 2), { text: 'h', cut: 6 })
+  assert.deepEqual(contentOf(Buffer.from([0, 1, 255])), { base64: 'AAH/' })
+})
+
+test('a byte order mark is part of the text', () => {
+  assert.deepEqual(contentOf(Buffer.from('\ufeffa')), { text: '\ufeffa' })
+})
+
+test('a search with an operator is an expression over the fields, key, headers and metadata', () => {
+  const expectations = {
+    'total>12': true,
+    'total > 13': false,
+    'total * 2 == 25 && customer.id % 2 == 1': true,
+    'value.customer.name != "Ada Lovelace"': false,
+    '!has(value.email)': true,
+    'key.startsWith("customer-") && headers["trace"] == "abc123"': true,
+    '"span" in headers': false,
+    'customer.id in [6, 7]': true,
+    '(customer.name).matches("(?i)^ada")': true,
+    'partition == 1 && offset >= 7 && size > 60 && transaction == null': true,
+    'timestamp < timestamp("2002-01-01T00:00:00Z")': true,
+  }
+  for (const [search, expected] of Object.entries(expectations)) {
+    const filter = new Filter(search)
+    assert.deepEqual([filter.matches(recordOf(order)), filter.notice], [expected, null], search)
+  }
+})
+
+test('long ids keep their digits, and a field may be named type', () => {
+  const record = withValue('{"id": 9007199254740993, "type": "paid", "items": [{"n": 1}, {"n": 5}]}')
+  const finds = (search: string) => new Filter(search).matches(record)
+  assert.deepEqual(['id == 9007199254740993', 'id == 9007199254740992'].map(finds), [true, false])
+  assert.deepEqual(['id=9007199254740993', 'id=9007199254740992'].map(finds), [true, false])
+  assert.ok(finds('type == "paid" && items.exists(i, (i.n > 9) || i.n == 5)'))
+})
+
+test('an optional Avro field is compared like any other', () => {
+  const record = withValue('{"card": {"shop.Card": {"limit": {"int": 5}}}}', new Set(['shop.Card', 'int']))
+  for (const search of ['card.limit > 4', 'card.limit=5', 'card.limit.int=5'])
+    assert.ok(new Filter(search).matches(record), search)
+})
+
+test('a filter that cannot do what was meant says so', () => {
+  const noticeOf = (search: string) => {
+    const filter = new Filter(search)
+    assert.equal(filter.matches(recordOf(order)), false)
+    return filter.notice!
+  }
+  assert.match(noticeOf('totl > 3'), /could not be evaluated for 1 record: Unknown variable: totl/)
+  assert.match(noticeOf('customer.name > 3'), /no such overload/)
+  assert.match(noticeOf('key.matches("(")'), /could not be evaluated/)
+  assert.match(noticeOf('size(key)'), /neither true nor false/)
+  assert.match(noticeOf('constructor == 1'), /Unknown variable/)
+  assert.match(noticeOf('total > '), /Searched as words.*position 9/)
+})
+
+test('text that only looks like an expression is still found', () => {
+  const record = withValue('<order>dGVzdA==</order> a > b')
+  for (const search of ['<order>', 'dGVzdA==', '"a > b"'])
+    assert.ok(new Filter(search).matches(record), search)
+})
+
+test('no expression can keep the dashboard busy', () => {
+  assert.equal(new Filter('value.matches("^(a+)+$")').matches(withValue(`${'a'.repeat(100)}!`)), false)
+  const loops = [...'abcdefghijklmnop'].reduce((inner, name) => `value.all(${name}, ${inner})`, 'true')
+  assert.throws(() => new Filter(loops).matches(withValue('[1,2,3,4,5,6,7,8,9]')), /Use fewer nested loops/)
+  assert.match(new Filter('size([key].map(k, k + k)) > 0').notice!, /map\(\) is not supported/)
+})
+
+test('a column is a path into the value, the headers or the metadata', () => {
+  assert.deepEqual(columnsAt('customer.id, customer,headers.trace,size,missing')(recordOf(order)), [
+    ...['7', '{"id":7,"name":"Ada Lovelace"}', 'abc123', '66', null],
+  ])
+  assert.deepEqual(columnsAt('a.b,value.size')(withValue('{"a.b": 1, "size": "XL"}')), ['1', 'XL'])
+})
