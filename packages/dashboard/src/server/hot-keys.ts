@@ -4,6 +4,7 @@ import type { Cluster } from '@vivarium/kafka-client'
 import type { HotKey, HotKeys } from '../api/usage.ts'
 import { readable } from './broker-pings.ts'
 import { keyOf, offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import { type MaskRule, maskFor, originTopicsIn } from './people/masks.ts'
 import { readAt } from './read-at.ts'
 
 const sampleSize = 10_000
@@ -18,7 +19,7 @@ const shownBytes = 100
 export async function findHotKeys(
   cluster: Cluster,
   topic: string,
-  { isMasked }: { isMasked: boolean },
+  masks: readonly MaskRule[],
 ): Promise<HotKeys> {
   const all = partitionsOf([await cluster.topic(topic)])
   const led = await readable(cluster, all)
@@ -37,12 +38,16 @@ export async function findHotKeys(
   const chosen = filled.slice(0, maxPartitions)
   const total = chosen.reduce((sum, { size }) => sum + size, 0)
   const counts = new KeyCounts()
+  let isMasked = maskFor(masks, topic) !== null
   await Promise.all(
     chosen.map(async ({ partition, end, size }) => {
       let offset = end - Math.min(size, Math.ceil((sampleSize * size) / total))
       for (let reads = Math.ceil((maxReads * size) / total); reads > 0 && offset < end; reads--) {
         const records = await readAt(cluster, { topic, partition, offset }, bytesPerRead)
-        while (records.next() && records.offset < end) counts.add(records.key, partition)
+        while (records.next() && records.offset < end) {
+ counts.add(records.key, partition)
+ isMasked ||= masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null
+ }
         offset = records.nextOffset
       }
     }),

@@ -6,6 +6,7 @@ import type { NewTopic, TopicChange, TopicDetails, TopicPage, TopicQuery, TopicR
 import type { HotKeys } from '../api/usage.ts'
 import { readable } from './broker-pings.ts'
 import { electLeaders } from './elections.ts'
+import type { MaskRule } from './people/masks.ts'
 import { findHotKeys } from './hot-keys.ts'
 import { serviceTopics } from './monitor-topics.ts'
 import { offsetsByKey, partitionsOf } from './partition-offsets.ts'
@@ -157,8 +158,8 @@ export class Topics {
     return result
   }
 
-  hotKeys(name: string, options: { isMasked: boolean }): Promise<HotKeys> {
-    return findHotKeys(this.#cluster, name, options)
+  hotKeys(name: string, masks: readonly MaskRule[]): Promise<HotKeys> {
+    return findHotKeys(this.#cluster, name, masks)
   }
 
   async #refreshList(): Promise<void> {

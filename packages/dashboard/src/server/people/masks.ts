@@ -1,4 +1,5 @@
-import { isErrorHeader } from '../../api/dead-letters.ts'
+import type { Header } from '@vivarium/kafka-client'
+import { isErrorHeader, originHeaders } from '../../api/dead-letters.ts'
 import { matchesAny } from '../../api/patterns.ts'
 import { textOf } from '../content.ts'
 import { isRawJSON, parseLosslessly } from '../exact-json.ts'
@@ -53,6 +54,11 @@ export function maskFor(rules: readonly MaskRule[], ...names: readonly string[])
       bytes &&
       (isHidden(stepsOf(name), paths) || mayQuoteRecord(name) ? hidden : asText(bytes, stepsOf(name))),
   }
+}
+
+/** The topics in which a dead letter has failed. Their masks apply to it, too. */
+export function originTopicsIn(headers: readonly Header[]): string[] {
+  return headers.flatMap(([name, topic]) => (originHeaders.topic.has(name) ? `${topic}` : []))
 }
 
 /** Names of fields in lower case, from the outside in. */

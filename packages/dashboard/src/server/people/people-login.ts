@@ -5,7 +5,6 @@ import type { AuditEntry } from '../../api/people.ts'
 import { isFromElsewhere } from '../guard.ts'
 import { answerError } from '../http.ts'
 import { namePage, refusedPage } from '../login-page.ts'
-import { maskFor } from './masks.ts'
 import { PasswordCheck } from './password-check.ts'
 import { type PeopleFile, type PeopleSettings, personIn } from './people-file.ts'
 import type { Person } from './person.ts'
@@ -85,12 +84,10 @@ export function peopleLogin(options: PeopleLoginOptions): MiddlewareHandler {
         ? c.json({ error: 'Log in first.' }, 401)
         : c.html(namePage('Log in to see the cluster.'), 401)
     const { name, seesMasked } = person
-    const masks = seesMasked ? [] : settings.masks
     receive(c, {
       person,
       canLogOut: sentByProxy === null,
-      masks,
-      maskOf: topic => maskFor(masks, topic),
+      masks: seesMasked ? [] : settings.masks,
       note: entry => note({ ts: Date.now(), person: name, address: addressOf(c), ...entry }),
     })
     return next()

@@ -2,7 +2,7 @@ import { assert } from '@vivarium/platform'
 import type { Context, MiddlewareHandler } from 'hono'
 import { type AuditEntry, includesRole, isRestricted, type Role } from '../../api/people.ts'
 import { addressOf, hasJsonBody, RequestError } from '../http.ts'
-import type { Mask, MaskRule } from './masks.ts'
+import type { MaskRule } from './masks.ts'
 import { everybody, type Kind, mayUse, type Person } from './person.ts'
 
 /** Longest value in the description of an action. */
@@ -15,15 +15,13 @@ export interface Visit {
   canLogOut: boolean
   /** The masks that apply to this user. */
   masks: readonly MaskRule[]
-  /** Hides the fields of a topic's records that this user may not see; null if there are none. */
-  maskOf(topic: string): Mask | null
   /** Writes a line into the audit log. */
   note(entry: Pick<AuditEntry, 'action' | 'result' | 'reason'>): void
 }
 
 /** Lets everybody do everything. */
 export const openToAll: MiddlewareHandler = (c, next) => {
-  receive(c, { person: everybody, canLogOut: false, masks: [], maskOf: () => null, note: () => {} })
+  receive(c, { person: everybody, canLogOut: false, masks: [], note: () => {} })
   return next()
 }
 

@@ -1,6 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
-import { originHeaders } from '../../api/dead-letters.ts'
-import { type Mask, type MaskRule, maskFor } from '../people/masks.ts'
+import { type Mask, type MaskRule, maskFor, originTopicsIn } from '../people/masks.ts'
 import { type Schemas, subjectsOf } from '../schemas/schemas.ts'
 import type { Format, Formats } from './formats.ts'
 
@@ -113,7 +112,7 @@ export class Decoder {
   /** A dead letter is masked like the topic that it came from, too. */
   #maskOf({ headers }: Payload): Mask | null {
     if (this.#rules.length === 0) return null
-    const origins = headers.filter(([name]) => originHeaders.topic.has(name)).map(([, topic]) => `${topic}`)
+    const origins = originTopicsIn(headers)
     const id = JSON.stringify(origins)
     if (this.#masks.size >= maxCachedMasks) this.#masks.clear()
     if (!this.#masks.has(id)) this.#masks.set(id, maskFor(this.#rules, this.#topic, ...origins))

@@ -19,7 +19,7 @@ export function moveRoutes(moves: Moves) {
       if (plan.goal !== 'replication') requireAllTopics(c, 'plan reassignments for the cluster')
       return c.json(await moves.plan(plan))
     })
-    .post('/', may('administer', 'reassign partitions {limit=}: {moves}'), body(newMoves), async c => {
+    .post('/', may('administer', 'reassign partitions {limit=}: {moves}', { checksScope: true }), body(newMoves), async c => {
       const wanted = c.req.valid('json')
       const isOpen = isOpenTo(c, 'topic')
       const hidden = wanted.moves.find(({ topic }) => !isOpen(topic))

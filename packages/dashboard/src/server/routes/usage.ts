@@ -13,6 +13,6 @@ export function usageRoutes(remarks: TopicRemarks, topics: Topics) {
     )
     .get('/topics/:name/keys', may('read', 'count the keys of {topic:name}', { isNoted: true }), async c => {
       const name = c.req.param('name')
-      return c.json(await topics.hotKeys(name, { isMasked: visitOf(c).maskOf(name) !== null }))
+      return c.json(await topics.hotKeys(name, visitOf(c).masks))
     })
 }

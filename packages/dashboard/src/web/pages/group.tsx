@@ -88,7 +88,7 @@ function Reasons({ group }: { group: GroupDetails }) {
           <Lines
             title="Records produced and consumed"
             names={['produced', 'consumed']}
-            data={[
+            data={past && [
               seconds,
               points.map(({ writtenPerSecond }) => writtenPerSecond),
               points.map(({ readPerSecond }) => readPerSecond),
@@ -99,7 +99,7 @@ function Reasons({ group }: { group: GroupDetails }) {
           <Lines
             title="Lag"
             names={['lag']}
-            data={[seconds, points.map(({ lag }) => lag)]}
+            data={past && [seconds, points.map(({ lag }) => lag)]}
             format={shortCount}
             bounds={shown}
           />
