@@ -505,8 +505,8 @@ test('the page of a group says why records wait', { skip }, async t => {
   for (const width of [1280, 400])
     await t.test(`${width} px`, async () => {
       const page = await open('/groups/billing', width)
-      await shows(page, 'Nobody reads: the group has no members.')
-      await shows(page, /^The oldest unread record has waited for/)
+      await shows(page, 'The group has no members.')
+      await shows(page, /^The oldest unconsumed record has waited for/)
       await page
         .getByRole('img', { name: /^Records produced and consumed, last: produced 100\/s/ })
         .waitFor(patient)

@@ -29,33 +29,33 @@ function group(...partitions: [reader: string | null, lag: number][]): GroupDeta
 const unknown = { written: null, read: null }
 
 test('a group that has read everything needs no reason', () => {
-  assert.deepEqual(reasonsOf(group(['a', 0]), unknown, nowMs), ['It has read everything.'])
+  assert.deepEqual(reasonsOf(group(['a', 0]), unknown, nowMs), ['The group has no lag.'])
 })
 
 test('a group without members says so, and how long records have waited', () => {
   assert.deepEqual(reasonsOf(group([null, 2]), unknown, nowMs), [
-    'Nobody reads: the group has no members.',
-    'The oldest unread record has waited for 2 min.',
+    'The group has no members.',
+    'The oldest unconsumed record has waited for 2 min.',
   ])
 })
 
 test('what is written is compared with what is read', () => {
   const [first] = reasonsOf(group(['a', 90]), { written: 120, read: 80 }, nowMs)
-  assert.equal(first, 'More is written than read: 120/s are written, 80/s are read.')
+  assert.equal(first, 'The lag is growing: 120/s produced, 80/s consumed.')
   const [second] = reasonsOf(group(['a', 90]), { written: 10, read: 11 }, nowMs)
-  assert.equal(second, 'It catches up within 2 min: 10/s are written, 11/s are read.')
+  assert.equal(second, 'It catches up within 2 min: 10/s produced, 11/s consumed.')
 })
 
 test('the slowest member and the fullest partition are named if they stand out', () => {
   const reasons = reasonsOf(group(['a', 9], ['b', 90], ['b', 1], [null, 0]), unknown, nowMs)
-  assert.equal(reasons[0], 'b is the slowest: 91 % of the records wait for it.')
-  assert.match(reasons[1]!, /^orders-1 has 90 % of them/)
+  assert.equal(reasons[0], 'b is the slowest: 91 % of the lag.')
+  assert.match(reasons[1]!, /^orders-1 has 90 % of the lag/)
   assert.equal(reasonsOf(group(['a', 10], ['b', 10]), unknown, nowMs).length, 1)
 })
 
 test('no member of a queue is the slowest, because its jobs wait for all of them', () => {
   const [only, ...more] = reasonsOf({ ...group(['a', 0], ['b', 90]), isQueue: true }, unknown, nowMs)
-  assert.deepEqual([only?.slice(0, 18), more], ['The oldest unread ', []])
+  assert.deepEqual([only?.slice(0, 22), more], ['The oldest unconsumed ', []])
 })
 
 test('a job that was given back waits for its next attempt, and one that nobody had yet for the first', () => {
@@ -71,5 +71,5 @@ test('a job that was given back waits for its next attempt, and one that nobody 
 })
 
 test('a partition that no member reads is named', () => {
-  assert.equal(reasonsOf(group(['a', 0], [null, 4]), unknown, nowMs)[0], 'No member reads orders-1.')
+  assert.equal(reasonsOf(group(['a', 0], [null, 4]), unknown, nowMs)[0], 'No member is assigned orders-1.')
 })

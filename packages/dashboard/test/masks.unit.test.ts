@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fc } from '../../test-support/src/fast-check.ts'
-import { maskFor } from '../src/server/people/masks.ts'
+import { maskFor } from '../src/server/users/masks.ts'
 
 const mask = maskFor([{ topics: ['customers'], fields: ['email', 'card.number'] }], 'customers')!
 const secret = 'S3CR3T'

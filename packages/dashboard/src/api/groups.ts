@@ -12,9 +12,9 @@ export interface GroupMemberView {
 export interface GroupPartition {
   topic: string
   partition: number
-  /** Offset from which the group continues; null if it never committed. */
+  /** The committed offset; null if it never committed. */
   committed: number | null
-  /** null while its leader does not answer. */
+  /** The log end offset; null while its leader does not answer. */
   end: number | null
   /** Time of the oldest record that waits; null if none does, or if many partitions are further behind. */
   oldestMs: number | null
@@ -32,7 +32,7 @@ export interface GivenUpJobs {
   letters: number | null
 }
 
-/** The newest look of the monitor at a group. */
+/** The monitor's latest sample of a group. */
 export interface GroupLook extends Pick<GroupRecord, 'verdict' | 'lag' | 'members'> {
   /** Unfinished jobs of a queue that members have or had; null if they are not known, and for other groups. */
   attempts: NonNullable<GroupRecord['attempts']> | null
@@ -45,7 +45,7 @@ export interface GroupDetails {
   state: string
   members: GroupMemberView[]
   partitions: GroupPartition[]
-  /** null if the monitor has not looked at the group yet. */
+  /** null if the monitor has not sampled the group yet. */
   look: GroupLook | null
   /** Whether it is a queue (share group). */
   isQueue: boolean
@@ -62,7 +62,7 @@ export interface GroupPage {
 
 /** A group that reads a topic. */
 export interface Reader extends Pick<GroupDetails, 'id' | 'look'> {
-  /** Records of the topic that it has not read; null while a leader does not answer. */
+  /** Its lag in this topic; null while a leader does not answer. */
   lag: number | null
 }
 

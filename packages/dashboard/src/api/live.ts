@@ -7,7 +7,7 @@ import type {
   MetricsRecord,
   Silence,
 } from '@vivarium/monitor'
-import type { Me } from './people.ts'
+import type { Me } from './users.ts'
 
 // GET /api/live sends a Snapshot as event `snapshot`, then Updates as event `update`, two a second at most. With `brief=true`, their
 // lists are short however large the cluster is: see Brief.

@@ -9,7 +9,7 @@ import { noteChanges } from './change-log.ts'
 import type { Exporter } from './exporter.ts'
 import { type GuardOptions, guard } from './guard.ts'
 import { hasJsonBody } from './http.ts'
-import { may, senderOf } from './people/rights.ts'
+import { may, senderOf } from './users/permissions.ts'
 import type { WebFiles } from './web-files.ts'
 
 const maxBodyBytes = 4 * 1024 * 1024

@@ -2,8 +2,8 @@ import type { Context } from 'hono'
 import { streamSSE } from 'hono/streaming'
 import type { Snapshot, Update } from '../api/live.ts'
 import { briefly } from './brief.ts'
-import { mayUse } from './people/person.ts'
-import { visitOf } from './people/rights.ts'
+import { visitOf } from './users/permissions.ts'
+import { mayUse } from './users/user.ts'
 import { withVisibleNames } from './visible-brokers.ts'
 
 /** Most pages that listen at a time; each holds a connection. */
@@ -32,24 +32,24 @@ export class Broadcast {
   serve(c: Context): Response {
     if (this.#listeners.size >= maxListeners)
       return c.json({ error: `${maxListeners} pages are open already; close one.` }, 503)
-    const { person, canLogOut } = visitOf(c)
+    const { user, canLogOut } = visitOf(c)
     const me = {
-      name: person.name,
-      role: person.role,
+      name: user.name,
+      role: user.role,
       canLogOut,
-      topics: person.topics,
-      groups: person.groups,
+      topics: user.topics,
+      groups: user.groups,
     }
-    /** Leaves out the groups that are not open to the person. */
+    /** Leaves out the groups that are not open to the user. */
     const open = (update: Update): Update =>
-      update.groups === undefined || person.groups === undefined
+      update.groups === undefined || user.groups === undefined
         ? update
-        : { ...update, groups: update.groups.filter(({ group }) => mayUse(person, 'group', group)) }
+        : { ...update, groups: update.groups.filter(({ group }) => mayUse(user, 'group', group)) }
     const isBrief = c.req.query('brief') === 'true'
     const named = (update: Update): Update =>
-      update.brokers == null || person.topics === undefined
+      update.brokers == null || user.topics === undefined
         ? update
-        : { ...update, brokers: withVisibleNames(update.brokers, name => mayUse(person, 'topic', name)) }
+        : { ...update, brokers: withVisibleNames(update.brokers, name => mayUse(user, 'topic', name)) }
     const shown = (update: Update) => (isBrief ? briefly(open(named(update))) : open(named(update)))
     const first = () => {
       const snapshot = this.#snapshot()

@@ -31,7 +31,7 @@ const schema = z.strictObject({
   asksForToken: z.boolean().optional(),
   /** File that holds the token. Created if missing. */
   tokenFile: z.string().optional(),
-  /** File with the people who may use the page, and what each may do. They log in with their names, and nobody needs the token. */
+  /** File with the users who may use the dashboard, and what each may do. They log in with their names, and nobody needs the token. */
   peopleFile: z.string().optional(),
   /** File for the audit log, which the topic `dashboard-audit` holds, too. Needs `peopleFile`. */
   auditFile: z.string().optional(),

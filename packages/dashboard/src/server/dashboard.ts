@@ -34,10 +34,6 @@ import { fetchStatus } from './monitor-status.ts'
 import { sources } from './monitor-topics.ts'
 import { Moves } from './moves/moves.ts'
 import { Past } from './past.ts'
-import { Audit } from './people/audit.ts'
-import { PeopleFile } from './people/people-file.ts'
-import { peopleLogin } from './people/people-login.ts'
-import { openToAll } from './people/rights.ts'
 import { type Formats, loadFormats } from './records/formats.ts'
 import { Records } from './records/records.ts'
 import { Transfers } from './records/transfers.ts'
@@ -47,6 +43,10 @@ import { Subjects } from './schemas/subjects.ts'
 import { Silences } from './silences.ts'
 import { Streams } from './streams.ts'
 import { Topics } from './topics.ts'
+import { Audit } from './users/audit.ts'
+import { openToAll } from './users/permissions.ts'
+import { UsersFile } from './users/users-file.ts'
+import { usersLogin } from './users/users-login.ts'
 import { WebFiles } from './web-files.ts'
 import { WebServer } from './web-server.ts'
 import { ZnodeAudit } from './znode-audit.ts'
@@ -141,14 +141,14 @@ export class Dashboard {
     return bound
   }
 
-  /** Either people log in with their names, or a token opens the page, or nobody needs to log in. */
+  /** Either users log in with their names, or a token opens the page, or nobody needs to log in. */
   async #logins(audit: Audit | null): Promise<{ logins: MiddlewareHandler[]; token: string | null }> {
     const { host, tls, peopleFile, asksForToken = !isLoopback(host) } = this.#config
     const isSecure = tls !== undefined
     if (audit !== null) {
-      const people = await PeopleFile.open(peopleFile!, { disk: this.#world.disk, log: this.#log })
+      const users = await UsersFile.open(peopleFile!, { disk: this.#world.disk, log: this.#log })
       const secret = await this.#token()
-      const byName = peopleLogin({ people, secret, isSecure, addressOf, note: entry => audit.note(entry) })
+      const byName = usersLogin({ users, secret, isSecure, addressOf, note: entry => audit.note(entry) })
       return { logins: [byName], token: null }
     }
     if (!asksForToken) return { logins: [openToAll], token: null }

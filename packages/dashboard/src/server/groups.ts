@@ -28,8 +28,8 @@ import { RequestError } from './http.ts'
 import { readAt } from './read-at.ts'
 import { readStretches } from './stretches.ts'
 
-/** Partitions of which the page shows the age of the oldest unread record. */
-const mostDated = 20
+/** Partitions of which the dashboard shows the time lag. */
+const maxDated = 20
 /** Asking every group takes time: the answer serves for ten times as long, and for two seconds at least. */
 const restPerLook = 10
 const freshForMs = 2_000
@@ -45,7 +45,7 @@ export class Groups {
   #offsets: Promise<GroupOffsets[]> | null = null
   #offsetsStaleAtMs = 0
 
-  /** `recordOf` returns the monitor's newest look at a group. */
+  /** `recordOf` returns the monitor's latest sample of a group. */
   constructor(cluster: Cluster, recordOf: (id: string) => GroupRecord | null = () => null) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
@@ -279,7 +279,7 @@ export class Groups {
   /** Times of the first unread records, for the partitions that are the furthest behind. */
   async #oldest(places: readonly (PartitionOffset & { end: number })[]): Promise<Map<string, number>> {
     const waiting = places.filter(({ offset, end }) => offset < end)
-    const worst = waiting.sort((a, b) => b.end - b.offset - (a.end - a.offset)).slice(0, mostDated)
+    const worst = waiting.sort((a, b) => b.end - b.offset - (a.end - a.offset)).slice(0, maxDated)
     const times = new Map<string, number>()
     // A record may have been deleted, and a leader may have failed: the time of such a partition is left out.
     await Promise.allSettled(

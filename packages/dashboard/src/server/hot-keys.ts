@@ -4,8 +4,8 @@ import type { Cluster } from '@vivarium/kafka-client'
 import type { HotKey, HotKeys } from '../api/usage.ts'
 import { readable } from './broker-pings.ts'
 import { keyOf, offsetsByKey, partitionsOf } from './partition-offsets.ts'
-import { type MaskRule, maskFor, originTopicsIn } from './people/masks.ts'
 import { readAt } from './read-at.ts'
+import { type MaskRule, maskFor, originTopicsIn } from './users/masks.ts'
 
 const sampleSize = 10_000
 const maxPartitions = 64
@@ -45,9 +45,9 @@ export async function findHotKeys(
       for (let reads = Math.ceil((maxReads * size) / total); reads > 0 && offset < end; reads--) {
         const records = await readAt(cluster, { topic, partition, offset }, bytesPerRead)
         while (records.next() && records.offset < end) {
- counts.add(records.key, partition)
- isMasked ||= masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null
- }
+          counts.add(records.key, partition)
+          isMasked ||= masks.length > 0 && maskFor(masks, ...originTopicsIn(records.headers)) !== null
+        }
         offset = records.nextOffset
       }
     }),

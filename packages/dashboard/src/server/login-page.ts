@@ -20,7 +20,7 @@ export function loginPage(problem: string): string {
 <p>The dashboard printed an address with the token when it started. The file <code>dashboard-token</code> in its data directory holds it, too.</p>`)
 }
 
-/** The page that asks for name and password. Its form goes to the address that the person asked for. */
+/** The page that asks for name and password. Its form goes to the address that the user asked for. */
 export function namePage(problem: string): string {
   return page(`<p role="alert">${problem}</p>
 <form method="post">

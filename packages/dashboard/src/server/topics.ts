@@ -6,10 +6,10 @@ import type { NewTopic, TopicChange, TopicDetails, TopicPage, TopicQuery, TopicR
 import type { HotKeys } from '../api/usage.ts'
 import { readable } from './broker-pings.ts'
 import { electLeaders } from './elections.ts'
-import type { MaskRule } from './people/masks.ts'
 import { findHotKeys } from './hot-keys.ts'
 import { serviceTopics } from './monitor-topics.ts'
 import { offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import type { MaskRule } from './users/masks.ts'
 
 /** After a measurement, the next one waits ten times as long as this one took. */
 const restPerMeasurement = 10

@@ -1,7 +1,7 @@
 import type { GroupDetails, GroupPartition } from '../api/groups.ts'
 import { count, counted, rate, span } from './format.ts'
 
-/** Records a second that are written for a group, and that it reads; null if they are not known. */
+/** Records/s that are produced to a group's partitions, and that it consumes; null if they are not known. */
 export interface GroupRates {
   written: number | null
   read: number | null
@@ -13,36 +13,34 @@ const noise = 0.05
 const standsOut = 0.5
 const maxStalled = 3
 
-/** Explains in sentences why records wait, the most important reason first. */
+/** Explains in sentences why a group lags, the most important reason first. */
 export function reasonsOf(group: GroupDetails, { written, read }: GroupRates, nowMs: number): string[] {
   const { members, partitions } = group
   const waiting = partitions.filter(partition => (lagOf(partition) ?? 0) > 0)
   const lag = sumOf(waiting)
-  if (lag === 0) return ['It has read everything.']
+  if (lag === 0) return ['The group has no lag.']
   const reasons: string[] = []
   const orphans = waiting.filter(({ reader }) => reader === null)
-  if (members.length === 0) reasons.push('Nobody reads: the group has no members.')
-  else if (orphans.length > 0) reasons.push(`No member reads ${named(orphans)}.`)
+  if (members.length === 0) reasons.push('The group has no members.')
+  else if (orphans.length > 0) reasons.push(`No member is assigned ${named(orphans)}.`)
   if (members.length > 0 && written !== null && read !== null) {
-    const flow = `${rate(written)} are written, ${rate(read)} are read`
-    if (read === 0) reasons.push(`Nothing is read at the moment; ${rate(written)} are written.`)
-    else if (written > read * (1 + noise)) reasons.push(`More is written than read: ${flow}.`)
+    const flow = `${rate(written)} produced, ${rate(read)} consumed`
+    if (read === 0) reasons.push(`Nothing is being consumed; ${rate(written)} produced.`)
+    else if (written > read * (1 + noise)) reasons.push(`The lag is growing: ${flow}.`)
     else if (read > written * (1 + noise))
       reasons.push(`It catches up within ${span((lag / (read - written)) * 1000)}: ${flow}.`)
-    else reasons.push(`It keeps its distance: ${flow}.`)
+    else reasons.push(`The lag is steady: ${flow}.`)
   }
   const slowest = slowestMember(group)
   if (slowest !== null && members.length > 1 && slowest.lag > lag * standsOut)
-    reasons.push(
-      `${slowest.clientId} is the slowest: ${percent(slowest.lag / lag)} of the records wait for it.`,
-    )
+    reasons.push(`${slowest.clientId} is the slowest: ${percent(slowest.lag / lag)} of the lag.`)
   const fullest = waiting.toSorted((a, b) => lagOf(b)! - lagOf(a)!)[0]!
   if (partitions.length > 2 && waiting.length > 1 && lagOf(fullest)! > lag * standsOut)
     reasons.push(
-      `${named([fullest])} has ${percent(lagOf(fullest)! / lag)} of them: its keys occur more often, or its records take longer.`,
+      `${named([fullest])} has ${percent(lagOf(fullest)! / lag)} of the lag: its keys occur more often, or its records take longer.`,
     )
   const oldest = oldestOf(partitions)
-  if (oldest !== null) reasons.push(`The oldest unread record has waited for ${span(nowMs - oldest)}.`)
+  if (oldest !== null) reasons.push(`The oldest unconsumed record has waited for ${span(nowMs - oldest)}.`)
   return reasons
 }
 
@@ -84,7 +82,7 @@ export function oldestOf(partitions: readonly GroupPartition[]): number | null {
   return times.length === 0 ? null : Math.min(...times)
 }
 
-/** Records that wait in a partition; null if that is not known. */
+/** The lag in a partition; null if that is not known. */
 export function lagOf({ committed, end }: Pick<GroupPartition, 'committed' | 'end'>): number | null {
   return committed === null || end === null ? null : Math.max(0, end - committed)
 }

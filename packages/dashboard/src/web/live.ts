@@ -8,7 +8,7 @@ import type {
   Sample,
   ThroughputSample,
 } from '../api/live.ts'
-import { includesRole, type Me, type Role } from '../api/people.ts'
+import { includesRole, type Me, type Role } from '../api/users.ts'
 import { entriesOf } from './alert-entries.ts'
 import { askForLogin } from './client.ts'
 
@@ -92,7 +92,7 @@ function begin(snapshot: BriefSnapshot): void {
     production = false,
     otherClusters: others = [],
     isReadOnly: readOnly,
-    me: person,
+    me: user,
     samples: newer,
     throughput: flow,
     ...rest
@@ -101,7 +101,7 @@ function begin(snapshot: BriefSnapshot): void {
   isProduction.value = production
   otherClusters.value = others
   isReadOnly.value = readOnly
-  me.value = person
+  me.value = user
   samples.value = newer
   throughput.value = flow
   snapshots.value++

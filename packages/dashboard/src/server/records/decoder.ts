@@ -1,6 +1,6 @@
 import type { Header } from '@vivarium/kafka-client'
-import { type Mask, type MaskRule, maskFor, originTopicsIn } from '../people/masks.ts'
 import { type Schemas, subjectsOf } from '../schemas/schemas.ts'
+import { type Mask, type MaskRule, maskFor, originTopicsIn } from '../users/masks.ts'
 import type { Format, Formats } from './formats.ts'
 
 /** The bytes of a record. */

@@ -10,8 +10,8 @@ import {
   type TopicSchemas,
 } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
-import type { MaskRule } from '../people/masks.ts'
 import { type Schemas, subjectsOf } from '../schemas/schemas.ts'
+import type { MaskRule } from '../users/masks.ts'
 import { Browse } from './browse.ts'
 import { Formats } from './formats.ts'
 import { fromBase64 } from './import.ts'

@@ -8,7 +8,7 @@ import type {
   TransferView,
 } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
-import { maskFor } from '../people/masks.ts'
+import { maskFor } from '../users/masks.ts'
 import { Copier, type CopierOptions } from './copier.ts'
 import { exported, streamOf } from './export.ts'
 import { Import } from './import.ts'

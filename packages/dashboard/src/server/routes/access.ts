@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { aclList, newPassword, quotaChange } from '../../api/access.ts'
 import type { Access } from '../access.ts'
 import { body } from '../http.ts'
-import { may } from '../people/rights.ts'
+import { may } from '../users/permissions.ts'
 
 const done = { done: true } as const
 

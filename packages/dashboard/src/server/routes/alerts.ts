@@ -1,15 +1,15 @@
 import { type Context, Hono } from 'hono'
 import { newSilence } from '../../api/alerts.ts'
-import { isAlertInScope, isRestricted } from '../../api/people.ts'
+import { isAlertInScope, isRestricted } from '../../api/users.ts'
 import { body, RequestError } from '../http.ts'
 import type { LiveState } from '../live-state.ts'
-import { may, visitOf } from '../people/rights.ts'
 import type { Silences } from '../silences.ts'
+import { may, visitOf } from '../users/permissions.ts'
 
 export function silenceRoutes(silences: Silences, live: LiveState) {
   /** The name of a rule and a maintenance window cover the alerts of other users too, so restricted users need a fingerprint. */
   const checkScope = (c: Context, key: string) => {
-    const { person: user } = visitOf(c)
+    const { user } = visitOf(c)
     if (!isRestricted(user)) return
     const { alerts, history } = live.snapshot(Date.now())
     const alert = [...alerts, ...history].find(({ fingerprint }) => fingerprint === key)

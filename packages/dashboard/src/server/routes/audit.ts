@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import { z } from 'zod'
 import { query } from '../http.ts'
-import type { Audit } from '../people/audit.ts'
-import { may } from '../people/rights.ts'
+import type { Audit } from '../users/audit.ts'
+import { may } from '../users/permissions.ts'
 
 const auditQuery = z.object({ search: z.string().max(1000).default('') })
 

@@ -4,7 +4,7 @@ import { Hono } from 'hono'
 import { brokerConfigChange } from '../../api/brokers.ts'
 import type { Brokers } from '../brokers.ts'
 import { body, RequestError } from '../http.ts'
-import { isOpenTo, may, visitOf } from '../people/rights.ts'
+import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 import { requireAllTopics } from './whole-cluster.ts'
 
 export function brokerRoutes(brokers: Brokers) {

@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import { election } from '../../api/elections.ts'
 import { body } from '../http.ts'
-import { may } from '../people/rights.ts'
 import type { Topics } from '../topics.ts'
+import { may } from '../users/permissions.ts'
 import { requireAllTopics } from './whole-cluster.ts'
 
 export function electionRoutes(topics: Topics) {

@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { flowQuery } from '../../api/flow.ts'
 import type { Flow } from '../flow/flow.ts'
 import { query } from '../http.ts'
-import { isOpenTo, may } from '../people/rights.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 export function flowRoutes(flow: Flow) {
   return new Hono()

@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { lagQuery, offsetReset, recordToSkip } from '../../api/groups.ts'
 import type { Groups } from '../groups.ts'
 import { body, query } from '../http.ts'
-import { isOpenTo, may } from '../people/rights.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 export function groupRoutes(groups: Groups) {
   return new Hono()

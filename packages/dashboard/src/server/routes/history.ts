@@ -4,8 +4,8 @@ import { query } from '../http.ts'
 import type { LiveState } from '../live-state.ts'
 import { serviceTopics } from '../monitor-topics.ts'
 import type { Past } from '../past.ts'
-import { isOpenTo, may } from '../people/rights.ts'
 import { clusterSeries, topicSeries } from '../series.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 /** `live` remembers the last minutes; earlier times are in the monitor's topics. */
 export function historyRoutes(past: Past, live: LiveState) {

@@ -3,7 +3,7 @@ import { entryQuery, type LogQuery, logQuery } from '../../api/logs.ts'
 import { query } from '../http.ts'
 import type { LogKinds } from '../log-kinds.ts'
 import type { Past } from '../past.ts'
-import { may } from '../people/rights.ts'
+import { may } from '../users/permissions.ts'
 
 /** `recent` holds the newest entries; those of an earlier time are in the monitor's topics. */
 export function logRoutes(recent: LogKinds, past: Past) {

@@ -2,7 +2,7 @@ import { Hono } from 'hono'
 import { moveLimit, newMoves, planQuery } from '../../api/moves.ts'
 import { body, query, RequestError } from '../http.ts'
 import type { Moves } from '../moves/moves.ts'
-import { isOpenTo, may } from '../people/rights.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 import { requireAllTopics } from './whole-cluster.ts'
 
 const done = { done: true } as const
@@ -19,15 +19,20 @@ export function moveRoutes(moves: Moves) {
       if (plan.goal !== 'replication') requireAllTopics(c, 'plan reassignments for the cluster')
       return c.json(await moves.plan(plan))
     })
-    .post('/', may('administer', 'reassign partitions {limit=}: {moves}', { checksScope: true }), body(newMoves), async c => {
-      const wanted = c.req.valid('json')
-      const isOpen = isOpenTo(c, 'topic')
-      const hidden = wanted.moves.find(({ topic }) => !isOpen(topic))
-      if (hidden !== undefined) throw new RequestError(403, `the topic ${hidden.topic} is not open to you`)
-      if (wanted.limit !== null) requireAllTopics(c, 'throttle replication')
-      await moves.start(wanted)
-      return c.json(done, 201)
-    })
+    .post(
+      '/',
+      may('administer', 'reassign partitions {limit=}: {moves}', { checksScope: true }),
+      body(newMoves),
+      async c => {
+        const wanted = c.req.valid('json')
+        const isOpen = isOpenTo(c, 'topic')
+        const hidden = wanted.moves.find(({ topic }) => !isOpen(topic))
+        if (hidden !== undefined) throw new RequestError(403, `the topic ${hidden.topic} is not open to you`)
+        if (wanted.limit !== null) requireAllTopics(c, 'throttle replication')
+        await moves.start(wanted)
+        return c.json(done, 201)
+      },
+    )
     .put('/limit', may('administer', 'throttle reassignments {limit=}'), body(moveLimit), async c => {
       requireAllTopics(c, 'throttle replication')
       await moves.limit(c.req.valid('json').limit)

@@ -2,9 +2,9 @@ import { type Context, Hono } from 'hono'
 import { stream } from 'hono/streaming'
 import { formatQuery, newRecord, recordQuery } from '../../api/records.ts'
 import { body, query, RequestError } from '../http.ts'
-import { isOpenTo, may, visitOf } from '../people/rights.ts'
 import type { Records } from '../records/records.ts'
 import type { Requester, Transfers } from '../records/transfers.ts'
+import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 
 export function recordRoutes(records: Records, transfers: Transfers) {
   return new Hono()
@@ -56,7 +56,7 @@ export function recordRoutes(records: Records, transfers: Transfers) {
 }
 
 export function requesterOf(c: Context): Requester {
-  const { person: user, masks } = visitOf(c)
+  const { user, masks } = visitOf(c)
   return { user: user.name, topic: c.req.param('name')!, masks, isOpen: isOpenTo(c, 'topic') }
 }
 

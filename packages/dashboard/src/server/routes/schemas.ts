@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import { schemaDraft } from '../../api/schemas.ts'
 import { body } from '../http.ts'
-import { isOpenTo, may } from '../people/rights.ts'
 import type { Subjects } from '../schemas/subjects.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 export function schemaRoutes(subjects: Subjects) {
   return new Hono()

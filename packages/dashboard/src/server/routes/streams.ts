@@ -1,6 +1,6 @@
 import { Hono } from 'hono'
-import { isOpenTo, may } from '../people/rights.ts'
 import type { Streams } from '../streams.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 export function streamsRoutes(streams: Streams) {
   return new Hono()

@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import { newTopic, topicChange, topicQuery } from '../../api/topics.ts'
 import { body, query } from '../http.ts'
-import { isOpenTo, may } from '../people/rights.ts'
 import type { Topics } from '../topics.ts'
+import { isOpenTo, may } from '../users/permissions.ts'
 
 const done = { done: true } as const
 

@@ -1,8 +1,8 @@
 import { Hono } from 'hono'
 import { exportQuery, importQuery, recordCopies, replayRequest } from '../../api/records.ts'
 import { body, hasJsonBody, query, RequestError } from '../http.ts'
-import { may, visitOf } from '../people/rights.ts'
 import type { Transfers } from '../records/transfers.ts'
+import { may, visitOf } from '../users/permissions.ts'
 import { fileOf, requesterOf } from './records.ts'
 
 const maxDrainedBytes = 256 * 1024 * 1024

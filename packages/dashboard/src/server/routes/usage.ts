@@ -1,7 +1,7 @@
 import { Hono } from 'hono'
-import { isOpenTo, may, visitOf } from '../people/rights.ts'
 import type { TopicRemarks } from '../remarks.ts'
 import type { Topics } from '../topics.ts'
+import { isOpenTo, may, visitOf } from '../users/permissions.ts'
 
 export function usageRoutes(remarks: TopicRemarks, topics: Topics) {
   return new Hono()

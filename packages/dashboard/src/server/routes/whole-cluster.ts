@@ -1,10 +1,10 @@
 import type { Context } from 'hono'
 import { RequestError } from '../http.ts'
-import { visitOf } from '../people/rights.ts'
+import { visitOf } from '../users/permissions.ts'
 
 /** Refuses an action that affects all topics to a user who is limited to some. */
 export function requireAllTopics(c: Context, action: string): void {
-  const { name, topics } = visitOf(c).person
+  const { name, topics } = visitOf(c).user
   if (topics !== undefined)
     throw new RequestError(
       403,

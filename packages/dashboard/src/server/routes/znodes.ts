@@ -10,7 +10,7 @@ import {
   znodeSearch,
 } from '../../api/znodes.ts'
 import { body, query } from '../http.ts'
-import { may } from '../people/rights.ts'
+import { may } from '../users/permissions.ts'
 import type { ZnodeAudit } from '../znode-audit.ts'
 import type { Znodes } from '../znodes.ts'
 

@@ -1,15 +1,15 @@
-import type { Role } from '../../api/people.ts'
+import type { Role } from '../../api/users.ts'
 import { me } from '../live.ts'
 import { Note } from './dialog.tsx'
 
 const inWords: Record<Role, string> = {
   read: 'You may look at everything that is open to you, but change nothing.',
   write:
-    'You may write messages, move consumer groups, register schemas and silence alerts. Administrators change the cluster itself.',
+    'You may produce records, reset offsets, register schemas and silence alerts. Administrators change the cluster itself.',
   administer: 'You may change everything.',
 }
 
-/** Says what the person may do, and ends the session. */
+/** Says what the user may do, and ends the session. */
 export function Account() {
   const { name, role, canLogOut } = me.value
   return (

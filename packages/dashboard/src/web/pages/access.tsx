@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
-import { includesRole } from '../../api/people.ts'
+import { includesRole } from '../../api/users.ts'
 import { actions, mayDo, type Sentence, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { openDialog } from '../components/dialog.tsx'

@@ -1,7 +1,7 @@
 import { failedIn, maintenanceKey, underMaintenance } from '@vivarium/monitor/silencing'
 import { useState } from 'preact/hooks'
 import type { Brief } from '../../api/live.ts'
-import { isAlertInScope, isRestricted } from '../../api/people.ts'
+import { isAlertInScope, isRestricted } from '../../api/users.ts'
 import { type AlertEntry, entriesOf, worstFirst } from '../alert-entries.ts'
 import { api, ask } from '../client.ts'
 import { AlertHistory, logOf, useAlertChanges } from '../components/alert-history.tsx'
@@ -23,13 +23,13 @@ export function Alerts() {
   const pending = (live.value?.alerts ?? []).filter(({ state }) => state === 'pending').sort(worstFirst)
   const silences = (live.value?.silences ?? []).filter(({ until }) => until > nowMs.value)
   const { kind } = freshness.value
-  const calm = kind === 'live' ? 'No alerts' : 'Alerts are not known'
+  const calm = kind === 'live' ? 'No alerts' : 'Alerts are unknown'
   return (
     <>
       <PageHead title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}>
         {!may('write') || isRestricted(me.value) ? null : (
           <button type="button" onClick={() => openDialog(<PlanMaintenance />)}>
-            Planned work …
+            Maintenance …
           </button>
         )}
       </PageHead>
@@ -43,7 +43,7 @@ export function Alerts() {
       </ul>
       {pending.length === 0 ? null : (
         <>
-          <h2>May fire soon</h2>
+          <h2>Pending</h2>
           <ul class="plain">
             {[...Map.groupBy(pending, ({ rule }) => rule)].map(([rule, alike]) => (
               <Pending key={rule} rule={rule} alerts={alike} />
@@ -193,7 +193,7 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
           ))}
         </select>
       </Field>
-      <Length minutes={minutes} choose={setMinutes} />
+      <Duration minutes={minutes} choose={setMinutes} />
       <Field label="Note">
         <input value={note} onInput={event => setNote(event.currentTarget.value)} autocomplete="off" />
       </Field>
@@ -202,7 +202,7 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
   )
 }
 
-/** Silences what follows from work on one server or broker. */
+/** Silences what follows from maintenance on one server or broker. */
 function PlanMaintenance() {
   const names = [
     ...(live.value?.servers.map(({ name }) => name) ?? []),
@@ -213,11 +213,11 @@ function PlanMaintenance() {
   const [note, setNote] = useState('')
   return (
     <Dialog
-      title="Planned work"
-      action="Begin"
+      title="Maintenance"
+      action="Start"
       run={async () => {
         await ask(api.silences.$post({ json: { key: maintenanceKey(name), minutes, note } }))
-        return `Alerts that follow from work on ${name} are silenced`
+        return `Alerts that follow from maintenance on ${name} are silenced`
       }}
     >
       <Field label="On">
@@ -227,21 +227,21 @@ function PlanMaintenance() {
           ))}
         </select>
       </Field>
-      <Length minutes={minutes} choose={setMinutes} />
+      <Duration minutes={minutes} choose={setMinutes} />
       <Field label="Note">
         <input value={note} onInput={event => setNote(event.currentTarget.value)} autocomplete="off" />
       </Field>
       <p>
-        Nobody is told that it is away, or what follows from that. If data cannot be read or written, you
+        Nobody is notified that it is down, or what follows from that. If data cannot be read or written, you
         still hear of it.
       </p>
     </Dialog>
   )
 }
 
-function Length({ minutes, choose }: { minutes: number; choose(minutes: number): void }) {
+function Duration({ minutes, choose }: { minutes: number; choose(minutes: number): void }) {
   return (
-    <Field label="For how long">
+    <Field label="Duration">
       <select value={minutes} onChange={event => choose(Number(event.currentTarget.value))}>
         <option value={30}>30 minutes</option>
         <option value={60}>1 hour</option>
@@ -257,7 +257,7 @@ function SilenceRow({ silence: { key, until, note } }: { silence: Brief['silence
   const changes = useAlertChanges()
   const worked = underMaintenance(key)
   const alert = [...firing.value, ...changes].find(({ fingerprint }) => fingerprint === key)
-  const about = worked === null ? (alert?.annotations.summary ?? key) : `Work on ${worked}`
+  const about = worked === null ? (alert?.annotations.summary ?? key) : `Maintenance on ${worked}`
   return (
     <li>
       {about}{' '}

@@ -1,4 +1,4 @@
-import type { AuditEntry } from '../../api/people.ts'
+import type { AuditEntry } from '../../api/users.ts'
 import { api, ask, useSearch } from '../client.ts'
 import { Marked } from '../components/mark.tsx'
 import { Empty, Problem, Scroll } from '../components/page.tsx'
@@ -9,7 +9,7 @@ import { param } from '../location.ts'
 
 const everyMs = 5_000
 
-/** Lists who did what on the page, newest first. */
+/** Lists who did what in the dashboard, newest first. */
 export function AuditLog() {
   const search = param('search')
   const { value: entries, error } = useSearch(
@@ -32,7 +32,7 @@ export function AuditLog() {
             <thead>
               <tr>
                 <th>Time</th>
-                <th>Who</th>
+                <th>User</th>
                 <th>Action</th>
                 <th>Result</th>
                 <th class="wide">Address</th>
@@ -56,7 +56,7 @@ function Entry({ ts, person, address, action, result, reason }: AuditEntry) {
       <td class="soft">
         <time>{dateTime(ts, nowMs.value)}</time>
       </td>
-      <td>{person ?? <span class="soft">somebody</span>}</td>
+      <td>{person ?? <span class="soft">anonymous</span>}</td>
       <td>{action}</td>
       <td>
         {result === 'done' ? (

@@ -4,7 +4,7 @@ import { count, counted } from '../format.ts'
 import { attemptsOf } from '../job-attempts.ts'
 import { href } from '../location.ts'
 
-/** The jobs of a queue: which attempt they are in, and where those end that nobody could do. */
+/** The jobs of a queue: which attempt they are in, and where those go that always fail. */
 export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
   const rows = look?.attempts ? attemptsOf(look.attempts, look.lag) : null
   return (
@@ -12,16 +12,16 @@ export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
       <h2>Jobs</h2>
       {rows === null ? (
         <p class="soft">
-          The monitor does not know which jobs are in hand: it gets no metrics from the brokers.
+          The monitor does not know which jobs are acquired: it gets no metrics from the brokers.
         </p>
       ) : (
         <Scroll label="Jobs">
           <table>
             <thead>
               <tr>
-                <th>Attempt</th>
-                <th class="number">In hand</th>
-                <th class="number">Waiting</th>
+                <th>Delivery</th>
+                <th class="number">Acquired</th>
+                <th class="number">Available</th>
               </tr>
             </thead>
             <tbody>

@@ -10,9 +10,9 @@ type Verdict = NonNullable<Look>['verdict'] | 'unknown'
 const verdicts: Record<Verdict, { state: State; text: string }> = {
   stuck: { state: 'bad', text: 'stuck' },
   'falling-behind': { state: 'warn', text: 'falling behind' },
-  empty: { state: 'unknown', text: 'nobody reads' },
-  new: { state: 'unknown', text: 'watching' },
-  unknown: { state: 'unknown', text: 'not known' },
+  empty: { state: 'unknown', text: 'no members' },
+  new: { state: 'unknown', text: 'new' },
+  unknown: { state: 'unknown', text: 'unknown' },
   'keeping-up': { state: 'good', text: 'keeping up' },
 }
 
@@ -20,7 +20,7 @@ export function verdictOf(look: Look | undefined): { state: State; text: string 
   return verdicts[look?.verdict ?? 'unknown']
 }
 
-/** A consumer group in a table with the columns name, verdict, unread records and members. */
+/** A consumer group in a table with the columns name, status, lag and members. */
 export function GroupRow({ id, look, lag }: { id: string; look: Look; lag: number | null | undefined }) {
   const { state, text } = verdictOf(look)
   return (

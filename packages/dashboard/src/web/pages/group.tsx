@@ -88,11 +88,13 @@ function Reasons({ group }: { group: GroupDetails }) {
           <Lines
             title="Records produced and consumed"
             names={['produced', 'consumed']}
-            data={past && [
-              seconds,
-              points.map(({ writtenPerSecond }) => writtenPerSecond),
-              points.map(({ readPerSecond }) => readPerSecond),
-            ]}
+            data={
+              past && [
+                seconds,
+                points.map(({ writtenPerSecond }) => writtenPerSecond),
+                points.map(({ readPerSecond }) => readPerSecond),
+              ]
+            }
             format={rate}
             bounds={shown}
           />

@@ -26,7 +26,7 @@ export function Groups() {
       <Problem text={problem} />
       <div class="tools">
         <SearchBox label="Search groups" />
-        <label class="check" title="Those of schema registries">
+        <label class="check" title="The groups of schema registries">
           <input
             type="checkbox"
             checked={internal === 'true'}
@@ -37,15 +37,15 @@ export function Groups() {
       </div>
       {page?.total === 0 ? (
         <Empty>
-          <p>No consumer group has read from this cluster yet.</p>
+          <p>This cluster has no consumer groups yet.</p>
         </Empty>
       ) : (
         <table class="virtual groups">
           <thead>
             <tr>
               <th class="column-name">Group</th>
-              <th>Verdict</th>
-              <th class="number">Records to read</th>
+              <th>Status</th>
+              <th class="number">Lag</th>
               <th class="number">Members</th>
             </tr>
           </thead>

@@ -2,7 +2,7 @@ import { api, ask, useAnswer } from '../client.ts'
 import { Empty, Problem, Scroll } from '../components/page.tsx'
 import { GroupRow } from './group-row.tsx'
 
-/** The consumer groups that read a topic, the one with the most unread records first. */
+/** The consumer groups that read a topic, the one with the highest lag first. */
 export function Readers({ topic }: { topic: string }) {
   const { value: readers, error } = useAnswer(
     `readers of ${topic}`,
@@ -25,8 +25,8 @@ export function Readers({ topic }: { topic: string }) {
           <thead>
             <tr>
               <th>Group</th>
-              <th>Verdict</th>
-              <th class="number">To read here</th>
+              <th>Status</th>
+              <th class="number">Lag in this topic</th>
               <th class="number">Members</th>
             </tr>
           </thead>

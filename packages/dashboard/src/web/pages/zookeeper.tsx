@@ -1,5 +1,5 @@
 import type { ServerView } from '../../api/live.ts'
-import { includesRole } from '../../api/people.ts'
+import { includesRole } from '../../api/users.ts'
 import { useAlertChanges } from '../components/alert-history.tsx'
 import { ChartsHeading } from '../components/charts.tsx'
 import { Elections } from '../components/elections.tsx'

@@ -4,12 +4,12 @@ import { matchesAny } from './patterns.ts'
 export const roles = ['read', 'write', 'administer'] as const
 export type Role = (typeof roles)[number]
 
-/** The person who looks at the page. */
+/** The user who is logged in. */
 export interface Me {
-  /** null: the page asks for no names, so everybody may do everything. */
+  /** null: the dashboard has no logins, so everybody may do everything. */
   name: string | null
   role: Role
-  /** Whether the page can end the session. A proxy's sessions end there. */
+  /** Whether the dashboard can end the session. A proxy's sessions end there. */
   canLogOut: boolean
   /** Patterns of the topics and groups to which the user is restricted; missing: all. */
   topics?: readonly string[] | undefined
@@ -21,7 +21,7 @@ type Scope = Pick<Me, 'topics' | 'groups'>
 /** One line of the audit log. */
 export interface AuditEntry {
   ts: number
-  /** null: somebody who has not logged in. */
+  /** The name of the user; null before a login. */
   person: string | null
   /** Address from which the request came. */
   address: string

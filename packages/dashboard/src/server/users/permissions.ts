@@ -1,17 +1,17 @@
 import { assert } from '@vivarium/platform'
 import type { Context, MiddlewareHandler } from 'hono'
-import { type AuditEntry, includesRole, isRestricted, type Role } from '../../api/people.ts'
+import { type AuditEntry, includesRole, isRestricted, type Role } from '../../api/users.ts'
 import { addressOf, hasJsonBody, RequestError } from '../http.ts'
 import type { MaskRule } from './masks.ts'
-import { everybody, type Kind, mayUse, type Person } from './person.ts'
+import { everybody, type Kind, mayUse, type User } from './user.ts'
 
 /** Longest value in the description of an action. */
-const shownLetters = 300
+const maxValueLength = 300
 
 /** The sender of a request. */
 export interface Visit {
-  person: Person
-  /** Whether the page can end the session. */
+  user: User
+  /** Whether the dashboard can end the session. */
   canLogOut: boolean
   /** The masks that apply to this user. */
   masks: readonly MaskRule[]
@@ -21,7 +21,7 @@ export interface Visit {
 
 /** Lets everybody do everything. */
 export const openToAll: MiddlewareHandler = (c, next) => {
-  receive(c, { person: everybody, canLogOut: false, masks: [], note: () => {} })
+  receive(c, { user: everybody, canLogOut: false, masks: [], note: () => {} })
   return next()
 }
 
@@ -39,14 +39,14 @@ export function visitOf(c: Context): Visit {
 /** Describes the sender of a request for the log, with the name if it is known. */
 export function senderOf(c: Context): string {
   const visit: Visit | undefined = c.get('visit')
-  const name = visit?.person.name ?? null
+  const name = visit?.user.name ?? null
   return name === null ? addressOf(c) : `${name} at ${addressOf(c)}`
 }
 
 /** Whether the sender of a request may use the topic, group or schema with this name. */
 export function isOpenTo(c: Context, kind: Kind): (name: string) => boolean {
-  const { person } = visitOf(c)
-  return name => mayUse(person, kind, name)
+  const { user } = visitOf(c)
+  return name => mayUse(user, kind, name)
 }
 
 /** The first handler of every route. */
@@ -56,7 +56,7 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * Declares who may use a route, and what it does. The action names values of the path, the body or the query:
  *
  * - `{to}` is replaced by the value, `{to=}` by `to=` and the value; missing values are left out,
- * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the person may use what has this name.
+ * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this name.
  *
  * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make it, unless the handler
  * `checksScope` itself.
@@ -70,17 +70,17 @@ export function may(
 ): Declaration {
   const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|group|subject):/.test(action)
   const handler: MiddlewareHandler = async (c, next) => {
-    const { person, note } = visitOf(c)
+    const { user, note } = visitOf(c)
     const values = await valuesIn(c)
     const described = describe(action, values)
-    const problem = !includesRole(person.role, role)
+    const problem = !includesRole(user.role, role)
       ? `that needs the role ${role}`
-      : isClusterWide && c.req.method !== 'GET' && isRestricted(person)
+      : isClusterWide && c.req.method !== 'GET' && isRestricted(user)
         ? 'that affects the whole cluster, and they are restricted to some topics or groups'
-        : hiddenFrom(person, action, values)
+        : hiddenFrom(user, action, values)
     if (problem !== null) {
       note({ action: described, result: 'refused', reason: problem })
-      throw new RequestError(403, `${person.name} may not ${described}: ${problem}`)
+      throw new RequestError(403, `${user.name} may not ${described}: ${problem}`)
     }
     await next()
     if (!isNoted || values.isPreview === true) return
@@ -101,7 +101,7 @@ export function demandDeclarations(
     assert(declared.has(nameOf(route)), `${nameOf(route)} declares a role, with may(…)`)
 }
 
-const places = / ?\{(?:(topic|group|subject):)?(\w+)(=?)\}/g
+const placeholders = / ?\{(?:(topic|group|subject):)?(\w+)(=?)\}/g
 
 /** The path decides before the body, and the body before the query, as in the handlers. */
 async function valuesIn(c: Context): Promise<Record<string, unknown>> {
@@ -112,9 +112,9 @@ async function valuesIn(c: Context): Promise<Record<string, unknown>> {
 
 function describe(action: string, values: Readonly<Record<string, unknown>>): string {
   return action
-    .replace(places, (place, _kind, name: string, named: string) => {
-      const text = shown(values[name]).slice(0, shownLetters)
-      const space = place.startsWith(' ') ? ' ' : ''
+    .replace(placeholders, (placeholder, _kind, name: string, named: string) => {
+      const text = shown(values[name]).slice(0, maxValueLength)
+      const space = placeholder.startsWith(' ') ? ' ' : ''
       return text === '' ? '' : `${space}${named === '' ? '' : `${name}=`}${text}`
     })
     .trim()
@@ -129,19 +129,15 @@ function shown(value: unknown): string {
     .join(' ')
 }
 
-/** The reason why a person may not use one of the names in an action; null if they may use all. */
-function hiddenFrom(
-  person: Person,
-  action: string,
-  values: Readonly<Record<string, unknown>>,
-): string | null {
-  for (const [, kind, field] of action.matchAll(places)) {
+/** The reason why a user may not use one of the names in an action; null if they may use all. */
+function hiddenFrom(user: User, action: string, values: Readonly<Record<string, unknown>>): string | null {
+  for (const [, kind, field] of action.matchAll(placeholders)) {
     if (kind === undefined) continue
     // Names of topics contain no commas; some requests take several.
     for (const name of shown(values[field!])
       .split(',')
       .map(one => one.trim()))
-      if (name !== '' && !mayUse(person, kind as Kind, name)) return `the ${kind} ${name} is not open to them`
+      if (name !== '' && !mayUse(user, kind as Kind, name)) return `the ${kind} ${name} is not open to them`
   }
   return null
 }

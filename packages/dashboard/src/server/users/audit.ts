@@ -1,7 +1,7 @@
 import { Admin, type Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Disk, Log } from '@vivarium/platform'
-import type { AuditEntry } from '../../api/people.ts'
-import { auditTopic } from './person.ts'
+import type { AuditEntry } from '../../api/users.ts'
+import { auditTopic } from './user.ts'
 
 const dayMs = 24 * 3_600_000
 const keptMs = 365 * dayMs
@@ -10,7 +10,7 @@ const replicas = 3
 const searched = 5_000
 const shown = 300
 
-/** Records who did what with the page: as a JSON line in a file, and as a record in a topic. */
+/** Records who did what with the dashboard: as a JSON line in a file, and as a record in a topic. */
 export class Audit {
   readonly #cluster: Cluster
   readonly #admin: Admin

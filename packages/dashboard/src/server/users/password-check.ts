@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto'
 import { isPassword } from '@vivarium/platform/passwords'
 import { RequestError } from '../http.ts'
-import { type PeopleSettings, personIn } from './people-file.ts'
-import type { Person } from './person.ts'
+import type { User } from './user.ts'
+import { type UsersSettings, userIn } from './users-file.ts'
 
 /** Most logins that wait. */
 const maxWaiting = 20
@@ -17,30 +17,30 @@ export class PasswordCheck {
   #waiting = 0
   #last: Promise<unknown> = Promise.resolve()
 
-  /** Returns null if there is no such person, or the password is wrong. */
-  async personWith(
+  /** Returns null if there is no such user, or the password is wrong. */
+  async userWith(
     name: string,
     password: string,
-    settings: PeopleSettings,
-  ): Promise<(Person & { password: string }) | null> {
-    const person = personIn(settings, name)
-    const hash = person?.password || nobodysPassword
+    settings: UsersSettings,
+  ): Promise<(User & { password: string }) | null> {
+    const user = userIn(settings, name)
+    const hash = user?.password || nobodysPassword
     const key = createHash('sha256')
       .update(JSON.stringify([name, password, hash]))
       .digest('base64')
-    if (this.#remembered.has(key)) return person
+    if (this.#remembered.has(key)) return user
     if (this.#waiting >= maxWaiting)
-      throw new RequestError(503, 'Too many people log in at once. Try again in some seconds.')
+      throw new RequestError(503, 'Too many logins at once. Retry in a few seconds.')
     this.#waiting++
     const check = this.#last.then(() => isPassword(password, hash))
     this.#last = check.catch(() => {})
     try {
-      if (!(await check) || person === null || person.password === '') return null
+      if (!(await check) || user === null || user.password === '') return null
     } finally {
       this.#waiting--
     }
     this.#remembered.add(key)
     for (const old of [...this.#remembered].slice(0, -maxRemembered)) this.#remembered.delete(old)
-    return person
+    return user
   }
 }

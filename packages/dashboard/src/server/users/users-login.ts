@@ -1,18 +1,18 @@
 import { createHash } from 'node:crypto'
 import type { Context, MiddlewareHandler } from 'hono'
 import { deleteCookie, getCookie, setCookie } from 'hono/cookie'
-import type { AuditEntry } from '../../api/people.ts'
+import type { AuditEntry } from '../../api/users.ts'
 import { isFromElsewhere } from '../guard.ts'
 import { answerError } from '../http.ts'
 import { namePage, refusedPage } from '../login-page.ts'
 import { PasswordCheck } from './password-check.ts'
-import { type PeopleFile, type PeopleSettings, personIn } from './people-file.ts'
-import type { Person } from './person.ts'
-import { receive } from './rights.ts'
+import { receive } from './permissions.ts'
 import { Sessions, sessionMs } from './sessions.ts'
+import type { User } from './user.ts'
+import { type UsersFile, type UsersSettings, userIn } from './users-file.ts'
 
-export interface PeopleLoginOptions {
-  people: Pick<PeopleFile, 'current'>
+export interface UsersLoginOptions {
+  users: Pick<UsersFile, 'current'>
   /** Signs the sessions. */
   secret: string
   isSecure: boolean
@@ -21,71 +21,71 @@ export interface PeopleLoginOptions {
 }
 
 /**
- * Lets in the people of the settings file: with the header of a proxy, a session in a cookie, or name and password in the header
+ * Lets in the users of the settings file: with the header of a proxy, a session in a cookie, or name and password in the header
  * `Authorization`, which programs send. All others get a page that asks for both.
  */
-export function peopleLogin(options: PeopleLoginOptions): MiddlewareHandler {
-  const { people, secret, isSecure, note, addressOf } = options
+export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
+  const { users, secret, isSecure, note, addressOf } = options
   const sessions = new Sessions(secret)
   const passwords = new PasswordCheck()
   // Cookies are shared by all ports of a machine, so each dashboard needs its own name.
   const cookie = `vivarium-${createHash('sha256').update(secret).digest('hex').slice(0, 8)}`
   const cookieOptions = { httpOnly: true, sameSite: 'Strict', path: '/', secure: isSecure } as const
 
-  const logIn = async (c: Context, settings: PeopleSettings, name: string, password: string) => {
-    const person = await passwords.personWith(name, password, settings)
-    if (person !== null) return person
-    // People sometimes type their password where the name belongs.
-    const action = personIn(settings, name) === null ? 'log in with an unknown name' : `log in as ${name}`
+  const logIn = async (c: Context, settings: UsersSettings, name: string, password: string) => {
+    const user = await passwords.userWith(name, password, settings)
+    if (user !== null) return user
+    // Users sometimes type their password where the name belongs.
+    const action = userIn(settings, name) === null ? 'log in with an unknown name' : `log in as ${name}`
     const reason = 'name or password is wrong'
     note({ ts: Date.now(), person: null, address: addressOf(c), action, result: 'refused', reason })
     return null
   }
 
-  /** Answers the form of the login page, which is sent to the address that the person asked for. */
-  const answerForm = async (c: Context, settings: PeopleSettings) => {
+  /** Answers the form of the login page, which is sent to the address that the user asked for. */
+  const answerForm = async (c: Context, settings: UsersSettings) => {
     if (isFromElsewhere(c)) return c.html(refusedPage('Another site sent this form.'), 403)
     if (c.req.path === '/logout') {
       deleteCookie(c, cookie, cookieOptions)
       return c.redirect('/', 303)
     }
     const { name, password } = await c.req.parseBody()
-    const person = await logIn(c, settings, String(name).trim(), String(password))
-    if (person === null) return c.html(namePage('Name or password is wrong.'), 401)
+    const user = await logIn(c, settings, String(name).trim(), String(password))
+    if (user === null) return c.html(namePage('Name or password is wrong.'), 401)
     const nowMs = Date.now()
-    note({ ts: nowMs, person: person.name, address: addressOf(c), action: 'log in', result: 'done' })
-    setCookie(c, cookie, sessions.begin(person, nowMs), { ...cookieOptions, maxAge: sessionMs / 1000 })
+    note({ ts: nowMs, person: user.name, address: addressOf(c), action: 'log in', result: 'done' })
+    setCookie(c, cookie, sessions.begin(user, nowMs), { ...cookieOptions, maxAge: sessionMs / 1000 })
     const { pathname, search } = new URL(c.req.url)
     // An address that begins with two slashes would lead to another machine.
     return c.redirect(pathname.replace(/^[/\\]+/, '/') + search, 303)
   }
 
   return async (c, next) => {
-    const settings = await people.current()
+    const settings = await users.current()
     const isApi = c.req.path.startsWith('/api/')
     const sentByProxy = nameFromProxy(c, settings, addressOf(c))
-    let person: Person | null = null
+    let user: User | null = null
     if (sentByProxy !== null) {
-      person = personIn(settings, sentByProxy) ?? strangerBehind(settings, sentByProxy)
-      const error = 'You have logged in, but this page is not open to you.'
-      if (person === null) return isApi ? c.json({ error }, 403) : c.html(refusedPage(error), 403)
+      user = userIn(settings, sentByProxy) ?? strangerBehind(settings, sentByProxy)
+      const error = 'You have logged in, but you have no access to this dashboard.'
+      if (user === null) return isApi ? c.json({ error }, 403) : c.html(refusedPage(error), 403)
     } else {
       if (c.req.method === 'POST' && !isApi) return answerForm(c, settings)
-      person = sessions.personWith(getCookie(c, cookie) ?? '', settings, Date.now())
-      const given = person === null ? credentialsIn(c) : null
+      user = sessions.userWith(getCookie(c, cookie) ?? '', settings, Date.now())
+      const given = user === null ? credentialsIn(c) : null
       try {
-        if (given !== null) person = await logIn(c, settings, ...given)
+        if (given !== null) user = await logIn(c, settings, ...given)
       } catch (error) {
         return answerError(error as Error, c)
       }
     }
-    if (person === null)
+    if (user === null)
       return isApi
         ? c.json({ error: 'Log in first.' }, 401)
         : c.html(namePage('Log in to see the cluster.'), 401)
-    const { name, seesMasked } = person
+    const { name, seesMasked } = user
     receive(c, {
-      person,
+      user,
       canLogOut: sentByProxy === null,
       masks: seesMasked ? [] : settings.masks,
       note: entry => note({ ts: Date.now(), person: name, address: addressOf(c), ...entry }),
@@ -95,12 +95,12 @@ export function peopleLogin(options: PeopleLoginOptions): MiddlewareHandler {
 }
 
 /** Other machines could send the header, too: only the proxy's counts. */
-function nameFromProxy(c: Context, { proxy }: PeopleSettings, address: string): string | null {
+function nameFromProxy(c: Context, { proxy }: UsersSettings, address: string): string | null {
   if (proxy === undefined || !proxy.addresses.includes(address)) return null
   return c.req.header(proxy.header) || null
 }
 
-function strangerBehind({ proxy }: PeopleSettings, name: string): Person | null {
+function strangerBehind({ proxy }: UsersSettings, name: string): User | null {
   return proxy?.others === undefined ? null : { name, role: proxy.others, seesMasked: false }
 }
 

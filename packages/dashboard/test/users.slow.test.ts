@@ -11,11 +11,11 @@ import { hashPassword } from '@vivarium/platform/passwords'
 import { fc } from '../../test-support/src/fast-check.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
-import type { AuditEntry } from '../src/api/people.ts'
+import type { AuditEntry } from '../src/api/users.ts'
 import { createApi } from '../src/server/api.ts'
 import { sources } from '../src/server/monitor-topics.ts'
 
-// Each test sends requests as one of these people.
+// Each test sends requests as one of these users.
 
 let brokers: InspectableCluster
 let client: Cluster
@@ -89,7 +89,7 @@ async function refusal(answer: Promise<Response>): Promise<string> {
   return ((await response.json()) as { error: string }).error
 }
 
-test('a person logs in once, and stays logged in with a cookie that scripts cannot read', async () => {
+test('a user logs in once, and stays logged in with a cookie that scripts cannot read', async () => {
   const logIn = (password: string, path = '/topics?search=a') =>
     fetch(origin + path, {
       method: 'POST',
@@ -124,7 +124,7 @@ test('each role may do what the ones before it may, and more', async () => {
   assert.equal((await send('anna', 'POST', '/topics', topic)).status, 201)
 })
 
-test('a person who is limited to some topics and groups neither sees nor changes others', async () => {
+test('a user who is limited to some topics and groups neither sees nor changes others', async () => {
   const { rows } = (await (await send('ben', 'GET', '/topics')).json()) as { rows: { name: string }[] }
   assert.deepEqual(
     rows.map(({ name }) => name),
@@ -325,7 +325,7 @@ test('a restricted user silences only alerts about their own topics and groups, 
   await refusal(send('finn', 'DELETE', '/znodes?path=/config/topics/customers'))
 })
 
-test('a proxy can log people in', async () => {
+test('a proxy can log users in', async () => {
   const ask = (user: string, method = 'GET') =>
     fetch(`${origin}/api/topics/shop-orders`, { method, headers: { 'x-forwarded-user': user } })
   assert.equal((await ask('somebody')).status, 200)

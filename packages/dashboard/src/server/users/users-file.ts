@@ -2,13 +2,13 @@ import { readSettings } from '@vivarium/monitor/settings'
 import type { Disk, Log } from '@vivarium/platform'
 import { isPasswordHash } from '@vivarium/platform/passwords'
 import { z } from 'zod'
-import { roles } from '../../api/people.ts'
-import type { Person } from './person.ts'
+import { roles } from '../../api/users.ts'
+import type { User } from './user.ts'
 
 const patterns = z.array(z.string().min(1).max(250)).min(1).max(100)
-const person = z.strictObject({
+const user = z.strictObject({
   role: z.enum(roles),
-  /** Missing for people who come through a proxy. */
+  /** Missing for users who come through a proxy. */
   password: z
     .string()
     .refine(isPasswordHash, 'is not the hash of a password; `vivarium people add` makes one')
@@ -19,8 +19,8 @@ const person = z.strictObject({
 })
 
 const schema = z.strictObject({
-  people: z.record(z.string().min(1).max(200), person),
-  /** Fields of messages that only people with `seesMasked` see. */
+  people: z.record(z.string().min(1).max(200), user),
+  /** Fields of records that only users with `seesMasked` see. */
   masks: z
     .array(
       z.strictObject({
@@ -30,37 +30,37 @@ const schema = z.strictObject({
       }),
     )
     .default([]),
-  /** A server in front of the page that logs people in, and sends their name in a header. */
+  /** A server in front of the dashboard that logs users in, and sends their name in a header. */
   proxy: z
     .strictObject({
       header: z.string().regex(/^[\w-]+$/, 'is not the name of a header'),
       /** Other machines could send the header themselves. */
       addresses: z.array(z.string().min(1)).min(1),
-      /** Role of people whom this file does not name. Without it, they may do nothing. */
+      /** Role of users whom this file does not name. Without it, they may do nothing. */
       others: z.enum(roles).optional(),
     })
     .optional(),
 })
 
-export type PeopleSettings = z.output<typeof schema>
+export type UsersSettings = z.output<typeof schema>
 
 /** A changed file counts after this time at the latest. */
 const freshForMs = 1_000
 const page = 'docs/dashboard-logins.md'
 
-/** The people who may use the page, from a file that may change while the dashboard runs. */
-export class PeopleFile {
+/** The users who may use the dashboard, from a file that may change while the dashboard runs. */
+export class UsersFile {
   readonly #path: string
   readonly #disk: Disk
   readonly #log: Log
-  #settings: PeopleSettings
+  #settings: UsersSettings
   #modifiedMs: number
   #checkedMs: number = performance.now()
 
   private constructor(
     path: string,
     world: { disk: Disk; log: Log },
-    read: { settings: PeopleSettings; modifiedMs: number },
+    read: { settings: UsersSettings; modifiedMs: number },
   ) {
     this.#path = path
     this.#disk = world.disk
@@ -69,15 +69,15 @@ export class PeopleFile {
     this.#modifiedMs = read.modifiedMs
   }
 
-  /** Rejects with a ConfigError if the file is missing or not right. */
-  static async open(path: string, world: { disk: Disk; log: Log }): Promise<PeopleFile> {
+  /** Rejects with a ConfigError if the file is missing or invalid. */
+  static async open(path: string, world: { disk: Disk; log: Log }): Promise<UsersFile> {
     const modifiedMs = (await world.disk.stat(path))?.modifiedMs ?? 0
     const settings = await readSettings(world.disk, path, schema, page)
-    return new PeopleFile(path, world, { settings, modifiedMs })
+    return new UsersFile(path, world, { settings, modifiedMs })
   }
 
-  /** While a changed file is not right, the settings before it count, and the log says why. */
-  async current(): Promise<PeopleSettings> {
+  /** While a changed file is invalid, the settings before it count, and the log says why. */
+  async current(): Promise<UsersSettings> {
     const nowMs = performance.now()
     if (nowMs - this.#checkedMs < freshForMs) return this.#settings
     this.#checkedMs = nowMs
@@ -86,16 +86,16 @@ export class PeopleFile {
     this.#modifiedMs = modifiedMs
     try {
       this.#settings = await readSettings(this.#disk, this.#path, schema, page)
-      this.#log.info(`Read ${this.#path} again: ${Object.keys(this.#settings.people).length} people`)
+      this.#log.info(`Read ${this.#path} again: ${Object.keys(this.#settings.people).length} users`)
     } catch (error) {
-      this.#log.error(`${(error as Error).message} Until then, the people before the change may log in.`)
+      this.#log.error(`${(error as Error).message} Until it is fixed, the previous users stay in effect.`)
     }
     return this.#settings
   }
 }
 
 /** Finds somebody by name; null if the file does not name them. */
-export function personIn({ people }: PeopleSettings, name: string): (Person & { password: string }) | null {
+export function userIn({ people }: UsersSettings, name: string): (User & { password: string }) | null {
   const found = Object.hasOwn(people, name) ? people[name] : undefined
   return found === undefined ? null : { ...found, name, password: found.password ?? '' }
 }

@@ -1,13 +1,13 @@
 import { createHmac, timingSafeEqual } from 'node:crypto'
-import { type PeopleSettings, personIn } from './people-file.ts'
-import type { Person } from './person.ts'
+import type { User } from './user.ts'
+import { type UsersSettings, userIn } from './users-file.ts'
 
-/** People log in once a day. */
+/** Users log in once a day. */
 export const sessionMs: number = 12 * 3_600_000
 
 /**
  * Signs who has logged in, so that the server stores nothing. A session ends after some hours, with a new password, and when the
- * person is no longer in the file.
+ * user is no longer in the file.
  */
 export class Sessions {
   readonly #secret: string
@@ -22,14 +22,14 @@ export class Sessions {
     return `${claim}.${this.#sign(claim, password)}`
   }
 
-  /** The person to whom such a text was given; null if it is not valid. */
-  personWith(session: string, settings: PeopleSettings, nowMs: number): Person | null {
+  /** The user to whom such a text was given; null if it is not valid. */
+  userWith(session: string, settings: UsersSettings, nowMs: number): User | null {
     const [, claim, name, untilMs, signature] = /^(([\w-]*)\.(\d+))\.([\w-]+)$/.exec(session) ?? []
     if (claim === undefined || Number(untilMs) <= nowMs) return null
-    const person = personIn(settings, Buffer.from(name!, 'base64url').toString())
-    if (person === null || person.password === '') return null
-    const [given, right] = [Buffer.from(signature!), Buffer.from(this.#sign(claim, person.password))]
-    return given.length === right.length && timingSafeEqual(given, right) ? person : null
+    const user = userIn(settings, Buffer.from(name!, 'base64url').toString())
+    if (user === null || user.password === '') return null
+    const [given, right] = [Buffer.from(signature!), Buffer.from(this.#sign(claim, user.password))]
+    return given.length === right.length && timingSafeEqual(given, right) ? user : null
   }
 
   #sign(claim: string, password: string): string {

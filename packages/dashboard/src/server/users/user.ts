@@ -1,0 +1,34 @@
+import { matchesAny } from '../../api/patterns.ts'
+import { includesRole, isRestricted, type Role } from '../../api/users.ts'
+
+/** A user of the dashboard, and what they may do. */
+export interface User {
+  /** null where the dashboard has no logins. */
+  name: string | null
+  role: Role
+  /** Patterns of the topics and groups that they may use, such as `shop-*`; undefined: all. */
+  topics?: readonly string[] | undefined
+  groups?: readonly string[] | undefined
+  seesMasked: boolean
+}
+
+/** Everybody, in a dashboard without logins. */
+export const everybody: User = { name: null, role: 'administer', seesMasked: true }
+
+/** Kinds of names to which a user can be limited. */
+export type Kind = 'topic' | 'group' | 'subject'
+
+/** Only administrators may read or change this topic. */
+export const auditTopic = 'dashboard-audit'
+/** The monitor reads silences from this topic, so a record in it can silence any alert. */
+export const silencesTopic = 'alert-silences'
+
+/** Whether a user may use the topic, group or schema with this name. Says nothing about the role that an action needs. */
+export function mayUse(user: User, kind: Kind, name: string): boolean {
+  if (kind === 'group') return matchesAny(user.groups, name)
+  // The schemas of a topic are called topic-key and topic-value.
+  const topic = kind === 'subject' ? name.replace(/-(key|value)$/, '') : name
+  if (topic === auditTopic && !includesRole(user.role, 'administer')) return false
+  if (topic === silencesTopic && isRestricted(user)) return false
+  return matchesAny(user.topics, topic)
+}
