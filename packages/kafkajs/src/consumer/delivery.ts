@@ -115,7 +115,8 @@ export class Delivery {
   async #eachMessage(handler: EachMessageHandler, records: readonly ReceivedRecord[]): Promise<void> {
     const { commits } = this.#host
     const { topic, partition } = this.#progress
-    for (const [i, record] of records.entries()) {
+    for (let i = 0; i < records.length; i++) {
+      const record = records[i]!
       const turn = this.#attempt.keepAlive()
       if (turn !== null) await turn
       if (this.#mustStop) return

@@ -11,15 +11,22 @@ export interface Span extends TopicPartition {
   endOffset: number
 }
 
+/** Neighbouring records mostly share their timestamp, and formatting so large a number costs more than the rest of a message. */
+const lastTimestamp = { ms: 0, text: '0' }
+
 export function messageOf({ timestampMs, offset, key, value, headers }: ReceivedRecord): KafkaMessage {
+  if (timestampMs !== lastTimestamp.ms) {
+    lastTimestamp.ms = timestampMs
+    lastTimestamp.text = `${timestampMs}`
+  }
   const message = {
     magicByte: 2,
     attributes: 0,
-    timestamp: `${timestampMs}`,
+    timestamp: lastTimestamp.text,
     offset: `${offset}`,
     key,
     value,
-    headers: headersOf(headers),
+    headers: headers.length === 0 ? {} : headersOf(headers),
     isControlRecord: false,
   }
   return message
