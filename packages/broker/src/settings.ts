@@ -62,7 +62,7 @@ export interface BrokerSettings {
   embeddedZooKeeper?: string
   /** @internal Whether formatting may make it such a node, although it has `zookeeper.connect`. */
   mayBeStandalone?: boolean
-  /** Where old segments are kept; null if tiered storage is off. */
+  /** Where old segments are kept; null if tiered storage is disabled. */
   remoteStore: RemoteStore | null
   warnings: string[]
 }

@@ -27,7 +27,7 @@ import { framed, noBody, PendingRequests, type Settle } from './pending-requests
 import { QuorumSearch } from './quorum-search.ts'
 import { type SaslLogin, type SaslSettings, startSasl } from './sasl-login.ts'
 
-/** Largest accepted reply. Replies may be longer than the largest request. */
+/** Maximum reply size. Replies may be larger than the maximum request size. */
 const maxFrameBytes = 64 * 1024 * 1024
 /** Requests wait while the connection has this many unsent bytes. */
 const maxUnsentBytes = 1024 * 1024

@@ -65,7 +65,7 @@ type Data = Buffer | string | null
  *     await using zk = await ZooKeeper.connect('127.0.0.1:2181')
  *     await zk.create('/hello', 'world')
  *
- * Requests are sent and answered in the order of the calls, pipelined. Failed requests reject with a ZooKeeperError. CONNECTIONLOSS
+ * Requests are pipelined, and answered in the order of the calls. Failed requests reject with a ZooKeeperError. CONNECTIONLOSS
  * means that the connection broke before the response, so a write may or may not have happened. The client reconnects by itself and
  * keeps session and watches.
  *

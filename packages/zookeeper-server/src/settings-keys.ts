@@ -37,7 +37,7 @@ function inSentence(text: string): string {
 
 const groupCommit =
   'each flush takes all transactions that arrived during the previous one, which needs no tuning'
-const reachabilityCheck = 'Check before connecting: it reconnects at any address that answers'
+const reachabilityCheck = 'Reachability check: it reconnects to any address that responds'
 
 export const prometheusProvider = 'org.apache.zookeeper.metrics.prometheus.PrometheusMetricsProvider'
 
@@ -90,7 +90,7 @@ export const keys = {
   clientPortListenBacklog: int({
     default: -1,
     about: 'Listen backlog of the client port; −1: the OS default.',
-    unsupported: 'the system decides',
+    unsupported: 'the operating system default is used',
   }),
   dynamicConfigFile: string({
     default: null,
@@ -458,12 +458,12 @@ export const keys = {
   }),
   sslQuorumReloadCertFiles: booleanText(
     false,
-    'Whether the key stores of ssl.quorum are read again every ten seconds, so that new connections use a replaced certificate.',
+    'Whether the key stores of ssl.quorum are reloaded every ten seconds, so that new connections use a replaced certificate.',
   ),
   'client.certReload': boolean({
     default: false,
     about:
-      'Whether the key stores for clients are read again every ten seconds, so that new connections use a replaced certificate.',
+      'Whether the key stores for clients are reloaded every ten seconds, so that new connections use a replaced certificate.',
   }),
   emulate353TTLNodes: booleanText(
     false,
@@ -471,11 +471,11 @@ export const keys = {
   ),
   enableEagerACLCheck: booleanText(
     false,
-    'Whether the client’s server refuses a write that its ACLs forbid, without sending it to the leader.',
+    'Whether the server that a client is connected to rejects a write that ACLs forbid, without forwarding it to the leader.',
   ),
   'db.autocreate': booleanText(
     true,
-    '`false`: a member with an empty data directory does not vote until a leader has sent it the database, unless the directory has a file `initialize`.',
+    '`false`: a member with an empty data directory does not vote until a leader has sent it a snapshot, unless the directory has a file `initialize`.',
   ),
   'datadir.autocreate': booleanText(
     true,
@@ -497,7 +497,7 @@ export const keys = {
   }),
   forceSnapshotSync: booleanText(
     false,
-    'Whether the leader sends a whole snapshot to every learner that connects, even to one that is up to date.',
+    'Whether the leader sends a full snapshot to every learner that connects, even to one that is up to date.',
   ),
   quorumCnxnTimeoutMs: config.checked(
     string({
@@ -524,7 +524,7 @@ export const keys = {
     'a new leader gives up as soon as a better candidate appears, and otherwise after initLimit',
   ),
   flushDelay: meaningless('Time to collect transactions before a flush.', groupCommit),
-  maxBatchSize: meaningless('Most transactions in one flush.', groupCommit),
+  maxBatchSize: meaningless('Maximum number of transactions in one flush.', groupCommit),
   requireClientAuthScheme: string({
     default: null,
     about: 'Read by no server since 3.5.',
@@ -536,7 +536,7 @@ export const keys = {
   'nio.numWorkerThreads': moot('Worker threads'),
   'nio.directBufferBytes': moot('Direct buffers'),
   serverCnxnFactory: moot('Choice of connection factories'),
-  intBufferStartingSizeBytes: moot('Starting buffer'),
+  intBufferStartingSizeBytes: moot('Initial buffer size'),
   maxResponseCacheSize: moot('Response cache'),
   maxGetChildrenResponseCacheSize: moot('Response cache'),
   watchManagerName: moot('Choice of watch managers'),

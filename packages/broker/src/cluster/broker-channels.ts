@@ -35,7 +35,7 @@ interface Waiting {
   resolve(body: unknown): void
   reject(error: Error): void
   timer: Timer
-  /** Gets the function that releases the response's memory. null: the response has memory of its own. */
+  /** Gets the function that releases the response's memory. null: the response has its own memory. */
   onMemory: ((release: Release) => void) | null
 }
 

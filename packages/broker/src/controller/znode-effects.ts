@@ -15,7 +15,10 @@ export class ControllerMovedError extends Error {
 
 /** Maximum number of in-flight requests to ZooKeeper. */
 const maxInFlight = 500
-/** Size of a transaction with many writes, far below ZooKeeper's limit. It costs about as much as a few transactions with one. */
+/**
+ * Maximum size of a transaction that batches many writes, far below ZooKeeper's limit. It costs about as much as a few single-write
+ * transactions.
+ */
 const maxGroupBytes = 64 * 1024
 /** Allowance for the header and the ACL of a write. */
 const stepBytes = 100

@@ -5,7 +5,7 @@ import { paths } from '../metadata/zookeeper-layout.ts'
 import { loadSuspicion } from './stored-suspicion.ts'
 import { afterRefusal } from './verdicts.ts'
 
-/** A broker that shuts down gracefully has usually given up its registration before the first attempt. */
+/** A broker that shuts down gracefully has usually removed its registration before the first attempt. */
 const reconnecting = { initialMs: 25, maxMs: 1_000 }
 /** Interval between probes while a decision is pending. */
 const probeMs = 50

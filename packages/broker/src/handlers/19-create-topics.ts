@@ -29,7 +29,7 @@ export default handler(createTopics, [0, 7], async (request, context, broker) =>
   const { controller, clock } = broker
   const duplicates = duplicatesIn(request.topics.map(({ name }) => name))
   const asked = distinct(request.topics, ({ name }) => name)
-  // A topic that is too large by itself gets an error of its own.
+  // A topic that alone exceeds the limit gets its own error.
   const counts = asked.map(topic => partitionCountOf(broker, topic))
   const total = counts.reduce((sum, count) => sum + (count > 0 && count <= maxNewPartitions ? count : 1), 0)
   const { apiVersion, client } = context

@@ -29,7 +29,7 @@ export default handler(createPartitions, [0, 3], async (request, context, broker
   const duplicates = duplicatesIn(request.topics.map(({ name }) => name))
   const time = { startMs: broker.clock.monotonicMs(), timeoutMs: request.timeoutMs }
   const asked = distinct(request.topics, ({ name }) => name)
-  // A topic that grows too much by itself gets an error of its own.
+  // A topic that alone exceeds the limit gets its own error.
   const added = asked.map(({ name, count }) => count - (broker.metadata.topic(name)?.partitions.size ?? 0))
   const total = added.reduce((sum, count) => sum + (count > 0 && count <= maxNewPartitions ? count : 1), 0)
   const results = await Promise.all(

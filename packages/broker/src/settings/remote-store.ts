@@ -9,7 +9,7 @@ export type RemoteStore = { prefix: string } & (
   | { kind: 's3'; bucket: S3Settings }
 )
 
-/** Returns null if tiered storage is off. */
+/** Returns null if tiered storage is disabled. */
 export function readRemoteStore(
   file: string,
   values: BrokerValues,

@@ -30,7 +30,7 @@ const spec = {
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [name, ...more] = options.words
   if (name === undefined || more.length > 0)
-    throw new UsageError('Name one server or broker, for example broker-1')
+    throw new UsageError('Specify one server or broker, for example broker-1')
   const minutes = options.integer('minutes', { min: 1, max: 43_200 }) ?? 30
   const until = Date.now() + minutes * 60_000
   const silence: Silence = { until, note: options.value('note') ?? '' }

@@ -22,7 +22,7 @@ const spec = {
 export const run = tool(spec, async (options, _, out) => {
   const [file, start, depth, ...more] = options.words
   if (file === undefined || start === undefined || !/^\d{1,4}$/.test(depth ?? '') || more.length > 0)
-    throw new UsageError('Name a snapshot file, a znode and a depth')
+    throw new UsageError('Specify a snapshot file, a znode and a depth')
   const { nodes } = await readSnapshot(file)
   const root = subtreeOf(nodes, start)
   if (root === null) throw new ToolError(`There is no znode ${start} in ${file}`)

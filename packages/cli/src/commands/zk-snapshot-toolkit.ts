@@ -26,7 +26,7 @@ const spec = {
 /** Apache's zkSnapShotToolkit. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [file, ...more] = options.words
-  if (file === undefined || more.length > 0) throw new UsageError('Name one snapshot file')
+  if (file === undefined || more.length > 0) throw new UsageError('Specify one snapshot file')
   const snapshot = await readSnapshot(file)
   // With --json, Apache's tool writes the format of ncdu, unlike our other commands.
   if (options.has('json')) io.stdout.write(asDiskUsage(snapshot))

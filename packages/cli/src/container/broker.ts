@@ -121,7 +121,7 @@ export function planBroker(container: Container): BrokerPlan {
       'KAFKA_ZOOKEEPER_CONNECT is not set. Fix: name the ensemble, or set KAFKA_PROCESS_ROLES=broker,controller for a single node',
     )
   if (!isKraft && clusterId !== null)
-    notes.push('The variable with the cluster id has no effect: the ZooKeeper ensemble has the id')
+    notes.push('The cluster id variable has no effect: the id is stored in ZooKeeper')
   const configFile = join(dataFolder(container), 'broker.conf')
   return {
     configFile,

@@ -1,5 +1,5 @@
-// The entry point of the container image: writes a server's configuration from the environment, and runs the server in this process.
-// Any other command, such as `bash -c …`, takes the place of this process.
+// The entry point of the container image: writes a server's configuration from the environment, and runs the server in this
+// process. Any other command, such as `bash -c …`, replaces this process.
 import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { delimiter, dirname, resolve } from 'node:path'

@@ -8,7 +8,7 @@ export class EndOfFile extends Error {
   override name = 'EndOfFile'
 }
 
-/** Longest field that a file may claim to hold. Servers accept far less. */
+/** Maximum length that a file may claim for a field. Servers accept far less. */
 const maxFieldBytes = 256 * 1024 * 1024
 
 /**

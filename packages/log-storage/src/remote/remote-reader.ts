@@ -12,7 +12,7 @@ import { readIndexes } from './segment-objects.ts'
 import { firstBatchBytes } from './verified-batches.ts'
 
 export interface RemoteReaderSettings {
-  /** Largest request for batches, unless a single batch is larger. */
+  /** Maximum size of a request for batches, unless a single batch is larger. */
   readonly rangeBytes: number
   /** Memory for batches that were read, or read ahead. */
   readonly cacheBytes: number

@@ -27,7 +27,7 @@ export class AuditedWrites {
     pending.push(request)
   }
 
-  /** Call it for a write that is refused without a transaction. */
+  /** Call for a write that is rejected without a transaction. */
   refused(request: WriteRequest): void {
     this.#write(request, 'failure')
   }

@@ -19,7 +19,7 @@ export interface WatchContext {
   readonly watcher: Watcher
 }
 
-/** Restores the watches of a reconnected client, and notifies it at once of changes that it missed. */
+/** Restores the watches of a reconnected client, and notifies it immediately of changes that it missed. */
 export function catchUp(
   lists: {
     relativeZxid: bigint

@@ -14,7 +14,7 @@ export interface Packer {
   unpack(bytes: Buffer, path: string): Promise<Buffer>
 }
 
-/** Largest size of a decompressed snapshot, because it is decompressed in memory. */
+/** Maximum size of a decompressed snapshot, because it is decompressed in memory. */
 const maxUnpackedBytes = 2 ** 32
 /** The format of Java's SnappyOutputStream: a header, then blocks, each preceded by its length. */
 const snappyHeader = Buffer.from('82534e41505059000000000100000001', 'hex')

@@ -186,7 +186,7 @@ function* soundRecords(
       if (!(error instanceof DamagedRecordsError)) throw error
       const { firstOffset, nextOffset, cause } = error
       const problem = (cause as Error).message
-      // A record damaged in transit may be read correctly the next time.
+      // A record corrupted in transit may be read correctly the next time.
       if (cause instanceof CorruptBatchError)
         throw new ToolError(`${topic}-${partition} at offset ${firstOffset}: ${problem}`)
       const range = `offsets ${firstOffset} to ${nextOffset - 1}`

@@ -22,7 +22,7 @@ const spec = {
 /** Kills one process of the running cluster with SIGKILL. */
 export const run = tool(spec, async (options, _, out) => {
   const [name, ...more] = options.words
-  if (name === undefined || more.length > 0) throw new UsageError('Name one process, for example leader')
+  if (name === undefined || more.length > 0) throw new UsageError('Specify one process, for example leader')
   const cluster = runningCluster(options)
   const tls = await serverTls(cluster, dataDirectoryOf(options))
   const { name: victim, pid } = await processNamed(name, cluster, tls)

@@ -33,7 +33,7 @@ const timeoutMs = 600_000
 export const run = tool(spec, async (options, io, out) => {
   const [name, ...more] = options.words
   if (name === undefined || more.length > 0)
-    throw new UsageError('Name one process, for example vivarium restart broker-1')
+    throw new UsageError('Specify one process, for example vivarium restart broker-1')
   const directory = dataDirectoryOf(options)
   const cluster = runningCluster(options)
   const { client } = clientFilesIn(directory)

@@ -34,7 +34,7 @@ const spec = {
 /** Apache's zkTxnLogToolkit. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const [file, ...more] = options.words
-  if (file === undefined || more.length > 0) throw new UsageError('Name one log file')
+  if (file === undefined || more.length > 0) throw new UsageError('Specify one log file')
   if (!existsSync(file)) throw new ToolError(`File doesn't exist or not readable: ${file}`)
   if (options.has('chop')) return chop(file, options.required('zxid'), out)
   const fixer = options.has('recover') ? new Fixer(file, options.has('yes'), io) : null

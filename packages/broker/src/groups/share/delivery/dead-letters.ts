@@ -29,7 +29,7 @@ export interface DeadLetterHost extends TopicHost {
   readonly replicas: ReplicaManager
   readonly channels: BrokerChannels
   readonly metrics: BrokerMetrics
-  /** Null if tiered storage is off. */
+  /** Null if tiered storage is disabled. */
   readonly tiered: TieredStorage | null
 }
 

@@ -36,7 +36,7 @@ export interface SharingHost {
   readonly clock: Clock
   readonly log: Log
   settingsOf(groupId: string): SharingSettings
-  /** Null if tiered storage is off. */
+  /** Null if tiered storage is disabled. */
   remoteReads(): RemoteReads | null
 }
 
