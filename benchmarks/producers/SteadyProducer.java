@@ -1,3 +1,5 @@
+import java.io.OutputStream;
+import java.io.PrintStream;
 import java.util.Map;
 import java.util.concurrent.atomic.AtomicLong;
 import org.apache.kafka.clients.producer.KafkaProducer;
@@ -7,12 +9,15 @@ import org.apache.kafka.common.serialization.StringSerializer;
 /** The same as steady-producer.ts, with Java's client. */
 public class SteadyProducer {
     public static void main(String[] args) throws Exception {
+        // The client logs to standard output, which is for the answers.
+        var answers = System.out;
+        System.setOut(new PrintStream(OutputStream.nullOutputStream()));
         String topic = args[1];
         int partitions = Integer.parseInt(args[2]);
         var producer = new KafkaProducer<>(
             Map.<String, Object>of("bootstrap.servers", args[0]), new StringSerializer(), new StringSerializer());
         for (int i = 0; i < partitions; i++) producer.send(new ProducerRecord<>(topic, i, "", "")).get();
-        System.out.println("ready");
+        answers.println("ready");
         var longestNs = new AtomicLong();
         for (int i = 0; System.in.available() == 0; i++) {
             long sentNs = System.nanoTime();
@@ -26,6 +31,6 @@ public class SteadyProducer {
             Thread.sleep(10);
         }
         producer.close();
-        System.out.println(longestNs.get() / 1e6);
+        answers.println(longestNs.get() / 1e6);
     }
 }
