@@ -36,7 +36,7 @@ test('the monitor publishes the audit log, and the znode page finds who changed 
 
   // The second server has its audit events in its ordinary log, as Apache's have by default.
   const logFile = join(folder, 'server-2.log')
-  const prefix = '2026-11-24 12:00:00,123 [myid:2] - INFO  [CommitProcWorkThread-1:o.a.z.a.'
+  const prefix = `${new Date().toISOString()} [myid:2] - INFO  [CommitProcWorkThread-1:o.a.z.a.`
   const event = 'session=0x1\tuser=cora\tip=10.0.0.1\toperation=delete\tznode=/old\tresult=success'
   await writeFile(logFile, `${prefix}Slf4jAuditLogger@35] - ${event}\n${prefix}Other@1] - ordinary\n`)
   const servers = [

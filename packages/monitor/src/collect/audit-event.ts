@@ -1,8 +1,17 @@
 import type { AuditRecord, LogRecord } from '../records.ts'
+import { templateOf } from './log-line.ts'
 
 /** Whether an entry belongs to ZooKeeper's audit log. Before 3.8, the logger was named after log4j. */
 export function isAuditEntry(record: LogRecord): boolean {
   return /(^|\.)(Slf4j|Log4j)AuditLogger$/.test(record.class)
+}
+
+/** Replaces the password hashes in the ACL of such an entry by `x`, as `getAcl` does for those who may not see them. */
+export function withoutHashes(record: LogRecord): LogRecord {
+  const message = record.message.replace(/(?<=\tacl=)[^\t]*/, acl =>
+    acl.replace(/(digest:[^:]*:)[^:]*/g, '$1x'),
+  )
+  return message === record.message ? record : { ...record, message, ...templateOf(message) }
 }
 
 /** Reads the fields of such an entry: `key=value`, separated by tabs. */
@@ -14,7 +23,7 @@ export function auditRecordOf({ ts, cluster, message, source }: LogRecord, serve
     ip: fields.get('ip'),
     znode: fields.get('znode'),
     znodeType: fields.get('znode_type'),
-    acl: fields.get('acl')?.replace(/(digest:[^:]*:)[^:]*/g, '$1x'),
+    acl: fields.get('acl'),
   }
   return {
     ts,

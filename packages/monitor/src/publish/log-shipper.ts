@@ -1,5 +1,5 @@
 import { type Clock, type Log, sleep } from '@vivarium/platform'
-import { auditRecordOf, isAuditEntry } from '../collect/audit-event.ts'
+import { auditRecordOf, isAuditEntry, withoutHashes } from '../collect/audit-event.ts'
 import type { LogFiles } from '../collect/log-files.ts'
 import type { Position } from '../collect/log-follower.ts'
 import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/log-reader.ts'
@@ -74,11 +74,11 @@ export class LogShipper {
     // The source of the ordinary log publishes everything else in a shared file.
     if (!isParsed(entry))
       return audit?.isShared ? [] : [{ topic: topics.deadLetters, key, value: JSON.stringify(entry) }]
-    if (audit === undefined)
-      return skipsAudit && isAuditEntry(entry) ? [] : [{ topic, key, value: JSON.stringify(entry) }]
-    if (!isAuditEntry(entry)) return []
+    if (!isAuditEntry(entry)) return audit === undefined ? [{ topic, key, value: JSON.stringify(entry) }] : []
+    const event = withoutHashes(entry)
+    if (audit === undefined) return skipsAudit ? [] : [{ topic, key, value: JSON.stringify(event) }]
     // With the time of the event, readers can find the change behind a znode's mtime.
-    return [{ topic, key, value: JSON.stringify(auditRecordOf(entry, audit.server)), timestampMs: entry.ts }]
+    return [{ topic, key, value: JSON.stringify(auditRecordOf(event, audit.server)), timestampMs: event.ts }]
   }
 
   /** The position of the newest published entry, from the ends of the topics. */

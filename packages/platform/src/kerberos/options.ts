@@ -32,7 +32,7 @@ export interface KerberosOptions {
 export const kerberosModule = 'Krb5LoginModule'
 
 /** The JVM flag that names `krb5.conf`. */
-export const krb5ConfKey = 'java.security.krb5.conf'
+const krb5ConfKey = 'java.security.krb5.conf'
 /** JVM flags that replace `krb5.conf`. The system's library has nothing like them. */
 const realmKeys = ['java.security.krb5.realm', 'java.security.krb5.kdc']
 
