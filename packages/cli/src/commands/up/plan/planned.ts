@@ -44,6 +44,8 @@ export interface PlannedProcess {
   package: 'zookeeper-server' | 'broker' | 'registry' | 'monitor' | 'dashboard'
   configFile: string
   logFile: string
+  /** The audit log of a ZooKeeper server with `audit.enable=true`. */
+  auditFile?: string
   /** Its address; null for the monitor, which does not listen. */
   address: { host: string; port: number } | null
   /** Address of its endpoints `/metrics`, `/health` and `/ready`; null if it has none. */

@@ -20,6 +20,7 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
   const quorumPort = (id: number) => firstPort(id) + 707
   const electionPort = (id: number) => firstPort(id) + 1707
   const isEnsemble = options.servers > 1
+  const isAudited = /^\s*(zookeeper\.)?audit\.enable\s*[=:]\s*true\s*$/im.test(base)
   const members = ids.map(id => {
     const line = `server.${id}=${host}:${quorumPort(id)}:${electionPort(id)}`
     return protection === null ? `${line};${host}:${clientPort(id)}` : line
@@ -30,6 +31,7 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
     const name = `server-${id}`
     const configFile = at('config', `${name}.cfg`)
     const metricsPort = firstPort(id) + metricsPortDistance
+    const auditFile = at('logs', `${name}-audit.log`)
     const settings = {
       dataDir: at(name),
       // In an open ensemble, the server line has the client address. It must not be configured twice.
@@ -37,6 +39,7 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
         ? protectedSettings(protection, host, clientPort(id))
         : !isEnsemble && { clientPort: String(clientPort(id)), clientPortAddress: host }),
       ...(options.wasProtected && protection === null && { skipACL: 'yes' }),
+      ...(isAudited && { 'auditlog.file': auditFile }),
       'admin.enableServer': 'true',
       'admin.serverAddress': host,
       'admin.serverPort': String(metricsPort),
@@ -52,6 +55,7 @@ export function planServers(options: UpOptions, base: string, at: PathBelow): Pl
       package: 'zookeeper-server',
       configFile,
       logFile: at('logs', `${name}.log`),
+      ...(isAudited && { auditFile }),
       address: { host, port: clientPort(id) },
       pages: { host, port: metricsPort },
       ports,

@@ -125,6 +125,7 @@ function common({ protection }: UpOptions, { servers, brokers }: Watched) {
       myid: index + 1,
       address: addressOf(server),
       logFile: server.logFile,
+      auditFile: server.auditFile,
     })),
     bootstrapServers: brokers.map(addressOf),
   }
