@@ -2,7 +2,7 @@ import { appendFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { Kdc, keytabEntry } from '../../packages/test-support/src/kdc.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
-import { BrokerProcess } from './brokers.ts'
+import { BrokerProcess, until } from './brokers.ts'
 import { classpath } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -100,6 +100,14 @@ export function startServer(kind: Kind, ensemble: Processes, id: number): void {
   ensemble.startApache(id, classpath('apache-3.9'), [
     `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`,
   ])
+}
+
+/** Waits until all servers accept clients. On a busy machine, JVMs need longer than `Processes.serving` allows. */
+export function serving(ensemble: Processes): Promise<void> {
+  return until(
+    async () => !(await Promise.all(ensemble.ids.map(id => ensemble.mode(id)))).includes(null),
+    () => ensemble.ids.map(id => ensemble.output(id).slice(-4_000)).join('\n----\n'),
+  )
 }
 
 export function startBroker(kind: Kind, broker: BrokerProcess): Promise<void> {

@@ -6,7 +6,7 @@ import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { keytabEntry, realm } from '../../packages/test-support/src/kdc.ts'
 import { until } from './brokers.ts'
-import { type Account, Kerberized, startBroker, startServer } from './kerberized.ts'
+import { type Account, Kerberized, serving, startBroker, startServer } from './kerberized.ts'
 import { classpath, program, without } from './peers.ts'
 import { linesOf, pathOf, runProgram, Worker } from './programs.ts'
 
@@ -40,7 +40,7 @@ describe('Kerberos clients', {
 
     test(`zkCli, kazoo and Vivarium’s clients get the same names in ACLs on ${kind}’s ZooKeeper server`, async () => {
       startServer(kind, ensemble, 1)
-      await ensemble.serving()
+      await serving(ensemble)
       const { connect } = ensemble
       const jaas = `-Djava.security.auth.login.config=${await kdc.file('hbase.conf', `Client { ${entryOf(hbase)} };`)}`
       const shell = [

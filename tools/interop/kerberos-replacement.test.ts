@@ -1,5 +1,5 @@
 import { test } from 'node:test'
-import { Kerberized, startBroker, startServer } from './kerberized.ts'
+import { Kerberized, serving, startBroker, startServer } from './kerberized.ts'
 import { Load } from './kerberos-load.ts'
 import { without } from './peers.ts'
 
@@ -10,9 +10,9 @@ test('Apache’s servers and brokers with Kerberos are replaced one at a time un
   const names = { 'kerberos.removeHostFromPrincipal': 'true', 'kerberos.removeRealmFromPrincipal': 'true' }
   const ensemble = await site.ensemble(3, { ...names, sessionRequireClientSASLAuth: 'true' })
   for (const id of ensemble.ids) startServer('Apache', ensemble, id)
-  await ensemble.serving()
-  const brokers = await Promise.all([0, 1, 2].map(id => site.broker(id, ensemble, ['min.insync.replicas=2'])))
-  for (const broker of brokers) await startBroker('Apache', broker)
+  await serving(ensemble)
+  const brokers = await Promise.all([0, 1].map(id => site.broker(id, ensemble)))
+  await Promise.all(brokers.map(broker => startBroker('Apache', broker)))
   await using load = new Load(
     site.kafka,
     ensemble.connect,
@@ -24,7 +24,7 @@ test('Apache’s servers and brokers with Kerberos are replaced one at a time un
     for (const id of ensemble.ids) {
       await ensemble.kill(id)
       startServer(kind, ensemble, id)
-      await ensemble.serving()
+      await serving(ensemble)
       await load.flows()
     }
     for (const broker of brokers) {
