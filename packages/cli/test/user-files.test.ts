@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { mkdir, rename, writeFile } from 'node:fs/promises'
+import { mkdir, readFile, rename, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
@@ -7,6 +7,7 @@ import { examineConfiguration } from '../src/commands/doctor/configuration.ts'
 import { clientSecurity } from '../src/kafka-tools/client-security.ts'
 import { partitionsIn } from '../src/kafka-tools/json-file.ts'
 import { readProfiles } from '../src/tool/profiles.ts'
+import { runCommand } from './run-command.ts'
 
 /** Sets an environment variable until the end of the test. */
 function setVariable(name: string, value: string) {
@@ -73,4 +74,16 @@ test('doctor finds the data of a server in every encoding of its configuration',
   await rename(data, join(folder.path, 'kÃ¤se'))
   const [found] = await examine('utf8')
   assert.match(found!.text, /käse holds nothing, but .*kÃ¤se does/)
+})
+
+test('vivarium users and the role admin write the same file as their older names', async () => {
+  await using folder = await temporaryFolder()
+  const written = async (command: string, role: string) => {
+    const file = join(folder.path, `${command}.json`)
+    await runCommand(command, ['add', 'anna', '--role', role, '--no-password', '--file', file])
+    return JSON.parse(await readFile(file, 'utf8'))
+  }
+  const expected = { people: { anna: { role: 'administer' } } }
+  assert.deepEqual(await written('users', 'admin'), expected)
+  assert.deepEqual(await written('people', 'administer'), expected)
 })

@@ -37,7 +37,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     alerts: entry('Send a test alert to each receiver.', () => import('./alerts.ts')),
     rules: entry('Test alert rules against recorded history.', () => import('./rules.ts')),
-    people: entry('Manage the users of the dashboard.', () => import('./people.ts')),
+    people: entry('Manage the users of the dashboard.', () => import('./people.ts'), ['users']),
   },
   'Any cluster': {
     top: entry('Watch a cluster live: brokers, topics by rate, groups by lag.', () => import('./top/top.ts')),

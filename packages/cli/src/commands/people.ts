@@ -12,7 +12,7 @@ import { peopleFile } from './up/plan/watchers.ts'
 import { dataDirectoryOf, dataOption } from './up/running-cluster.ts'
 
 const spec = {
-  name: 'vivarium people',
+  name: 'vivarium users',
   about: 'Manage the users of the dashboard and their roles.',
   words: '[add|remove <name>]',
   runsBare: true,
@@ -20,16 +20,16 @@ const spec = {
   options: {
     ...dataOption,
     file: { argument: '<file>', about: 'Users file of a dashboard that you started yourself.' },
-    role: { argument: '<role>', about: 'read, write or administer.', default: 'read' },
+    role: { argument: '<role>', about: 'read, write or admin.', default: 'read' },
     topics: { argument: '<pattern,…>', about: 'Only these topics, for example shop-*.' },
     groups: { argument: '<pattern,…>', about: 'Only these consumer groups.' },
     'sees-masked': { about: 'Allow the user to see masked fields.' },
     'no-password': { about: 'For a user whom a proxy authenticates.' },
   },
   examples: [
-    'vivarium people add anna --role administer',
-    'vivarium people add ben --role write --topics "shop-*" --groups "shop-*"',
-    'vivarium people remove ben',
+    'vivarium users add anna --role admin',
+    'vivarium users add ben --role write --topics "shop-*" --groups "shop-*"',
+    'vivarium users remove ben',
   ],
   notes:
     'Prompts for the password, or reads it from standard input. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
@@ -61,14 +61,16 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     return 0
   }
   if ((action !== 'add' && action !== 'remove') || name === undefined || more.length > 0)
-    throw new UsageError('Use: vivarium people, or add <name>, or remove <name>')
+    throw new UsageError('Use: vivarium users, or add <name>, or remove <name>')
   if (action === 'remove') {
     if (!Object.hasOwn(people, name)) throw new UsageError(`There is no user ${name} in ${path}`)
     delete people[name]
   } else {
-    const role = options.filled('role') ?? spec.options.role.default
+    const given = options.filled('role') ?? spec.options.role.default
+    // The file has the role `admin` under its older name.
+    const role = given === 'admin' ? 'administer' : given
     if (!['read', 'write', 'administer'].includes(role))
-      throw new UsageError(`--role is read, write or administer, not ${role}`)
+      throw new UsageError(`--role is read, write or admin, not ${role}`)
     const patterns = (option: 'topics' | 'groups') => {
       const list = options.filled(option)?.split(',')
       return list === undefined ? {} : { [option]: list.map(pattern => pattern.trim()) }
@@ -98,18 +100,18 @@ async function read(path: string): Promise<People> {
   throw new ToolError(`${path} has no users; docs/dashboard-logins.md shows what the file looks like`)
 }
 
-const leastLetters = 8
+const minPasswordLength = 8
 
 /** Reads a line without echoing it in a terminal. */
 async function askPassword(name: string, { stdin, stderr }: CommandIo): Promise<string> {
   const isTerminal = (stdin as Partial<NodeJS.ReadStream>).isTTY === true
   const nowhere = new Writable({ write: (_chunk, _encoding, done) => done() })
   const lines = createInterface({ input: stdin, output: nowhere, terminal: isTerminal })
-  if (isTerminal) stderr.write(`Password of ${name}: `)
+  if (isTerminal) stderr.write(`Password for ${name}: `)
   try {
     for await (const password of lines) {
-      if (password.length < leastLetters)
-        throw new UsageError(`A password needs at least ${leastLetters} characters`)
+      if (password.length < minPasswordLength)
+        throw new UsageError(`A password needs at least ${minPasswordLength} characters`)
       return password
     }
     throw new UsageError('The password is missing')

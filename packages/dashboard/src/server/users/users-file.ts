@@ -11,7 +11,7 @@ const user = z.strictObject({
   /** Missing for users who come through a proxy. */
   password: z
     .string()
-    .refine(isPasswordHash, 'is not the hash of a password; `vivarium people add` makes one')
+    .refine(isPasswordHash, 'is not the hash of a password; `vivarium users add` makes one')
     .optional(),
   topics: patterns.optional(),
   groups: patterns.optional(),
