@@ -204,7 +204,7 @@ test('records of aborted transactions are removed, and their markers when no rea
   assert.equal((await t.directory.run(t.log.abortedTransactions(0, 100))).length, 0)
   t.directory.machine.kill()
   t.log = (await t.directory.open(t.config)).get('t', 0)!
-  assert.throws(() => t.append('e=1', transaction(7, 5)), /sequence 3/)
+  assert.throws(() => t.append('e=1', transaction(7, 5)), /but 3 was expected/)
   t.append('e=1', transaction(7, 3))
 })
 

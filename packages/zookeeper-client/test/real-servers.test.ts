@@ -269,7 +269,10 @@ test('four-letter words have limits for time and size', async () => {
   const options = { network: nodeNetwork, clock: nodeClock, timeoutMs: 5_000 }
   assert.equal(await fourLetterWord(address, 'ruok', options), 'imok')
   assert.match(await fourLetterWord(address, 'mntr', options), /^zk_server_state\tstandalone$/m)
-  await assert.rejects(fourLetterWord(address, 'mntr', { ...options, maxBytes: 100 }), /more than 100 bytes/)
+  await assert.rejects(
+    fourLetterWord(address, 'mntr', { ...options, maxBytes: 100 }),
+    /larger than 100 bytes/,
+  )
   const silent = await nodeNetwork.listen({ host: '127.0.0.1', port: 0 }, () => {})
   await assert.rejects(
     fourLetterWord(silent.address, 'ruok', { ...options, timeoutMs: 50 }),
