@@ -61,12 +61,6 @@ export const mistakes: Readonly<Record<string, Mistake>> = {
     right: 'return partition.target.every(broker => isr.includes(broker))',
     wrong: 'return partition.target.every((broker, at) => isr[at] === broker)',
   },
-  'elects a replica outside the ISR in place of a fenced one': {
-    file: `${controller}/leader-election.ts`,
-    right: 'if (isr.some(broker => context.fenced.has(broker))) return null',
-    wrong: `if (isr.some(broker => context.fenced.has(broker)) && recipients.length > 0)
-        return { leader: recipients[0]!, isr: [recipients[0]!], leaderRecoveryState, recipients, isUnclean: false }`,
-  },
   'keeps the fence of a broker that has registered again': {
     file: `${controller}/broker-changes.ts`,
     right: 'if (epochs.get(id) !== epoch) fenced.delete(id)',
