@@ -18,10 +18,15 @@ export type Library = ReturnType<typeof bindLibrary>
  */
 export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi: string, krb5: string])[]) {
   const problems: string[] = []
+  const program = koffi.load(null)
+  const resolveNow = 2
   const load = () => {
     for (const names of candidates) {
       try {
-        return names.map(name => koffi.load(name))
+        const libraries = names.map(name => koffi.load(name))
+        // koffi unloads them before the thread exits, and Heimdal's thread destructors would then crash the process.
+        for (const name of names) program.func('void *dlopen(str name, int flags)')(name, resolveNow)
+        return libraries
       } catch (error) {
         problems.push((error as Error).message)
       }
@@ -77,7 +82,6 @@ export function bindLibrary(koffi: Koffi, candidates: readonly (readonly [gssapi
   }
   /** Declares a function of Kerberos that frees something. */
   const free = (name: string) => declare(kerberos, `void krb5_${name}(void *context, void *what)`)
-  const program = koffi.load(null)
 
   return {
     textAt,
