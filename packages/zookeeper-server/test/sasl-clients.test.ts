@@ -152,6 +152,13 @@ test('a server without users replies to a SASL request without a token, and refu
   assert.equal(await createFor(client, '/n', 'sasl', 'anna'), errorCode.INVALIDACL)
 })
 
+test('a server takes its users from a section with Kafka’s PlainLoginModule, too', async () => {
+  const jaas = users.replace('zookeeper.server.auth.Digest', 'kafka.common.security.plain.Plain')
+  await using server = await withUsers({ sessionRequireClientSASLAuth: 'true' }, jaas)
+  await using client = await WireClient.connect(server.port)
+  assert.equal(await logIn(client, anna), errorCode.OK)
+})
+
 test('a server does not start if its settings require security that it lacks', async () => {
   const section = (text: string) => `Server { ${text} };`
   const digest = 'org.apache.zookeeper.server.auth.DigestLoginModule required'

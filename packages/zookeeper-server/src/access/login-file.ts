@@ -69,7 +69,8 @@ export class LoginFile {
     const entry = this.#sections.get(section)?.[0]
     const example = 'org.apache.zookeeper.server.auth.DigestLoginModule required …;'
     if (entry === undefined) return this.#fail(section, 'is missing', `add ${section} { ${example} };`)
-    if (entry.module === 'DigestLoginModule') return entry.options
+    // Apache's server reads the options of any module, and many setups for Kafka name Kafka's here.
+    if (['DigestLoginModule', 'PlainLoginModule'].includes(entry.module)) return entry.options
     const problem = `asks for ${entry.module}, which this server does not support`
     return this.#fail(section, problem, `use ${kerberosModule}, or ${example}`)
   }
