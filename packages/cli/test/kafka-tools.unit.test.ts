@@ -45,6 +45,7 @@ test('options are parsed as by Apache’s tools', () => {
   assert.equal(options.integer('shift-by'), -5)
   assert.ok(options.has('list'))
   assert.equal(parseOptions(spec, ['--codec', '--list']).value('codec'), 'gzip')
+  assert.equal(parseOptions(spec, ['-codec', 'lz4', '-list']).value('codec'), 'lz4')
   assert.equal(parseOptions(spec, ['--codec', 'lz4']).value('codec'), 'lz4')
 })
 

@@ -203,6 +203,8 @@ const commonOptions: Record<CommonOption, OptionSpec> = {
 /** Replaces a short name by the long one: `--dump` for `-d`. */
 function fullWord(word: string, specs: Record<string, OptionSpec>): string {
   if (!/^-[^-]/.test(word)) return word
+  // Apache's tools also take a long name after one dash, as in `-bootstrap-server`.
+  if (/^-[^=]{2}/.test(word) && Object.hasOwn(specs, word.slice(1).split('=')[0]!)) return `-${word}`
   const name = Object.keys(specs).find(name => specs[name]!.short === word.slice(1))
   return name === undefined ? word : `--${name}`
 }
