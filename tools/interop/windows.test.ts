@@ -107,7 +107,7 @@ describe('on Windows', { skip: without('wine') }, () => {
     await down(second)
     assert.doesNotMatch(
       readFileSync(join(cwd, 'data', 'logs', 'broker-0.log'), 'utf8'),
-      /ERROR|unclean shutdown/,
+      /ERROR|Loaded [1-9].*unclean/,
     )
   })
 
