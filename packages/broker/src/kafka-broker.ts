@@ -300,7 +300,7 @@ export class KafkaBroker implements Broker {
       background(registration.update(), error =>
         log.warn(`Controllers will be told again that records may be missing: ${error.message}`),
       )
-    await registration.vacancy()
+    await registration.waitUntilIdIsFree()
     this.#listeners.open()
     await this.earlyRequests.start()
     await this.#registration.register()

@@ -248,7 +248,7 @@ export class AppendableLog extends ReadableLog {
     await this.context.epochTurns.run(async () => {
       this.#leavingEpochStart = this.#unstoredEpochStart
       this.#unstoredEpochStart = Number.POSITIVE_INFINITY
-      await storeEpochs(this.files.place, this.leaderEpochs)
+      await storeEpochs(this.files.location, this.leaderEpochs)
       this.#leavingEpochStart = Number.POSITIVE_INFINITY
     })
   }

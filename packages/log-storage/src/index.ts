@@ -45,5 +45,9 @@ export {
   storeSegment,
 } from './remote/segment-objects.ts'
 export type { SegmentInfo, TimestampedOffset } from './segment-info.ts'
+export {
+  Semaphore,
+  /** @deprecated Use `Semaphore`. */
+  Semaphore as Turns,
+} from './semaphore.ts'
 export type { LocalRetention, TopicLogConfig } from './topic-log-config.ts'
-export { Turns } from './turns.ts'

@@ -29,7 +29,7 @@ export async function finishInterruptedWork(
   const isResult = (name: string) => name.endsWith('.swap') && offsetOf(name) < firstCleaned
   for (const name of left) if (!isResult(name)) await disk.remove(join(folder, name))
   const results = left.filter(isResult)
-  if (results.length > 0) await putInPlace(disk, folder, names, results)
+  if (results.length > 0) await swapIn(disk, folder, names, results)
   const present = left.length === 0 ? names : ((await disk.list(folder)) ?? [])
   const orphans = present.filter(
     name =>
@@ -44,7 +44,7 @@ export async function finishInterruptedWork(
   }
 }
 
-async function putInPlace(
+async function swapIn(
   disk: Disk,
   folder: string,
   names: readonly string[],

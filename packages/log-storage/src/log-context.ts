@@ -2,7 +2,7 @@ import type { Clock, Disk, Log } from '@vivarium/platform'
 import type { PageCache } from './index-file.ts'
 import type { Inspect } from './inspection/inspection.ts'
 import type { OpenFiles } from './open-files.ts'
-import type { Turns } from './turns.ts'
+import type { Semaphore } from './semaphore.ts'
 
 export interface LogWorld {
   disk: Disk
@@ -21,12 +21,12 @@ export interface LogContext extends LogWorld {
   pages: PageCache
   openFiles: OpenFiles
   /** Limits how many logs store their leader epochs concurrently. */
-  epochTurns: Turns
+  epochTurns: Semaphore
   /**
    * Lets only one log at a time finalize a rolled segment. Partitions with the same load roll together, and their syncs would
    * occupy all threads that write records.
    */
-  rollTurns: Turns
+  rollTurns: Semaphore
   /** Checkpoints the recovery points. Needed after a truncation, or crash recovery would trust records that no longer exist. */
   saveRecoveryPoints(): Promise<void>
   /** Checkpoints the log start offsets. Needed after a log was truncated to before its start offset. */

@@ -80,7 +80,7 @@ export class LogCopy {
       const to = await this.#disk.open(target, 'append-or-create')
       try {
         await to.truncate(0)
-        const sizeBytes = await this.#pour(from, to, Math.min(maxBytes, await from.size()))
+        const sizeBytes = await this.#copyBytes(from, to, Math.min(maxBytes, await from.size()))
         await to.sync()
         return sizeBytes
       } finally {
@@ -91,7 +91,7 @@ export class LogCopy {
     }
   }
 
-  async #pour(from: DiskFile, to: DiskFile, sizeBytes: number): Promise<number> {
+  async #copyBytes(from: DiskFile, to: DiskFile, sizeBytes: number): Promise<number> {
     const buffer = Buffer.allocUnsafe(Math.min(chunkBytes, sizeBytes))
     let position = 0
     while (position < sizeBytes) {

@@ -9,9 +9,9 @@ import { isDeviceError, LogDirectoryError } from './log-error.ts'
 import type { KnownState } from './log-recovery.ts'
 import { OpenFiles } from './open-files.ts'
 import { PartitionLog } from './partition-log.ts'
+import { Semaphore } from './semaphore.ts'
 import { SummaryFile } from './summary-file.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
-import { Turns } from './turns.ts'
 import { WorkQueue } from './work-queue.ts'
 
 const cleanShutdownFile = '.kafka_cleanshutdown'
@@ -64,8 +64,8 @@ export class LogDirectory {
       ...world,
       pages: new PageCache(),
       openFiles: world.openFiles ?? OpenFiles.of(world.disk),
-      epochTurns: new Turns(parallel),
-      rollTurns: new Turns(1),
+      epochTurns: new Semaphore(parallel),
+      rollTurns: new Semaphore(1),
       saveRecoveryPoints: () => this.#checkpoints.save('recoveryPoints'),
       saveStartOffsets: () => this.#checkpoints.save('startOffsets'),
       saveCleanedOffsets: () => this.#checkpoints.save('cleanedOffsets'),
@@ -416,8 +416,10 @@ export class LogDirectory {
     const { disk, log } = this.#world
     // Somebody may have removed it by hand.
     if ((await disk.stat(join(this.path, `${topic}-${partition}`))) === null) return
-    const doomed = await this.#renameFolder(topic, partition, 'delete', uniqueName)
-    background(disk.removeTree(doomed), error => log.error(`${doomed} could not be removed`, error))
+    const pendingDeletion = await this.#renameFolder(topic, partition, 'delete', uniqueName)
+    background(disk.removeTree(pendingDeletion), error =>
+      log.error(`${pendingDeletion} could not be removed`, error),
+    )
   }
 
   async #renameFolder(

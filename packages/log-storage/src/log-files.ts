@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import { assert, background, type Timer } from '@vivarium/platform'
 import type { LogCatalogue } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
-import { offsetName, SegmentFiles, type SegmentPlace } from './segment-files.ts'
+import { offsetName, SegmentFiles, type SegmentLocation } from './segment-files.ts'
 import type { SegmentInfo } from './segment-info.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
@@ -30,8 +30,8 @@ export class LogFiles {
     this.active = files.at(-1)!
   }
 
-  get place(): SegmentPlace {
-    return placeOf(this.#context, this.#folder, this.config)
+  get location(): SegmentLocation {
+    return locationOf(this.#context, this.#folder, this.config)
   }
 
   /** Returns undefined for a segment that is no longer part of the log. */
@@ -50,7 +50,7 @@ export class LogFiles {
 
   /** Adds the files of a new active segment. */
   begin(info: SegmentInfo): SegmentFiles {
-    return this.add(new SegmentFiles(this.place, info, { isNew: true }))
+    return this.add(new SegmentFiles(this.location, info, { isNew: true }))
   }
 
   add(files: SegmentFiles): SegmentFiles {
@@ -93,8 +93,8 @@ export class LogFiles {
   ): Promise<SegmentInfo | null> {
     const { disk } = this.#context
     const next = catalogue.segments[catalogue.segments.indexOf(merged.at(-1)!) + 1]
-    const place = { ...this.place, suffix: '.cleaned' }
-    const by = await SegmentFiles.load(place, merged[0]!.baseOffset, next?.baseOffset ?? null)
+    const location = { ...this.location, suffix: '.cleaned' }
+    const by = await SegmentFiles.load(location, merged[0]!.baseOffset, next?.baseOffset ?? null)
     if (by === null)
       throw new Error(`compaction left no valid segment ${merged[0]!.baseOffset} in ${this.#folder}`)
     if (merged.every(info => this.#bySegment.has(info))) {
@@ -139,10 +139,10 @@ export class LogFiles {
   /** Continues the log with copies of its segments in another directory. Current readers finish with the old files. */
   async relocate(context: LogContext, folder: string, catalogue: LogCatalogue): Promise<void> {
     const { segments } = catalogue
-    const place = placeOf(context, folder, this.config)
+    const location = locationOf(context, folder, this.config)
     const copies: SegmentFiles[] = []
     for (const [i, { baseOffset }] of segments.entries()) {
-      const copy = await SegmentFiles.load(place, baseOffset, segments[i + 1]?.baseOffset ?? null)
+      const copy = await SegmentFiles.load(location, baseOffset, segments[i + 1]?.baseOffset ?? null)
       if (copy === null) throw new Error(`the copy of segment ${baseOffset} in ${folder} is corrupt`)
       copies.push(copy)
     }
@@ -162,11 +162,11 @@ export class LogFiles {
 }
 
 /** Returns where and how to create new segments of a log. */
-export function placeOf(
+export function locationOf(
   { disk, pages, openFiles }: Pick<LogContext, 'disk' | 'pages' | 'openFiles'>,
   folder: string,
   { indexIntervalBytes, isPreallocated, segmentBytes }: TopicLogConfig,
-): SegmentPlace {
+): SegmentLocation {
   const preallocatedBytes = isPreallocated ? segmentBytes : 0
   return { disk, pages, openFiles, folder, indexIntervalBytes, preallocatedBytes }
 }

@@ -8,8 +8,8 @@ import { LogDirectory } from './log-directory.ts'
 import { LogDirectoryError } from './log-error.ts'
 import { OpenFiles } from './open-files.ts'
 import type { PartitionLog } from './partition-log.ts'
+import { Semaphore } from './semaphore.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
-import { Turns } from './turns.ts'
 
 /** Intervals of the log manager's tasks. The comments name Kafka's settings. */
 export interface LogManagerSettings {
@@ -59,7 +59,7 @@ export interface LogManagerOptions {
 }
 
 /** Intervals beyond the limit of timers mean "never". */
-const longestIntervalMs = 2 ** 31 - 1
+const maxIntervalMs = 2 ** 31 - 1
 const maxPreferred = 100_000
 
 /** The logs of a broker in all its directories. Opens and creates them and, after `start`, maintains them. */
@@ -78,7 +78,7 @@ export class LogManager {
   >()
   /** Shared by all moves. */
   readonly #moveThrottle: Throttle
-  readonly #moveTurns: Turns
+  readonly #moveSemaphore: Semaphore
   readonly #preferred = new Map<string, string>()
   #names = 0
 
@@ -87,7 +87,7 @@ export class LogManager {
     this.#options = options
     const { compact = compactInline(world.disk, world.clock), settings } = options
     this.#moveThrottle = new Throttle(world.clock, () => settings.moveBytesPerSecond)
-    this.#moveTurns = new Turns(settings.movesAtOnce ?? options.paths.length)
+    this.#moveSemaphore = new Semaphore(settings.movesAtOnce ?? options.paths.length)
     this.#cleaner = new LogCleaner(world, settings.cleaner, () => this.logs(), compact)
   }
 
@@ -124,9 +124,9 @@ export class LogManager {
       for (const log of [...directory.partitions()]) {
         const other = seen.get(log.name)
         const isLonger = other === undefined || log.logEndOffset > other.log.logEndOffset
-        const doomed = isLonger ? other?.directory : directory
+        const pendingDeletion = isLonger ? other?.directory : directory
         if (isLonger) seen.set(log.name, { directory, log })
-        await doomed?.delete(log.topic, log.partition, this.#uniqueName())
+        await pendingDeletion?.delete(log.topic, log.partition, this.#uniqueName())
       }
     }
   }
@@ -240,7 +240,7 @@ export class LogManager {
       await to.receive(log, from, this.#uniqueName(), async (context, folder, enter) => {
         const copy = new LogCopy(disk, folder, throttle)
         this.#moves.set(log, { to, copy })
-        await this.#moveTurns.run(() => log.moveTo(context, copy, enter))
+        await this.#moveSemaphore.run(() => log.moveTo(context, copy, enter))
       })
       journal.info(`Moved ${log.name} from ${from.path} to ${to.path}`)
     } catch (error) {
@@ -304,7 +304,7 @@ export class LogManager {
   #every(intervalMs: number, task: () => Promise<void>): void {
     const { clock, log } = this.#world
     const { initialTaskDelayMs } = this.#options.settings
-    if (intervalMs > longestIntervalMs) return
+    if (intervalMs > maxIntervalMs) return
     let timer: Timer
     const plan = (delayMs: number): void => {
       if (this.#isStopped) return
@@ -317,7 +317,7 @@ export class LogManager {
       })
       this.#timers.add(timer)
     }
-    plan(Math.min(initialTaskDelayMs, longestIntervalMs))
+    plan(Math.min(initialTaskDelayMs, maxIntervalMs))
   }
 
   /** Syncs every log, so that crash recovery need only check later records. */

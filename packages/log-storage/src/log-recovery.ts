@@ -9,7 +9,7 @@ import { LeaderEpochs } from './leader-epochs.ts'
 import { LogCatalogue } from './log-catalogue.ts'
 import { LogDirectoryError } from './log-error.ts'
 import { ProducerState } from './producer-state.ts'
-import { offsetName, SegmentFiles, type SegmentPlace } from './segment-files.ts'
+import { offsetName, SegmentFiles, type SegmentLocation } from './segment-files.ts'
 import { SegmentInfo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
@@ -61,18 +61,18 @@ export interface FoundState {
  * | leader epoch that begins where the log ends      | leader that wrote nothing       | kept                                |
  */
 export async function recoverLog(
-  place: SegmentPlace,
+  location: SegmentLocation,
   options: KnownState & { config: TopicLogConfig; log: Log; clock: Clock },
 ): Promise<FoundState> {
-  const { disk, folder } = place
+  const { disk, folder } = location
   const { isClean, logStartOffset, log } = options
   const found = await disk.list(folder)
   if (found === null) await disk.makeDirectory(folder)
-  if (isClean && (found ?? []).length === 0) return beginLog(place, options)
+  if (isClean && (found ?? []).length === 0) return beginLog(location, options)
   const { names, replaced, wasInterrupted } = await finishInterruptedWork(disk, folder, found ?? [])
-  const epochs = await readEpochs(place)
+  const epochs = await readEpochs(location)
   const storedEpochs = epochs.entries
-  const { files, rebuilt } = await new Segments(place, { ...options, replaced }, epochs).open(names)
+  const { files, rebuilt } = await new Segments(location, { ...options, replaced }, epochs).open(names)
   const last = files.at(-1)
   const endOffset = last?.info.nextOffset ?? logStartOffset
   // Nothing was removed or created, except indexes, which crash recovery always rebuilds.
@@ -86,13 +86,13 @@ export async function recoverLog(
     for (const each of files.splice(0).reverse()) await removeNow(each)
     rebuilt.length = 0
     epochs.clear()
-    await removeSnapshotsAfter(place, -1)
+    await removeSnapshotsAfter(location, -1)
   }
-  if (files.length === 0) files.push(await beginSegment(place, options))
+  if (files.length === 0) files.push(await beginSegment(location, options))
   const producers = new ProducerState()
   const end = files.at(-1)!.info.nextOffset
-  const snapshots = await removeSnapshotsAfter(place, rebuilt[0]?.info.baseOffset ?? end)
-  const snapshotOffset = await loadProducers(place, producers, files, { log, rebuilt, snapshots })
+  const snapshots = await removeSnapshotsAfter(location, rebuilt[0]?.info.baseOffset ?? end)
+  const snapshotOffset = await loadProducers(location, producers, files, { log, rebuilt, snapshots })
   for (const each of rebuilt) {
     if (each === files.at(-1)) await each.storeIndexes({ isDurable: false })
     else await each.settle()
@@ -104,7 +104,7 @@ export async function recoverLog(
     // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with thousands of them would need
     // minutes. Anything that a crash may have kept from reaching the disk is stored with the next record, and the recovery point
     // does not pass it until then.
-    if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(place, epochs)
+    if (!isAsFound || !isDeepStrictEqual(epochs.entries, storedEpochs)) await storeEpochs(location, epochs)
     else unstoredEpochStart = firstFrom(epochs, options.recoveryPoint ?? 0)
   }
   return {
@@ -114,7 +114,7 @@ export async function recoverLog(
       { epochs, producers },
     ),
     files,
-    topicId: await readTopicId(place),
+    topicId: await readTopicId(location),
     durableOffset: isClean ? end : Math.min(options.recoveryPoint ?? 0, end),
     unsynced: isClean ? [] : rebuilt,
     unstoredEpochStart,
@@ -136,9 +136,12 @@ function firstFrom(epochs: LeaderEpochs, offset: number): number {
 }
 
 /** Creates a log without running recovery, because thousands may be created at once. */
-async function beginLog(place: SegmentPlace, options: KnownState & { clock: Clock }): Promise<FoundState> {
+async function beginLog(
+  location: SegmentLocation,
+  options: KnownState & { clock: Clock },
+): Promise<FoundState> {
   const { logStartOffset } = options
-  const first = await beginSegment(place, options)
+  const first = await beginSegment(location, options)
   const parts = { epochs: new LeaderEpochs(), producers: new ProducerState() }
   return {
     catalogue: new LogCatalogue([first.info], logStartOffset, parts),
@@ -152,10 +155,10 @@ async function beginLog(place: SegmentPlace, options: KnownState & { clock: Cloc
 }
 
 async function beginSegment(
-  place: SegmentPlace,
+  location: SegmentLocation,
   { logStartOffset, clock }: KnownState & { clock: Clock },
 ): Promise<SegmentFiles> {
-  const first = new SegmentFiles(place, new SegmentInfo(logStartOffset, clock.wallMs()), { isNew: true })
+  const first = new SegmentFiles(location, new SegmentInfo(logStartOffset, clock.wallMs()), { isNew: true })
   await first.storeIndexes({ isDurable: false })
   return first
 }
@@ -165,18 +168,18 @@ function isLog(name: string): boolean {
 }
 
 class Segments {
-  readonly #place: SegmentPlace
+  readonly #location: SegmentLocation
   readonly #known: KnownState & { config: TopicLogConfig; log: Log; replaced: ReadonlySet<number> }
   readonly #epochs: LeaderEpochs
   readonly #files: SegmentFiles[] = []
   readonly #rebuilt: SegmentFiles[] = []
 
   constructor(
-    place: SegmentPlace,
+    location: SegmentLocation,
     known: KnownState & { config: TopicLogConfig; log: Log; replaced: ReadonlySet<number> },
     epochs: LeaderEpochs,
   ) {
-    this.#place = place
+    this.#location = location
     this.#known = known
     this.#epochs = epochs
   }
@@ -190,7 +193,7 @@ class Segments {
       const next = bases[i + 1] ?? null
       // If the recovery point is exactly the end of a segment, that segment may have been incomplete when the point was stored.
       const isTrusted = isClean || (next !== null && next < (recoveryPoint ?? 0))
-      const loaded = isTrusted ? await SegmentFiles.load(this.#place, base, next) : null
+      const loaded = isTrusted ? await SegmentFiles.load(this.#location, base, next) : null
       if (loaded !== null) {
         this.#files.push(loaded)
         continue
@@ -199,8 +202,8 @@ class Segments {
       const isWhole = await this.#rebuild(base, next, isTrusted)
       if (isWhole) continue
       for (const later of bases.slice(i + 1).reverse())
-        await removeNow(new SegmentFiles(this.#place, new SegmentInfo(later, 0), { isNew: false }))
-      await this.#place.disk.syncDirectory(this.#place.folder)
+        await removeNow(new SegmentFiles(this.#location, new SegmentInfo(later, 0), { isNew: false }))
+      await this.#location.disk.syncDirectory(this.#location.folder)
       break
     }
     const end = this.#files.at(-1)?.info.nextOffset ?? 0
@@ -215,9 +218,9 @@ class Segments {
     const last = bases.at(-1)
     const before = bases.at(-2)
     if (last === undefined || before === undefined) return
-    const empty = new SegmentFiles(this.#place, new SegmentInfo(last, 0), { isNew: false })
-    if ((await this.#place.disk.stat(empty.path('log')))!.sizeBytes > 0) return
-    const previous = await SegmentFiles.load(this.#place, before, null)
+    const empty = new SegmentFiles(this.#location, new SegmentInfo(last, 0), { isNew: false })
+    if ((await this.#location.disk.stat(empty.path('log')))!.sizeBytes > 0) return
+    const previous = await SegmentFiles.load(this.#location, before, null)
     const end = previous?.info.nextOffset ?? 0
     await previous?.close()
     if (end <= last) return
@@ -237,7 +240,7 @@ class Segments {
     // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery point would advance past
     // them.
     const rewriteFrom = isTrusted ? Number.POSITIVE_INFINITY : (recoveryPoint ?? 0)
-    const { files, droppedBytes } = await SegmentFiles.rebuild(this.#place, base, check, { rewriteFrom })
+    const { files, droppedBytes } = await SegmentFiles.rebuild(this.#location, base, check, { rewriteFrom })
     const end = files.info.nextOffset
     if (droppedBytes > 0 && (isClean || isTrusted || end < (recoveryPoint ?? 0))) {
       await files.close()
@@ -291,7 +294,7 @@ async function removeNow(files: SegmentFiles): Promise<void> {
   await files.delete()
 }
 
-async function readEpochs({ disk, folder }: SegmentPlace): Promise<LeaderEpochs> {
+async function readEpochs({ disk, folder }: SegmentLocation): Promise<LeaderEpochs> {
   const lines = await readCheckpoint(disk, join(folder, 'leader-epoch-checkpoint'), 2)
   return new LeaderEpochs(
     lines.map(([epoch, start]) => ({ epoch: Number(epoch), startOffset: Number(start) })),
@@ -324,17 +327,17 @@ async function restoreFirstEpochs(
 }
 
 /** Writes the leader epoch checkpoint. */
-export function storeEpochs({ disk, folder }: SegmentPlace, epochs: LeaderEpochs): Promise<void> {
+export function storeEpochs({ disk, folder }: SegmentLocation, epochs: LeaderEpochs): Promise<void> {
   const lines = epochs.entries.map(({ epoch, startOffset }) => [epoch, startOffset])
   return writeCheckpoint(disk, join(folder, 'leader-epoch-checkpoint'), lines)
 }
 
 /** Stores the id of the topic, to distinguish it from a later topic of the same name. */
-export function storeTopicId({ disk, folder }: SegmentPlace, topicId: string): Promise<void> {
+export function storeTopicId({ disk, folder }: SegmentLocation, topicId: string): Promise<void> {
   return disk.replaceFile(join(folder, 'partition.metadata'), `version: 0\ntopic_id: ${topicId}`)
 }
 
-async function readTopicId({ disk, folder }: SegmentPlace): Promise<string | null> {
+async function readTopicId({ disk, folder }: SegmentLocation): Promise<string | null> {
   try {
     const text = (await disk.readFile(join(folder, 'partition.metadata'))).toString('utf8')
     return /^topic_id: ([\w-]{22})$/m.exec(text)?.[1] ?? null
@@ -346,7 +349,7 @@ async function readTopicId({ disk, folder }: SegmentPlace): Promise<string | nul
 
 // ---- producers -------------------------------------------------------------------------------------------------------------
 
-async function snapshotOffsets({ disk, folder }: SegmentPlace): Promise<number[]> {
+async function snapshotOffsets({ disk, folder }: SegmentLocation): Promise<number[]> {
   return ((await disk.list(folder)) ?? [])
     .filter(name => /^\d{20}\.snapshot$/.test(name))
     .map(name => Number(name.slice(0, 20)))
@@ -356,34 +359,41 @@ async function snapshotOffsets({ disk, folder }: SegmentPlace): Promise<number[]
  * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets of the remaining
  * ones.
  */
-export async function removeSnapshotsAfter(place: SegmentPlace, offset: number): Promise<number[]> {
-  const all = await snapshotOffsets(place)
+export async function removeSnapshotsAfter(location: SegmentLocation, offset: number): Promise<number[]> {
+  const all = await snapshotOffsets(location)
   const later = all.filter(each => each > offset)
-  for (const each of later) await place.disk.remove(join(place.folder, `${offsetName(each)}.snapshot`))
-  if (later.length > 0) await place.disk.syncDirectory(place.folder)
+  for (const each of later) await location.disk.remove(join(location.folder, `${offsetName(each)}.snapshot`))
+  if (later.length > 0) await location.disk.syncDirectory(location.folder)
   return all.filter(each => each <= offset)
 }
 
 /** Writes a snapshot of the producer state before `offset`. */
-export function storeSnapshot(place: SegmentPlace, offset: number, producers: ProducerState): Promise<void> {
-  return place.disk.replaceFile(join(place.folder, `${offsetName(offset)}.snapshot`), producers.encode())
+export function storeSnapshot(
+  location: SegmentLocation,
+  offset: number,
+  producers: ProducerState,
+): Promise<void> {
+  return location.disk.replaceFile(
+    join(location.folder, `${offsetName(offset)}.snapshot`),
+    producers.encode(),
+  )
 }
 
 /** Restores the producer state from the newest valid snapshot and the batches after it. Returns the offset of the snapshot. */
 export async function loadProducers(
-  place: SegmentPlace,
+  location: SegmentLocation,
   producers: ProducerState,
   files: readonly SegmentFiles[],
   { log, rebuilt, snapshots }: { log: Log; rebuilt: readonly SegmentFiles[]; snapshots: readonly number[] },
 ): Promise<number> {
-  const from = await loadSnapshot(place, producers, snapshots, log)
+  const from = await loadSnapshot(location, producers, snapshots, log)
   for (const [i, each] of files.entries()) {
     const end = files[i + 1]?.info.baseOffset ?? each.info.nextOffset
     if (end <= from) continue
     const mustIndex = rebuilt.includes(each)
     // When older segments are deleted, only this snapshot still has the state of their producers.
     if (mustIndex && i > 0 && each.info.baseOffset > from)
-      await storeSnapshot(place, each.info.baseOffset, producers)
+      await storeSnapshot(location, each.info.baseOffset, producers)
     await each.hold()
     try {
       await each.scan(Math.max(from, each.info.baseOffset), batch => {
@@ -399,22 +409,22 @@ export async function loadProducers(
 }
 
 async function loadSnapshot(
-  place: SegmentPlace,
+  location: SegmentLocation,
   producers: ProducerState,
   snapshots: readonly number[],
   log: Log,
 ): Promise<number> {
   producers.clear()
   for (const offset of snapshots.toReversed()) {
-    const path = join(place.folder, `${offsetName(offset)}.snapshot`)
+    const path = join(location.folder, `${offsetName(offset)}.snapshot`)
     try {
-      producers.decode(await place.disk.readFile(path))
+      producers.decode(await location.disk.readFile(path))
       return offset
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
       log.warn(`${path} is corrupt and will be rebuilt`)
       producers.clear()
-      await place.disk.remove(path)
+      await location.disk.remove(path)
     }
   }
   return 0

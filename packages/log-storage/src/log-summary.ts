@@ -2,7 +2,12 @@ import { LeaderEpochs } from './leader-epochs.ts'
 import { LogCatalogue } from './log-catalogue.ts'
 import { type FoundState, startOffsetOf } from './log-recovery.ts'
 import { ProducerState } from './producer-state.ts'
-import { type FolderContents, SegmentFiles, type SegmentPlace, type SegmentSummary } from './segment-files.ts'
+import {
+  type FolderContents,
+  SegmentFiles,
+  type SegmentLocation,
+  type SegmentSummary,
+} from './segment-files.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 /** Everything that a closed log needs to open again without reading a file. Plain data. */
@@ -22,7 +27,7 @@ const ordinaryName =
 
 /** The state of a log according to its summary. Null if the directory does not hold exactly the segments that it describes. */
 export function resumeLog(
-  place: SegmentPlace,
+  place: SegmentLocation,
   { summary, contents }: { summary: LogSummary; contents: FolderContents },
   { logStartOffset, config, nowMs }: { logStartOffset: number; config: TopicLogConfig; nowMs: number },
 ): FoundState | null {

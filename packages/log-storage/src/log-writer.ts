@@ -4,7 +4,7 @@ import type { SegmentFiles } from './segment-files.ts'
 /** Size limit of one write, unless a single batch is larger. A long write would delay the responses to later requests. */
 const groupBytes = 1024 * 1024
 /** Longer times mean "never". */
-const longestTimerMs = 2 ** 31 - 1
+const maxTimerMs = 2 ** 31 - 1
 
 interface WaitingBatches {
   files: SegmentFiles
@@ -108,7 +108,7 @@ export class LogWriter {
         this.#writtenOffset = nextOffset
         this.#unsynced.add(files)
         if (nextOffset - this.#durableOffset >= this.flushMessages) void this.#sync()
-        else if (this.flushMs <= longestTimerMs) this.#syncTimer ??= this.#syncLater()
+        else if (this.flushMs <= maxTimerMs) this.#syncTimer ??= this.#syncLater()
         this.#wake()
       }
     } catch (error) {

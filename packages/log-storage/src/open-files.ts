@@ -1,7 +1,7 @@
 import type { Disk } from '@vivarium/platform'
 
 /** A file that can be closed while idle, and is reopened on demand. */
-export interface RestingFile {
+export interface ReopenableFile {
   rest(): Promise<void>
 }
 
@@ -13,7 +13,7 @@ export class OpenFiles {
   readonly #max: number
   #count = 0
   /** Idle files, least recently used first. */
-  readonly #idle = new Set<RestingFile>()
+  readonly #idle = new Set<ReopenableFile>()
 
   constructor(max: number = Number.POSITIVE_INFINITY) {
     this.#max = max
@@ -40,11 +40,11 @@ export class OpenFiles {
     this.#count--
   }
 
-  noteUse(file: RestingFile): void {
+  noteUse(file: ReopenableFile): void {
     this.#idle.delete(file)
   }
 
-  noteIdle(file: RestingFile): void {
+  noteIdle(file: ReopenableFile): void {
     this.#idle.add(file)
   }
 }

@@ -5,7 +5,7 @@ import { earliestHorizonIn } from './compaction/delete-horizons.ts'
 import type { Dirtiness } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogCopy } from './log-copy.ts'
-import { placeOf } from './log-files.ts'
+import { locationOf } from './log-files.ts'
 import {
   type KnownState,
   loadProducers,
@@ -48,7 +48,7 @@ export class PartitionLog extends AppendableLog {
     known: KnownState,
   ): Promise<PartitionLog> {
     const { log, clock } = context
-    const found = await recoverLog(placeOf(context, name.folder, config), { ...known, config, log, clock })
+    const found = await recoverLog(locationOf(context, name.folder, config), { ...known, config, log, clock })
     const opened = new PartitionLog(context, name, config, found).#withCheckpoints(known)
     // A killed process may have left unsynced records. They must be synced before the log is used.
     await opened.written()
@@ -67,7 +67,7 @@ export class PartitionLog extends AppendableLog {
     closed: { summary: LogSummary; contents: FolderContents },
   ): PartitionLog | null {
     const options = { logStartOffset: known.logStartOffset, config, nowMs: context.clock.wallMs() }
-    const found = resumeLog(placeOf(context, name.folder, config), closed, options)
+    const found = resumeLog(locationOf(context, name.folder, config), closed, options)
     return found === null ? null : new PartitionLog(context, name, config, found).#withCheckpoints(known)
   }
 
@@ -102,7 +102,7 @@ export class PartitionLog extends AppendableLog {
   async setTopicId(topicId: string): Promise<void> {
     if (this.topicId === topicId) return
     this.topicId = topicId
-    await this.upkeep.run(() => storeTopicId(this.files.place, topicId))
+    await this.upkeep.run(() => storeTopicId(this.files.location, topicId))
   }
 
   // ---- truncating ----------------------------------------------------------------------------------------------------------
@@ -129,10 +129,10 @@ export class PartitionLog extends AppendableLog {
       this.files.discard(whole!)
       this.files.add(shortened)
       this.catalogue.truncateTo(shortened.info)
-      const { place } = this.files
-      const snapshots = await removeSnapshotsAfter(place, this.logEndOffset)
+      const { location } = this.files
+      const snapshots = await removeSnapshotsAfter(location, this.logEndOffset)
       const { log } = this.context
-      await loadProducers(place, this.producers, this.files.all(), { log, rebuilt: [], snapshots })
+      await loadProducers(location, this.producers, this.files.all(), { log, rebuilt: [], snapshots })
     })
   }
 
@@ -145,7 +145,7 @@ export class PartitionLog extends AppendableLog {
     await this.#withoutAppends(async () => {
       for (const files of this.files.take(this.catalogue.segments).reverse())
         await this.files.remove(files, 0)
-      await removeSnapshotsAfter(this.files.place, -1)
+      await removeSnapshotsAfter(this.files.location, -1)
       this.restart(offset, remote?.startOffset ?? offset)
       this.storedStartOffset = this.logStartOffset
       if (remote === null) return
@@ -398,9 +398,9 @@ export class PartitionLog extends AppendableLog {
   async #completeCopy(copy: LogCopy): Promise<void> {
     if (!(await copy.follow(this.files.all())))
       throw new Error(`a segment in ${this.folder} is missing or too short`)
-    const place = { ...this.files.place, folder: copy.folder }
-    await storeEpochs(place, this.leaderEpochs)
-    if (this.topicId !== null) await storeTopicId(place, this.topicId)
+    const location = { ...this.files.location, folder: copy.folder }
+    await storeEpochs(location, this.leaderEpochs)
+    if (this.topicId !== null) await storeTopicId(location, this.topicId)
   }
 
   // ---- durability ----------------------------------------------------------------------------------------------------------

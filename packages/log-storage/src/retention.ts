@@ -75,10 +75,10 @@ export function explainExpiry({ reason, segments }: Expiry, config: TopicLogConf
     return `${subject}, because they were last written at ${timeOf(newestMs)}, ${limit}; their records have no timestamps`
   const inSecondsMs = largestTimestampMs * 1000
   const isInSeconds = inSecondsMs > firstPlausibleMs && inSecondsMs < nowMs + plausibleAheadMs
-  const riddle = isInSeconds
+  const hint = isInSeconds
     ? `. The producer seems to send timestamps in seconds instead of milliseconds: ${largestTimestampMs} s would be ${timeOf(inSecondsMs)}`
     : ''
-  return `${subject}, because their newest timestamp is ${largestTimestampMs} (${timeOf(largestTimestampMs)}), ${limit}${riddle}`
+  return `${subject}, because their newest timestamp is ${largestTimestampMs} (${timeOf(largestTimestampMs)}), ${limit}${hint}`
 }
 
 function timeOf(ms: number): string {

@@ -19,7 +19,7 @@ export function offsetName(offset: number): string {
 /** File extensions of a segment. The `.log` file is renamed first, because the others are useless without it. */
 export const segmentEndings = ['log', 'index', 'timeindex', 'txnindex'] as const
 
-export interface SegmentPlace {
+export interface SegmentLocation {
   disk: Disk
   pages: PageCache
   openFiles: OpenFiles
@@ -56,7 +56,7 @@ export class SegmentFiles {
   #suffix: string
   /** Whether the segment is removed for good. As long as a power loss could restore it, it must be synced like the others. */
   isRetired = false
-  readonly #place: SegmentPlace
+  readonly #location: SegmentLocation
   readonly #offsets: IndexFile
   readonly #times: IndexFile
   readonly #aborted: IndexFile
@@ -67,22 +67,22 @@ export class SegmentFiles {
   /** Whether the file's directory entry has been synced. */
   #isNameDurable: boolean
 
-  constructor(place: SegmentPlace, info: SegmentInfo, { isNew }: { isNew: boolean }) {
+  constructor(location: SegmentLocation, info: SegmentInfo, { isNew }: { isNew: boolean }) {
     this.info = info
-    this.#place = place
-    this.#suffix = place.suffix ?? ''
+    this.#location = location
+    this.#suffix = location.suffix ?? ''
     this.#isNameDurable = !isNew
     const index = (ending: string, entryBytes: number) =>
-      new IndexFile(place.disk, place.pages, this.path(ending), entryBytes)
+      new IndexFile(location.disk, location.pages, this.path(ending), entryBytes)
     this.#offsets = index('index', 8)
     this.#times = index('timeindex', 12)
     this.#aborted = index('txnindex', 34)
-    this.#file = new SegmentFile(this.path('log'), place, { isNew })
+    this.#file = new SegmentFile(this.path('log'), location, { isNew })
     this.#batches = new WrittenBatches(this.#file, this.#offsets, info)
   }
 
   path(ending: string): string {
-    return join(this.#place.folder, `${offsetName(this.info.baseOffset)}.${ending}${this.#suffix}`)
+    return join(this.#location.folder, `${offsetName(this.info.baseOffset)}.${ending}${this.#suffix}`)
   }
 
   // ---- opening -----------------------------------------------------------------------------------------------------------
@@ -92,15 +92,15 @@ export class SegmentFiles {
    * its last index entry on, because only its batches tell where the log ends.
    */
   static async load(
-    place: SegmentPlace,
+    location: SegmentLocation,
     baseOffset: number,
     nextBaseOffset: number | null,
   ): Promise<SegmentFiles | null> {
-    const path = join(place.folder, `${offsetName(baseOffset)}.log${place.suffix ?? ''}`)
-    const found = await place.disk.stat(path)
+    const path = join(location.folder, `${offsetName(baseOffset)}.log${location.suffix ?? ''}`)
+    const found = await location.disk.stat(path)
     if (found === null) throw new Error(`${path} is missing`)
     const info = new SegmentInfo(baseOffset, found.modifiedMs)
-    const files = new SegmentFiles(place, info, { isNew: false })
+    const files = new SegmentFiles(location, info, { isNew: false })
     if (await files.#load(found.sizeBytes, nextBaseOffset)) return files
     await files.close()
     return null
@@ -169,7 +169,7 @@ export class SegmentFiles {
    * @internal
    */
   static resume(
-    place: SegmentPlace,
+    location: SegmentLocation,
     summary: SegmentSummary,
     contents: FolderContents,
     nowMs: number,
@@ -198,7 +198,7 @@ export class SegmentFiles {
       largestTimestampMs,
       offsetOfLargestTimestamp,
     })
-    const files = new SegmentFiles(place, info, { isNew: log === null })
+    const files = new SegmentFiles(location, info, { isNew: log === null })
     if (!files.#offsets.adopt(found('index')) || !files.#times.adopt(found('timeindex'))) return null
     files.#aborted.adopt(found('txnindex'))
     if (files.#offsets.count + files.#times.count + files.#aborted.count !== indexEntries) return null
@@ -216,19 +216,19 @@ export class SegmentFiles {
    * bytes as stored that never reached the disk, and only a new write stores them.
    */
   static async rebuild(
-    place: SegmentPlace,
+    location: SegmentLocation,
     baseOffset: number,
     visit: (batch: BatchCursor, files: SegmentFiles) => boolean,
     { rewriteFrom }: { rewriteFrom: number },
   ): Promise<{ files: SegmentFiles; droppedBytes: number }> {
-    const path = join(place.folder, `${offsetName(baseOffset)}.log`)
-    const { modifiedMs, sizeBytes } = (await place.disk.stat(path))!
-    const files = new SegmentFiles(place, new SegmentInfo(baseOffset, modifiedMs), { isNew: false })
+    const path = join(location.folder, `${offsetName(baseOffset)}.log`)
+    const { modifiedMs, sizeBytes } = (await location.disk.stat(path))!
+    const files = new SegmentFiles(location, new SegmentInfo(baseOffset, modifiedMs), { isNew: false })
     // A killed process may have created the file shortly before.
     files.#isNameDurable = false
     files.#offsets.clear()
     files.#times.clear()
-    await place.disk.remove(files.path('txnindex'))
+    await location.disk.remove(files.path('txnindex'))
     const rewritten: { position: number; batches: Buffer[] } = { position: 0, batches: [] }
     const rewrite = async (file: DiskFile) => {
       if (rewritten.batches.length > 0) await file.write(rewritten.batches, rewritten.position)
@@ -271,7 +271,7 @@ export class SegmentFiles {
   /** Updates indexes and `info` for a batch. The caller then passes its bytes to `write`. */
   append(batch: BatchCursor): void {
     const { info } = this
-    if (info.unindexedBytes > this.#place.indexIntervalBytes) {
+    if (info.unindexedBytes > this.#location.indexIntervalBytes) {
       const relativeOffset = batch.lastOffset - info.baseOffset
       const position = info.sizeBytes
       this.#offsets.add((bytes, at) => {
@@ -313,7 +313,7 @@ export class SegmentFiles {
   async sync(): Promise<void> {
     await this.#file.sync()
     if (this.#isNameDurable) return
-    await this.#place.disk.syncDirectory(this.#place.folder)
+    await this.#location.disk.syncDirectory(this.#location.folder)
     this.#isNameDurable = true
   }
 
@@ -410,7 +410,11 @@ export class SegmentFiles {
       await this.#aborted.countWhile(entry => Number(entry.readBigInt64BE(18)) < offset),
     )
     await this.storeIndexes({ isDurable: false })
-    const shortened = await SegmentFiles.load({ ...this.#place, suffix: this.#suffix }, info.baseOffset, null)
+    const shortened = await SegmentFiles.load(
+      { ...this.#location, suffix: this.#suffix },
+      info.baseOffset,
+      null,
+    )
     if (shortened === null) throw new Error(`${this.path('index')} does not match its log after a truncation`)
     return shortened
   }
@@ -425,7 +429,7 @@ export class SegmentFiles {
   /** Renames the files to end in `suffix`; '' restores the normal names. Readers are not affected. */
   async rename(suffix: string): Promise<void> {
     await this.pin()
-    const { disk } = this.#place
+    const { disk } = this.#location
     const before = segmentEndings.map(ending => this.path(ending))
     this.#suffix = suffix
     this.#file.path = this.path('log')
@@ -452,6 +456,6 @@ export class SegmentFiles {
 
   /** Removes the files under their current names. */
   async delete(): Promise<void> {
-    for (const ending of segmentEndings) await this.#place.disk.remove(this.path(ending))
+    for (const ending of segmentEndings) await this.#location.disk.remove(this.path(ending))
   }
 }

@@ -6,7 +6,7 @@ import type { SegmentFile } from './segment-file.ts'
 import type { SegmentInfo } from './segment-info.ts'
 
 /** How many end positions of recent reads are cached, because most readers continue there. */
-const rememberedPlaces = 32
+const cachedPositions = 32
 const baseOffsetBytes = 8
 /** Headers are read in chunks of this size, which often hold several small batches. */
 const headersChunkBytes = 4096
@@ -86,14 +86,14 @@ export class WrittenBatches {
     return this.#hop(await this.indexedPosition(offset), batch => batch.lastOffset < offset)
   }
 
-  /** Returns the last start of a batch after `position` and up to `most`; the end of the first batch if that is later. */
-  async #lastBoundary(position: number, most: number): Promise<number> {
-    const count = await this.#offsets.countWhile(entry => entry.readInt32BE(4) <= most)
+  /** Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is later. */
+  async #lastBoundary(position: number, max: number): Promise<number> {
+    const count = await this.#offsets.countWhile(entry => entry.readInt32BE(4) <= max)
     const indexed = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
     if (indexed > position) return indexed
     let isFirst = true
     return this.#hop(position, (_, end) => {
-      const fits = isFirst || end <= most
+      const fits = isFirst || end <= max
       isFirst = false
       return fits
     })
@@ -134,7 +134,7 @@ export class WrittenBatches {
   #remember(offset: number, position: number): void {
     this.#positions.delete(offset)
     this.#positions.set(offset, position)
-    if (this.#positions.size > rememberedPlaces) this.#positions.delete(this.#positions.keys().next().value!)
+    if (this.#positions.size > cachedPositions) this.#positions.delete(this.#positions.keys().next().value!)
   }
 
   /** Returns a position at or before the batch that holds `offset`. */

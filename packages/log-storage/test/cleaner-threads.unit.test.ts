@@ -17,9 +17,9 @@ test('the number of logs that are compacted together follows a changed setting',
     bufferBytes: 4096,
     bytesPerSecond: 1e9,
   }
-  let looks = 0
+  let checks = 0
   const noLogs = () => {
-    looks++
+    checks++
     return []
   }
   const cleaner = new LogCleaner(
@@ -30,16 +30,16 @@ test('the number of logs that are compacted together follows a changed setting',
   )
   cleaner.start()
   /** Each idle worker checks for dirty logs once a second. */
-  const looksInTenSeconds = async () => {
+  const checksInTenSeconds = async () => {
     await world.pass(5000)
-    const before = looks
+    const before = checks
     await world.pass(10_000)
-    return looks - before
+    return checks - before
   }
-  const ofOne = await looksInTenSeconds()
+  const ofOne = await checksInTenSeconds()
   assert.ok(ofOne > 0)
   settings.threads = 3
-  assert.equal(await looksInTenSeconds(), 3 * ofOne)
+  assert.equal(await checksInTenSeconds(), 3 * ofOne)
   settings.threads = 1
-  assert.equal(await looksInTenSeconds(), ofOne)
+  assert.equal(await checksInTenSeconds(), ofOne)
 })

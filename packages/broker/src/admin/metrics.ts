@@ -270,9 +270,9 @@ function isAtMinIsr({ isLeader, isr, effectiveMinIsr }: Partition): boolean {
 }
 
 function maxLag({ replicas }: Broker): number {
-  let most = 0
-  for (const partition of replicas.partitions()) most = Math.max(most, partition.lag)
-  return most
+  let max = 0
+  for (const partition of replicas.partitions()) max = Math.max(max, partition.lag)
+  return max
 }
 
 function uncleanable({ broker }: Metered): Sample[] {
@@ -290,14 +290,14 @@ function workTimes({ broker }: Metered): [Record<string, string>, RequestTimes['
 }
 
 function dirtiest({ replicas }: Broker): number {
-  let most = 0
+  let max = 0
   for (const directory of replicas.directories())
     for (const log of directory.partitions()) {
       if (!log.config.cleanupPolicy.includes('compact') || log.isUncleanable) continue
       const { isDue, ratio } = log.dirtiness()
-      if (isDue) most = Math.max(most, ratio)
+      if (isDue) max = Math.max(max, ratio)
     }
-  return most
+  return max
 }
 
 /** In Apache Kafka, a transaction counts as late this long after the maximum timeout. */

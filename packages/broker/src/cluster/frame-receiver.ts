@@ -10,7 +10,7 @@ const busyBytes = 128 * 1024
  */
 const largeFrameBytes = 48 * 1024
 /** A new block is taken if less than this is free in the current one. */
-const smallestReadBytes = 1024
+const minReadBytes = 1024
 /** Kept free at the end of each block, because a socket needs a buffer to read into even while the connection waits for memory. */
 const spareBytes = 64
 /** Size of the length that precedes each frame. */
@@ -109,7 +109,7 @@ export class FrameReceiver implements Receiver {
     }
     if (this.#start + frameBytes > end) return false
     if (frameBytes >= largeFrameBytes) return true
-    if (end - this.#filled < smallestReadBytes) return false
+    if (end - this.#filled < minReadBytes) return false
     return !isEmpty || this.#hasMore === bytes.length > 2 * quietBytes
   }
 

@@ -19,15 +19,15 @@ export async function handOver(broker: Broker): Promise<void> {
   const maxWaitMs = settings.values['controlled.shutdown.max.retries'] * backoffMs
   let endMs = clock.monotonicMs() + maxWaitMs
   let fewest = leadersToMove(broker)
-  let hasComplained = false
+  let hasWarned = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
     if (!zookeeper.isConnected) {
       return log.warn(`${name} is stopping without a controlled shutdown: ZooKeeper is unreachable`)
     }
     const problem = await leadersLeft(broker).catch((error: Error) => error.message)
     if (problem === null) return log.info(`${name} Controlled shutdown request returned successfully`)
-    if (!hasComplained) log.warn(`${name} has not moved its partition leaders yet: ${problem}`)
-    hasComplained = true
+    if (!hasWarned) log.warn(`${name} has not moved its partition leaders yet: ${problem}`)
+    hasWarned = true
     // There is no other broker that could take over.
     if (metadata.liveBrokers().length <= 1) return
     const left = leadersToMove(broker)

@@ -80,8 +80,8 @@ export class ControlBatch {
     for (const [broker, states] of this.#leaders) {
       if (!this.#context.brokers.has(broker)) continue
       // A full request cannot be split, because the broker drops the partitions that it omits.
-      const most = this.#complete.has(broker) ? Number.POSITIVE_INFINITY : maxRolesPerRequest
-      for (const some of inPieces(states, most)) requests.push(this.#leaderAndIsr(broker, some))
+      const max = this.#complete.has(broker) ? Number.POSITIVE_INFINITY : maxRolesPerRequest
+      for (const some of inPieces(states, max)) requests.push(this.#leaderAndIsr(broker, some))
     }
     if (this.#metadataBrokers.size > 0) {
       const body = this.#updateMetadata()
@@ -198,10 +198,10 @@ export class ControlBatch {
 }
 
 /** Splits a map; an empty one stays whole. */
-function* inPieces<K, V>(map: ReadonlyMap<K, V>, most: number): Generator<ReadonlyMap<K, V>> {
-  if (map.size <= most) return yield map
+function* inPieces<K, V>(map: ReadonlyMap<K, V>, max: number): Generator<ReadonlyMap<K, V>> {
+  if (map.size <= max) return yield map
   const entries = [...map]
-  for (let at = 0; at < entries.length; at += most) yield new Map(entries.slice(at, at + most))
+  for (let at = 0; at < entries.length; at += max) yield new Map(entries.slice(at, at + max))
 }
 
 function entry<K, V>(map: Map<number, Map<K, V>>, key: number): Map<K, V> {

@@ -29,7 +29,7 @@ import { ControllerMovedError, ZnodeEffects } from './znode-effects.ts'
 const firstRebalanceMs = 5_000
 
 /** A broker that failed as controller waits this long, so that others can be elected. */
-const pauseAfterFailureMs = 1_000
+const backoffAfterFailureMs = 1_000
 
 /** The parts of its broker that the controller uses. */
 export interface ControllerHost {
@@ -44,7 +44,7 @@ export interface ControllerHost {
 }
 
 /** The time during which this broker is the active controller. */
-interface Term {
+interface ControllerTerm {
   readonly context: ControllerContext
   readonly epochVersion: number
   readonly znodes: ZnodeEffects
@@ -53,8 +53,8 @@ interface Term {
 }
 
 /** Stops the handling of an event because the controller's term has ended. */
-class TermOver extends Error {
-  override name = 'TermOver'
+class ControllerResigned extends Error {
+  override name = 'ControllerResigned'
 }
 
 /**
@@ -71,7 +71,7 @@ export class Controller {
   #isUncleanElectionQueued = false
   #hasWarnedOfLoad = false
   #isStopped = false
-  #term: Term | null = null
+  #term: ControllerTerm | null = null
   /** Id in `/controller`; null if that znode does not exist. */
   #activeId: number | null = null
   /** The session that owned `/controller` when it was last read. */
@@ -234,8 +234,8 @@ export class Controller {
     this.#term?.queues.keep(this.#term.context.brokers)
   }
 
-  async #handleFailure(event: string, term: Term | null, error: unknown): Promise<void> {
-    if (error instanceof TermOver || this.#isStopped) return
+  async #handleFailure(event: string, term: ControllerTerm | null, error: unknown): Promise<void> {
+    if (error instanceof ControllerResigned || this.#isStopped) return
     if (term !== null && term !== this.#term) return
     if (error instanceof ControllerMovedError) {
       this.#log.warn(`Controller moved to another broker while processing ${event}`)
@@ -249,7 +249,7 @@ export class Controller {
     if (current === null) return
     // The decision may be incomplete. Resign, so that the next controller starts from the state in ZooKeeper.
     this.#resign(`${event} failed`)
-    this.#electNotBeforeMs = this.#broker.clock.monotonicMs() + pauseAfterFailureMs
+    this.#electNotBeforeMs = this.#broker.clock.monotonicMs() + backoffAfterFailureMs
     await this.#vacate(current)
   }
 
@@ -281,17 +281,17 @@ export class Controller {
 
   // ---- effects -------------------------------------------------------------------------------------------------------
 
-  async #carryOut<T>(term: Term, deciding: Deciding<T>): Promise<T> {
+  async #carryOut<T>(term: ControllerTerm, deciding: Deciding<T>): Promise<T> {
     let step = deciding.next()
     while (step.done !== true) {
       const answer = await this.#effect(term, step.value)
-      if (this.#term !== term) throw new TermOver()
+      if (this.#term !== term) throw new ControllerResigned()
       step = deciding.next(answer)
     }
     return step.value
   }
 
-  #effect(term: Term, effect: Effect): Promise<unknown> | undefined {
+  #effect(term: ControllerTerm, effect: Effect): Promise<unknown> | undefined {
     switch (effect.kind) {
       case 'read':
         return term.znodes.read(effect.paths, effect.watch)
@@ -307,7 +307,7 @@ export class Controller {
     }
   }
 
-  #send(term: Term, request: ControlRequest): void {
+  #send(term: ControllerTerm, request: ControlRequest): void {
     const broker = term.context.brokers.get(request.broker)
     if (broker !== undefined) term.queues.push(request, broker)
   }
@@ -419,7 +419,7 @@ export class Controller {
       newTopicId: () => randomUuid(count => random.bytes(count)),
       note: message => log.info(`[Controller id=${id} epoch=${epoch}] ${message}`),
     })
-    const term: Term = {
+    const term: ControllerTerm = {
       context,
       epochVersion,
       znodes: new ZnodeEffects(zookeeper, epochVersion, this.#onWatch),
@@ -450,7 +450,7 @@ export class Controller {
     log.info(`[Controller id=${id} epoch=${epoch}] Ready to serve as the new controller with epoch ${epoch}`)
   }
 
-  #rebalanceIn(term: Term, delayMs: number): void {
+  #rebalanceIn(term: ControllerTerm, delayMs: number): void {
     term.rebalance = this.#broker.clock.after(delayMs, () => {
       if (this.#term !== term) return
       this.#decide('AutoPreferredReplicaLeaderElection', rebalanceLeaders)
@@ -469,7 +469,7 @@ export class Controller {
   }
 
   /** Deletes `/controller`, so that the next election can begin. */
-  async #vacate(term: Term): Promise<void> {
+  async #vacate(term: ControllerTerm): Promise<void> {
     try {
       await term.znodes.write([{ op: 'delete', path: paths.controller, version: -1 }])
     } catch (error) {

@@ -1,5 +1,5 @@
 import { errorCode, type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
-import { type PartitionLog, type TimestampedOffset, Turns } from '@vivarium/log-storage'
+import { type PartitionLog, Semaphore, type TimestampedOffset } from '@vivarium/log-storage'
 import type { Broker } from '../broker.ts'
 import { handler } from '../requests/handler.ts'
 import { eachTopic, type Permission } from '../requests/permissions.ts'
@@ -55,7 +55,7 @@ export default handler(listOffsets, [0, 9], async (request, { apiVersion }, brok
 })
 
 function offsetsOf(broker: Broker, request: ListOffsetsRequest, apiVersion: number) {
-  const searches = new Turns(maxSearches)
+  const searches = new Semaphore(maxSearches)
   return Promise.all(
     request.topics.map(async ({ name, partitions }) => ({
       name,

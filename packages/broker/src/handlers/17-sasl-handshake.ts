@@ -6,7 +6,7 @@ export const permission = everybody
 
 /**
  * Starts re-authentication, before the client's SASL session expires (KIP-368). A connection's initial authentication never comes
- * here: see security/entrance.ts.
+ * here: see security/sasl-authenticator.ts.
  */
 export default handler(saslHandshake, [0, 1], ({ mechanism }, { apiVersion, client }) => {
   const isPossible = client.login !== null && apiVersion >= 1

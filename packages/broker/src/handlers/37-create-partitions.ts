@@ -8,7 +8,7 @@ import {
   znodeSizeProblem,
 } from '../metadata/limits.ts'
 import { assignReplicas } from '../metadata/replica-assignment.ts'
-import { assignmentProblem, placeOrRefuse, type Refusal } from '../metadata/topic-creation.ts'
+import { assignmentProblem, assignOrReject, type Refusal } from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
 import { paths, readTopic, writeTopic } from '../metadata/zookeeper-layout.ts'
 import { isCode, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
@@ -105,7 +105,7 @@ async function grow(
       brokers.findIndex(({ id }) => id >= first[0]!),
     )
     const start = { firstIndex: index, shift: index, firstPartition: present }
-    const spread = placeOrRefuse(() => assignReplicas(brokers, count - present, first.length, start))
+    const spread = assignOrReject(() => assignReplicas(brokers, count - present, first.length, start))
     if ('code' in spread) return spread
     lists = spread
   }

@@ -134,7 +134,7 @@ export class BrokerRegistration {
   }
 
   /** Resolves when no other session has this broker's id, so that `register` need not wait. Rejects as `register` does. */
-  async vacancy(): Promise<void> {
+  async waitUntilIdIsFree(): Promise<void> {
     await this.#replaceable(await this.#sessionFile.read())
   }
 

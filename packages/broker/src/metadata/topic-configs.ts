@@ -97,10 +97,10 @@ export function topicConfigProblem(config: Readonly<Record<string, string>>): st
       return `Invalid value ${text} for configuration ${name}: it ${(error as Error).message}`
     }
   }
-  const least = parsed['min.compaction.lag.ms']
-  const most = parsed['max.compaction.lag.ms']
-  if (typeof least === 'number' && typeof most === 'number' && least > most) {
-    return `conflict topic config setting min.compaction.lag.ms (${least}) > max.compaction.lag.ms (${most})`
+  const min = parsed['min.compaction.lag.ms']
+  const max = parsed['max.compaction.lag.ms']
+  if (typeof min === 'number' && typeof max === 'number' && min > max) {
+    return `conflict topic config setting min.compaction.lag.ms (${min}) > max.compaction.lag.ms (${max})`
   }
   return null
 }

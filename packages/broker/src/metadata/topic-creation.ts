@@ -272,11 +272,11 @@ function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readon
     return assignmentProblem(broker, lists, lists[0]!.length) ?? lists
   }
   const factor = replicationFactor === -1 ? values['default.replication.factor'] : replicationFactor
-  return placeOrRefuse(() => assignReplicas(broker.metadata.liveBrokers(), count, factor, broker.random))
+  return assignOrReject(() => assignReplicas(broker.metadata.liveBrokers(), count, factor, broker.random))
 }
 
 /** Returns the result of `place`, or an error if the replicas cannot be placed. */
-export function placeOrRefuse<T>(place: () => T): T | Refusal {
+export function assignOrReject<T>(place: () => T): T | Refusal {
   try {
     return place()
   } catch (error) {

@@ -112,8 +112,8 @@ export class ConnectionLimits {
    */
   #delayMs(listener: string, entry: Entry): number {
     const { settings, clock, security } = this.#broker
-    const most = settings.values['max.connections']
-    const isFull = this.#count >= most && !this.#isInternal(listener)
+    const max = settings.values['max.connections']
+    const isFull = this.#count >= max && !this.#isInternal(listener)
     if (isFull || entry.count >= this.#own(listener, 'max.connections')) return Number.POSITIVE_INFINITY
     const nowMs = clock.monotonicMs()
     const rates = [
@@ -142,12 +142,12 @@ export class ConnectionLimits {
   #isHostFull(host: string): boolean {
     const { values } = this.#broker.settings
     const overrides = connectionsPerAddress(values['max.connections.per.ip.overrides'])
-    const most = overrides.get(host) ?? values['max.connections.per.ip']
-    if ((this.#perHost.get(host) ?? 0) < most) return false
+    const max = overrides.get(host) ?? values['max.connections.per.ip']
+    if ((this.#perHost.get(host) ?? 0) < max) return false
     this.#broker.log
       .named('kafka.network.ConnectionQuotas')
       .warn(
-        `Rejected connection from /${host}, address already has the configured maximum of ${most} connections.`,
+        `Rejected connection from /${host}, address already has the configured maximum of ${max} connections.`,
       )
     return true
   }

@@ -10,7 +10,7 @@ import { BlockPool } from '../requests/block-pool.ts'
 import type { Handler, PipelinedHandler } from '../requests/handler.ts'
 import { answerVersions } from '../requests/versions.ts'
 import { Client } from '../security/client.ts'
-import type { Entrance } from '../security/entrance.ts'
+import type { SaslAuthenticator } from '../security/sasl-authenticator.ts'
 import type { ListenerSettings } from '../settings/listeners.ts'
 import { ConnectionLimits } from './connection-limits.ts'
 import { RequestConnection, versionsForNewerClient } from './request-connection.ts'
@@ -32,7 +32,7 @@ export class Listeners {
   readonly #handlers: ReadonlyMap<number, Handler | PipelinedHandler>
   readonly #listeners = new Map<string, Listener>()
   /** Clients that are authenticating. */
-  readonly #entering = new Set<Entrance>()
+  readonly #entering = new Set<SaslAuthenticator>()
   readonly #connections = new Set<RequestConnection>()
   readonly #limits: ConnectionLimits
   readonly #memory: BlockPool
@@ -95,19 +95,19 @@ export class Listeners {
   #accept(connection: Connection, listener: ListenerSettings): void {
     const { host } = connection.remote
     if (!this.#limits.entered(host, listener.name)) return connection.destroy()
-    const entrance = this.#broker.security.admit(connection, listener, {
+    const authenticator = this.#broker.security.admit(connection, listener, {
       versions: request => this.#versions(request),
       onAdmitted: (client, received) => {
-        this.#entering.delete(entrance as Entrance)
+        this.#entering.delete(authenticator as SaslAuthenticator)
         this.#serve(connection, client).take(received)
       },
       onClosed: () => {
-        this.#entering.delete(entrance as Entrance)
+        this.#entering.delete(authenticator as SaslAuthenticator)
         this.#limits.left(host, listener.name)
       },
     })
-    if (entrance instanceof Client) return void this.#serve(connection, entrance)
-    if (entrance !== null) return void this.#entering.add(entrance)
+    if (authenticator instanceof Client) return void this.#serve(connection, authenticator)
+    if (authenticator !== null) return void this.#entering.add(authenticator)
     connection.onClose = () => this.#limits.left(host, listener.name)
     connection.destroy()
   }
@@ -170,20 +170,20 @@ export class Listeners {
   async stop(): Promise<void> {
     this.#timer?.cancel()
     const closing = [...this.#listeners.values()].map(listener => listener.close())
-    for (const entrance of this.#entering) entrance.close()
+    for (const authenticator of this.#entering) authenticator.close()
     for (const connection of this.#connections) connection.end()
     await Promise.all(closing)
   }
 }
 
 function cannotListen(error: NodeJS.ErrnoException, listener: ListenerSettings, file: string): Error {
-  const nameless: [string, string] = [
+  const unresolved: [string, string] = [
     'names a host that does not resolve',
     `correct listeners in ${file}, or add the name to the DNS or /etc/hosts`,
   ]
   const problems: Record<string, [string, string]> = {
-    ENOTFOUND: nameless,
-    EAI_AGAIN: nameless,
+    ENOTFOUND: unresolved,
+    EAI_AGAIN: unresolved,
     EADDRINUSE: [
       'is used by another program',
       `stop that program, or change the port of listeners in ${file}`,

@@ -7,7 +7,7 @@ import {
   type StopReplicaResponse,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
-import { Turns } from '@vivarium/log-storage'
+import { Semaphore } from '@vivarium/log-storage'
 import { LateRequests } from '../requests/late-requests.ts'
 import type { Isolation } from './isolation.ts'
 import type { LostRecords } from './lost-records.ts'
@@ -117,7 +117,7 @@ export class ControlRequests {
   }
 
   #becomeAll(topics: LeaderAndIsrRequest['topicStates']): Promise<LeaderAndIsrResponse['topics']> {
-    const turns = new Turns(concurrentRoles)
+    const semaphore = new Semaphore(concurrentRoles)
     const last = new Map<string, Promise<number>>()
     const configReads = new Map<string, Promise<void>>()
     return Promise.all(
@@ -128,7 +128,9 @@ export class ControlRequests {
             const { partitionIndex } = state
             const name = `${topicName}-${partitionIndex}`
             const become = () =>
-              turns.run(() => this.#replicas.become({ ...roleOf(topicName, topicId, state), configReads }))
+              semaphore.run(() =>
+                this.#replicas.become({ ...roleOf(topicName, topicId, state), configReads }),
+              )
             // A partition that is named twice must not get two logs.
             const code = last.get(name)?.then(become) ?? become()
             last.set(name, code)

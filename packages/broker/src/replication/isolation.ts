@@ -29,7 +29,7 @@ export class Isolation {
   #epochOfRoles = -1
   /** The last registration that was fenced while this broker was running. */
   #fencedEpoch = Number.NEGATIVE_INFINITY
-  #hasComplained = false
+  #hasWarned = false
 
   constructor(options: IsolationOptions) {
     this.#options = options
@@ -50,7 +50,7 @@ export class Isolation {
   /** Call when the controller has given this broker its roles, for the registration of this epoch. */
   rolesGiven(brokerEpoch = this.#options.broker.epoch): void {
     this.#epochOfRoles = Math.max(this.#epochOfRoles, brokerEpoch)
-    this.#hasComplained = false
+    this.#hasWarned = false
   }
 
   /**
@@ -76,11 +76,11 @@ export class Isolation {
     const isSilent = (id: number) =>
       Math.max(followers.get(id)?.lastFetchMs ?? 0, this.#heardMs.get(id) ?? 0) < sinceMs
     if (others.length === 0 || !others.every(isSilent)) return false
-    if (!this.#hasComplained)
+    if (!this.#hasWarned)
       this.#options.log.warn(
         `Another broker may have become leader of ${log.name} and other partitions: this one can reach neither ZooKeeper nor their in-sync replicas. It rejects clients until the controller has sent it its roles`,
       )
-    this.#hasComplained = true
+    this.#hasWarned = true
     return true
   }
 }

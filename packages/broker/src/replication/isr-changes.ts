@@ -79,7 +79,7 @@ export class IsrChanges {
 
   async #sendAll(): Promise<void> {
     const { clock, log } = this.#options
-    let hasComplained = false
+    let hasWarned = false
     for (;;) {
       this.#waiting = this.#waiting.filter(({ partition, isr }) => partition.isProposed(isr))
       if (this.#waiting.length === 0 || this.#isStopped) break
@@ -88,10 +88,10 @@ export class IsrChanges {
       try {
         const stale = await this.#sendUnlessReplaced(sent)
         for (const proposal of stale) clock.after(staleRetryMs, () => this.#add(proposal))
-        hasComplained = false
+        hasWarned = false
       } catch (error) {
-        if (!hasComplained) log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`)
-        hasComplained = true
+        if (!hasWarned) log.warn(`The ISR cannot be changed at the moment: ${(error as Error).message}`)
+        hasWarned = true
         this.#waiting.push(...sent)
         await sleep(clock, retryMs)
       }

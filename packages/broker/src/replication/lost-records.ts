@@ -9,7 +9,7 @@ const lossFile = '.may-lack-records'
 /** Written when a broker has closed its logs gracefully. */
 const cleanShutdownFile = '.kafka_cleanshutdown'
 
-interface Circumstances {
+interface StartupFacts {
   /** Whether records are acknowledged only after they are on the disk. */
   isSynced: boolean
   /** Whether there are no topics yet, so that nothing can be missing. */
@@ -41,10 +41,10 @@ export class LostRecords {
   }
 
   /** Call this before the logs are opened. */
-  async find(folders: readonly string[], circumstances: Circumstances): Promise<void> {
+  async find(folders: readonly string[], facts: StartupFacts): Promise<void> {
     for (const folder of folders) {
       try {
-        if (await this.#mayBeIn(folder, circumstances)) this.#folders.add(folder)
+        if (await this.#mayBeIn(folder, facts)) this.#folders.add(folder)
       } catch (error) {
         if (!isDiskError(error)) throw error
         this.failed.set(folder, error as Error)
@@ -52,7 +52,7 @@ export class LostRecords {
     }
   }
 
-  async #mayBeIn(folder: string, { isSynced, isNewCluster }: Circumstances): Promise<boolean> {
+  async #mayBeIn(folder: string, { isSynced, isNewCluster }: StartupFacts): Promise<boolean> {
     const disk = this.#disk
     const exists = async (name: string) => (await disk.stat(join(folder, name))) !== null
     const bootId = await textOf(disk, systemBootId)

@@ -77,7 +77,7 @@ export class ReplicaFetcher {
   #isStopped = false
   /** Wakes an idle fetcher. */
   #wake: (() => void) | null = null
-  #hasComplained = false
+  #hasWarned = false
   /** Whether the session names topics by id. */
   #usesIds = true
   /** When the request in flight was sent. */
@@ -144,12 +144,12 @@ export class ReplicaFetcher {
       }
       try {
         await this.#fetch(request)
-        this.#hasComplained = false
+        this.#hasWarned = false
       } catch (error) {
         if (this.#isStopped) break
-        if (!this.#hasComplained)
+        if (!this.#hasWarned)
           this.#log.warn(`${this.#name} cannot fetch, and will retry: ${(error as Error).message}`)
-        this.#hasComplained = true
+        this.#hasWarned = true
         this.#plan.restartSession()
         await this.#pause(backoffMs)
       }
@@ -284,7 +284,7 @@ export class ReplicaFetcher {
         return false
       case errorCode.OFFSET_MOVED_TO_TIERED_STORAGE:
         this.#plan.suspend(one)
-        background(this.#beginBehindRemotePart(one), error => this.#delay(one, error))
+        background(this.#startAfterRemotePart(one), error => this.#delay(one, error))
         return false
       case errorCode.FENCED_LEADER_EPOCH:
         this.#plan.fail(one)
@@ -394,7 +394,7 @@ export class ReplicaFetcher {
   }
 
   /** Handles a leader that has the next records only in remote storage. This replica skips them, too. */
-  async #beginBehindRemotePart(one: FollowedPartition): Promise<void> {
+  async #startAfterRemotePart(one: FollowedPartition): Promise<void> {
     const { partition } = one
     const localStartOffset = await this.#leaderOffset(one, earliestLocalOffset)
     const startOffset = await this.#leaderOffset(one, earliestOffset)

@@ -207,10 +207,10 @@ export class ReplicaManager implements ControlledReplicas {
       partition.stop()
       this.#tell({ topic, partition: index, role: 'follower', leaderEpoch })
     }
-    const told = zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), {
+    const notified = zookeeper.create(paths.logDirEventPrefix, writeLogDirEvent(id), {
       mode: 'persistent-sequential',
     })
-    background(told, reason => {
+    background(notified, reason => {
       // After a new registration, the controller sends all roles again, and learns of the failure from the response.
       if (!isCode(reason, zooKeeperErrorCode.SESSIONEXPIRED)) this.#onFailure(reason)
     })

@@ -11,7 +11,7 @@ export interface ThrottleHost {
 }
 
 /** Maximum delay of a throttled replica, so that it soon notices a higher limit. */
-const longestWaitMs = 1_000
+const maxWaitMs = 1_000
 
 /**
  * Limits the traffic of replicas that are being reassigned, so that it leaves room for clients (KIP-73). An operator sets the rate
@@ -40,7 +40,7 @@ export class ReplicationThrottle {
     if (!this.#concerns(partition) || partition.isr.includes(replica)) return 0
     // Allow a burst of one second's traffic.
     const waitMs = (this.#owed() / this.#bytesPerSecond - 1) * 1_000
-    return Math.min(longestWaitMs, Math.max(0, Math.ceil(waitMs)))
+    return Math.min(maxWaitMs, Math.max(0, Math.ceil(waitMs)))
   }
 
   get #bytesPerSecond(): number {

@@ -24,13 +24,13 @@ import { decodePasswords } from '../settings/live-settings.ts'
 import type { BrokerSettings } from '../settings.ts'
 import { Authorizer } from './acls/authorizer.ts'
 import { anonymous, Client } from './client.ts'
-import { Entrance, type EntranceOptions } from './entrance.ts'
 import { ListenerTexts } from './listener-settings.ts'
 import { Logins } from './logins.ts'
 import { type OwnLogin, securedNetwork } from './outgoing.ts'
 import { type PrincipalMapping, parsePrincipalMapping } from './principal-mapping.ts'
 import { Quotas } from './quotas/quotas.ts'
 import { replacementProblem } from './replaced-identity.ts'
+import { SaslAuthenticator, type SaslAuthenticatorOptions } from './sasl-authenticator.ts'
 import { type NewExchange, SaslSession } from './sasl-session.ts'
 import { DelegationTokens } from './tokens/delegation-tokens.ts'
 
@@ -223,10 +223,10 @@ export class Security {
   admit(
     connection: Connection,
     listener: ListenerSettings,
-    options: Pick<EntranceOptions, 'versions' | 'onClosed'> & {
+    options: Pick<SaslAuthenticatorOptions, 'versions' | 'onClosed'> & {
       onAdmitted(client: Client, received: Buffer): void
     },
-  ): Client | Entrance | null {
+  ): Client | SaslAuthenticator | null {
     const { host } = connection.remote
     const { name, securityProtocol } = listener
     const connectedMs = this.#broker.clock.monotonicMs()
@@ -245,7 +245,7 @@ export class Security {
       Number(texts.get('connections.max.reauth.ms') ?? 0),
       () => this.#broker.clock.monotonicMs(),
     )
-    return new Entrance(connection, {
+    return new SaslAuthenticator(connection, {
       ...options,
       session,
       clock: this.#broker.clock,

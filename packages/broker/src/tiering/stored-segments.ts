@@ -5,7 +5,7 @@ import {
   type RemoteSegment,
   readSegment,
   type SegmentName,
-  Turns,
+  Semaphore,
 } from '@vivarium/log-storage'
 
 const concurrency = 8
@@ -23,7 +23,7 @@ export async function readSegments(
 ): Promise<StoredSegments> {
   const segments: RemoteSegment[] = []
   const unreadable: string[] = []
-  const requests = new Turns(concurrency)
+  const requests = new Semaphore(concurrency)
   let hasFailed = false
   const read = async (name: SegmentName) => {
     try {

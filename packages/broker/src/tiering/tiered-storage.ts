@@ -6,7 +6,7 @@ import {
   type PartitionLog,
   persistent,
   RemoteReader,
-  Turns,
+  Semaphore,
 } from '@vivarium/log-storage'
 import { background, type Timer } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
@@ -62,7 +62,7 @@ export class TieredStorage {
   readonly #host: TieringHost
   readonly #topic: MetadataTopic
   readonly #inventory: Inventory
-  readonly #copiers: Turns
+  readonly #copiers: Semaphore
   /** The latest task of each partition, by name, until it completes. Tasks of one partition never overlap. */
   readonly #tasks = new Map<string, Promise<unknown>>()
   readonly #timers: Timer[] = []
@@ -104,7 +104,7 @@ export class TieredStorage {
     })
     host.replicas.onLeaderChange(change => this.#roleChanged(change))
     const copiers = values['remote.log.manager.copier.thread.pool.size']
-    this.#copiers = new Turns(copiers > 0 ? copiers : values['remote.log.manager.thread.pool.size'])
+    this.#copiers = new Semaphore(copiers > 0 ? copiers : values['remote.log.manager.thread.pool.size'])
     host.replicas.findRemotePart = (partition, from) =>
       findRemotePart(partition, from, {
         brokerId: host.id,

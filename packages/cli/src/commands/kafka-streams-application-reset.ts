@@ -122,10 +122,12 @@ async function deleteInternalTopics(
     throw new ToolError(
       `Invalid topic specified for option '--internal-topics': ${foreign.join(', ')}. Internal topics of this application: ${internal.join(', ') || 'none'}`,
     )
-  const doomed = named.length > 0 ? named : internal
-  out.text(`Deleting ${named.length > 0 ? 'specified' : 'inferred'} internal topics [${doomed.join(', ')}]\n`)
-  if (!options.has('dry-run') && doomed.length > 0) await removeTopics(cluster, doomed)
-  for (const topic of doomed) out.result({ deleted: topic }, '')
+  const toDelete = named.length > 0 ? named : internal
+  out.text(
+    `Deleting ${named.length > 0 ? 'specified' : 'inferred'} internal topics [${toDelete.join(', ')}]\n`,
+  )
+  if (!options.has('dry-run') && toDelete.length > 0) await removeTopics(cluster, toDelete)
+  for (const topic of toDelete) out.result({ deleted: topic }, '')
   out.text('Done.\n')
 }
 

@@ -38,7 +38,7 @@ const spec = {
 export const run = tool<keyof typeof spec.options>(spec, async (options, io) => {
   const bootstrapServers = options.required('bootstrap-server')
   const [topic, groupId] = [options.required('topic'), options.required('group-id')]
-  const most = options.integer('max-messages') ?? -1
+  const maxMessages = options.integer('max-messages') ?? -1
   const startAt = options.value('reset-policy') ?? 'earliest'
   if (startAt !== 'earliest' && startAt !== 'latest')
     throw new UsageError('--reset-policy takes earliest or latest')
@@ -76,11 +76,11 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     if (processed.length > 0) say('offsets_committed', { offsets: processed, success: true })
     processed = []
   }
-  while (!stop.isOver && (most < 0 || read < most)) {
+  while (!stop.isOver && (maxMessages < 0 || read < maxMessages)) {
     const all = await forUser(consumer.poll(100))
     await forUser(consumer.commit())
     committed()
-    const records = most < 0 ? all : all.slice(0, most - read)
+    const records = maxMessages < 0 ? all : all.slice(0, maxMessages - read)
     consumer.giveBack(all.slice(records.length))
     if (records.length === 0) continue
     read += records.length

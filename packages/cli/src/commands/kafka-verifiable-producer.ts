@@ -48,7 +48,7 @@ const roundSize = 100
 export const run = tool<keyof typeof spec.options>(spec, async (options, io) => {
   const topic = options.required('topic')
   const bootstrapServers = options.required('bootstrap-server')
-  const most = options.integer('max-messages') ?? -1
+  const maxMessages = options.integer('max-messages') ?? -1
   const throughput = options.integer('throughput') ?? -1
   const acks = { '-1': 'all', 0: 0, 1: 1 }[options.value('acks') ?? '-1'] as 'all' | 0 | 1 | undefined
   if (acks === undefined) throw new UsageError('--acks takes -1, 0 or 1')
@@ -73,13 +73,13 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
   const startedMs = Date.now()
   let sent = 0
   let acked = 0
-  while (!stop.isOver && (most < 0 || sent < most)) {
+  while (!stop.isOver && (maxMessages < 0 || sent < maxMessages)) {
     const allowed = throughput < 0 ? Infinity : ((Date.now() - startedMs) / 1000) * throughput + 1 - sent
     if (allowed < 1) {
       await stop.wait(10)
       continue
     }
-    const count = Math.min(roundSize, allowed, most < 0 ? Infinity : most - sent)
+    const count = Math.min(roundSize, allowed, maxMessages < 0 ? Infinity : maxMessages - sent)
     const partition = Math.floor(sent / roundSize) % partitions.length
     const round = Array.from({ length: Math.floor(count) }, () => {
       const number = sent++

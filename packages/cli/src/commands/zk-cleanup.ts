@@ -23,12 +23,13 @@ const spec = {
     'Keeps the newest complete snapshots, and all logs that are needed to start from them. Servers do the same automatically with autopurge.purgeInterval.',
 } as const
 
-const leastKept = 3
+const minSnapshotsKept = 3
 
 /** Apache's zkCleanup. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, _, out) => {
   const count = options.integer('count')
-  if (count === null || count < leastKept) throw new UsageError('count should be greater than or equal to 3')
+  if (count === null || count < minSnapshotsKept)
+    throw new UsageError('count should be greater than or equal to 3')
   const [logs, snapshots = logs] = await directoriesOf(options.words, options.value('config'))
   const folders = { snapshots: existing(snapshots!), logs: existing(logs!) }
   for (const path of await needlessFiles(nodeDisk, folders, count)) {

@@ -33,7 +33,7 @@ export const run = tool(spec, async (options, _, out) => {
 function print(
   { path, descendants, sizeBytes, children }: Subtree,
   depth: number,
-  most: number,
+  maxDepth: number,
   out: Output,
 ): void {
   const indent = '--'.repeat(depth)
@@ -42,6 +42,6 @@ function print(
     `${indent} ${path}\n${indent}   children: ${descendants}\n${indent}   data: ${sizeBytes}\n`,
   )
   // Znodes without children are part of their parent's figures.
-  if (depth + 1 < most)
-    for (const child of children) if (child.children.length > 0) print(child, depth + 1, most, out)
+  if (depth + 1 < maxDepth)
+    for (const child of children) if (child.children.length > 0) print(child, depth + 1, maxDepth, out)
 }

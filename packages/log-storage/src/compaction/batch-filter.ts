@@ -5,7 +5,7 @@ import type { KeyMap } from './key-map.ts'
 import { RecordCursor } from './record-cursor.ts'
 
 /** The effect of compaction on a batch as a whole. */
-export interface BatchFate {
+export interface BatchRetention {
   /** Whether all its records are removed, because the transaction was aborted or the marker is no longer needed. */
   isDropped: boolean
   /** Whether its header stays even without records, because it has the last sequence number of an active producer. */
@@ -27,11 +27,11 @@ export interface FilterOptions {
  */
 export function filterBatch(
   batch: BatchCursor,
-  fate: BatchFate,
+  retention: BatchRetention,
   options: FilterOptions,
 ): Buffer | 'unchanged' | null {
-  if (fate.isDropped || batch.recordCount === 0) {
-    if (!fate.keepsHeader) return null
+  if (retention.isDropped || batch.recordCount === 0) {
+    if (!retention.keepsHeader) return null
     return batch.recordCount === 0 ? 'unchanged' : withoutRecords(batch)
   }
   const records = recordsOf(batch)
@@ -48,8 +48,8 @@ export function filterBatch(
     if (last?.end === records.start) last.end = records.end
     else kept.pieces.push({ start: records.start, end: records.end })
   }
-  if (kept.count === 0) return fate.keepsHeader ? withoutRecords(batch) : null
-  const needsHorizon = horizonMs === null && (kept.hasTombstone || fate.isIdleMarker)
+  if (kept.count === 0) return retention.keepsHeader ? withoutRecords(batch) : null
+  const needsHorizon = horizonMs === null && (kept.hasTombstone || retention.isIdleMarker)
   if (kept.count === batch.recordCount && !needsHorizon) return 'unchanged'
   const newHorizonMs = needsHorizon ? options.nowMs + options.deleteRetentionMs : horizonMs
   const body = needsHorizon

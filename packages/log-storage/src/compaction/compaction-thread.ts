@@ -19,7 +19,7 @@ export function compactInThreads(program: URL): Compact {
     if (waiting !== undefined) clearTimeout(waiting.timer)
     const thread = waiting?.thread ?? new Worker(program)
     try {
-      const cleanedTo = await converse(thread, job, replace, signal)
+      const cleanedTo = await exchange(thread, job, replace, signal)
       const timer = setTimeout(() => {
         idle.splice(0, idle.length, ...idle.filter(each => each.thread !== thread))
         background(thread.terminate(), () => {})
@@ -35,7 +35,7 @@ export function compactInThreads(program: URL): Compact {
   }
 }
 
-function converse(
+function exchange(
   thread: Worker,
   job: CompactionJob,
   replace: (group: CompactedGroup) => Promise<void>,

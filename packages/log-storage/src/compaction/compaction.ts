@@ -9,7 +9,7 @@ import { OpenFiles } from '../open-files.ts'
 import { offsetName, SegmentFiles } from '../segment-files.ts'
 import { SegmentInfo } from '../segment-info.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
-import { type BatchFate, filterBatch, ifReadable, recordsOf, upgraded } from './batch-filter.ts'
+import { type BatchRetention, filterBatch, ifReadable, recordsOf, upgraded } from './batch-filter.ts'
 import { KeyMap } from './key-map.ts'
 import { SeenTransactions } from './seen-transactions.ts'
 import { Throttle } from './throttle.ts'
@@ -121,7 +121,7 @@ class Compaction {
       if (nextOffset <= firstDirtyOffset) continue
       await this.#scan(baseOffset, batch => {
         if (batch.lastOffset < firstDirtyOffset) return true
-        const isCounted = !batch.isControl && !transactions.meetData(batch)
+        const isCounted = !batch.isControl && !transactions.onDataBatch(batch)
         if (isCounted && !this.#learnBatch(batch)) {
           isFull = true
           return false
@@ -186,7 +186,7 @@ class Compaction {
   /** Writes the records that a group keeps into one segment. If nothing changed, the old segment stays. */
   async #merge(group: CompactionJob['segments'], transactions: SeenTransactions): Promise<CompactedGroup> {
     const { folder, indexIntervalBytes } = this.#job
-    const place = {
+    const location = {
       disk: this.#disk,
       pages: this.#pages,
       openFiles: this.#openFiles,
@@ -194,7 +194,7 @@ class Compaction {
       indexIntervalBytes,
       suffix: '.cleaned',
     }
-    const files = new SegmentFiles(place, new SegmentInfo(group[0]!.baseOffset, 0), { isNew: true })
+    const files = new SegmentFiles(location, new SegmentInfo(group[0]!.baseOffset, 0), { isNew: true })
     // An interrupted attempt may have left files.
     await files.delete()
     try {
@@ -250,10 +250,10 @@ class Compaction {
     result: SegmentFiles,
   ): Buffer | 'unchanged' | null {
     if (!batch.isLegacy) {
-      const fate = batch.isControl
-        ? this.#fateOfMarker(batch, transactions, result)
-        : this.#fateOfData(batch, transactions)
-      return ifReadable('unchanged', () => filterBatch(batch, fate, this.#filterOptions))
+      const retention = batch.isControl
+        ? this.#retentionOfMarker(batch, transactions, result)
+        : this.#retentionOfData(batch, transactions)
+      return ifReadable('unchanged', () => filterBatch(batch, retention, this.#filterOptions))
     }
     const newer = upgraded(batch)
     const left = filterBatch(cursorOf(newer), noProducer, this.#filterOptions)
@@ -265,13 +265,17 @@ class Compaction {
     return { newest: this.#newest, nowMs, deleteRetentionMs }
   }
 
-  #fateOfData(batch: BatchCursor, transactions: SeenTransactions): BatchFate {
-    const isDropped = transactions.meetData(batch)
+  #retentionOfData(batch: BatchCursor, transactions: SeenTransactions): BatchRetention {
+    const isDropped = transactions.onDataBatch(batch)
     return { isDropped, keepsHeader: this.#isLastOfProducer(batch), isIdleMarker: false }
   }
 
-  #fateOfMarker(batch: BatchCursor, transactions: SeenTransactions, result: SegmentFiles): BatchFate {
-    const { hasData, aborted } = transactions.meetMarker(batch)
+  #retentionOfMarker(
+    batch: BatchCursor,
+    transactions: SeenTransactions,
+    result: SegmentFiles,
+  ): BatchRetention {
+    const { hasData, aborted } = transactions.onControlBatch(batch)
     if (hasData && aborted !== null) result.noteAborted(aborted)
     const horizonMs = batch.deleteHorizonMs
     const isDropped = !hasData && horizonMs !== null && horizonMs <= this.#job.nowMs
@@ -345,7 +349,7 @@ class MergedSegment {
   }
 }
 
-const noProducer: BatchFate = { isDropped: false, keepsHeader: false, isIdleMarker: false }
+const noProducer: BatchRetention = { isDropped: false, keepsHeader: false, isIdleMarker: false }
 
 function cursorOf(bytes: Buffer): BatchCursor {
   const batch = new BatchCursor(bytes)

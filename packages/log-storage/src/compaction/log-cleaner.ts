@@ -88,7 +88,7 @@ export class LogCleaner {
 
   async #dirtiest(): Promise<PartitionLog | null> {
     let found: PartitionLog | null = null
-    let most = -1
+    let max = -1
     const nowMs = this.#clock.monotonicMs()
     for (const [log, untilMs] of this.#postponed) if (untilMs <= nowMs) this.#postponed.delete(log)
     const isCandidate = (log: PartitionLog) =>
@@ -112,8 +112,8 @@ export class LogCleaner {
     for (const log of this.#logs()) {
       if (!isCandidate(log)) continue
       const { isDue, ratio } = log.dirtiness()
-      if (!isDue || ratio <= most) continue
-      most = ratio
+      if (!isDue || ratio <= max) continue
+      max = ratio
       found = log
     }
     return found

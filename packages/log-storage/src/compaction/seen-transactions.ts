@@ -21,7 +21,7 @@ export class SeenTransactions {
   }
 
   /** Records a data batch. Returns whether it belongs to an aborted transaction. */
-  meetData(batch: BatchCursor): boolean {
+  onDataBatch(batch: BatchCursor): boolean {
     if (!batch.isTransactional) return false
     const { producerId, baseOffset } = batch
     this.#withData.add(producerId)
@@ -29,7 +29,7 @@ export class SeenTransactions {
   }
 
   /** Records a control batch. Returns whether its transaction still has data, and the transaction if it was aborted. */
-  meetMarker(batch: BatchCursor): { hasData: boolean; aborted: AbortedTransaction | null } {
+  onControlBatch(batch: BatchCursor): { hasData: boolean; aborted: AbortedTransaction | null } {
     const [marker] = decodeRecords(batch.buffer.subarray(batch.start, batch.position))
     // An earlier pass removed the marker and kept the header.
     if (marker === undefined) return { hasData: false, aborted: null }

@@ -10,7 +10,7 @@ const windowMs = 1_000
 /** Tells a program that it runs as an inspection thread. */
 export const inspectionRole = 'inspection'
 
-type Question = readonly [batch: Uint8Array<ArrayBuffer>, rules: RecordRules]
+type InspectionRequest = readonly [batch: Uint8Array<ArrayBuffer>, rules: RecordRules]
 
 interface Asked {
   resolve: (findings: Findings) => void
@@ -47,7 +47,7 @@ class InspectionThread {
   /** Pending requests, oldest first. Responses arrive in the same order. */
   #asked: Asked[] = []
   /** Batches of this event-loop tick. They are sent in one message, because each message has a cost. */
-  #questions: Question[] = []
+  #requests: InspectionRequest[] = []
   readonly #idle: NodeJS.Timeout
 
   constructor(program: URL) {
@@ -72,18 +72,18 @@ class InspectionThread {
     // Copy the batch, because the memory of the request is reused, and a transfer would take all of it.
     const copy = new Uint8Array(batch.length)
     copy.set(batch)
-    if (this.#questions.length === 0) setImmediate(() => this.#send())
-    this.#questions.push([copy, rules])
+    if (this.#requests.length === 0) setImmediate(() => this.#send())
+    this.#requests.push([copy, rules])
     if (this.#asked.length === 0) this.#thread.ref()
     this.#idle.refresh()
     return new Promise((resolve, reject) => this.#asked.push({ resolve, reject }))
   }
 
   #send(): void {
-    const questions = this.#questions
-    this.#questions = []
-    const transferred = questions.map(([batch]) => batch.buffer)
-    if (!this.hasEnded) this.#thread.postMessage(questions, transferred)
+    const requests = this.#requests
+    this.#requests = []
+    const transferred = requests.map(([batch]) => batch.buffer)
+    if (!this.hasEnded) this.#thread.postMessage(requests, transferred)
   }
 
   #end(error: Error): void {
@@ -98,13 +98,13 @@ class InspectionThread {
 /** Runs in the thread, and serves the requests. */
 export function serveInspections(port: MessagePort): void {
   // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand messages in one.
-  port.on('message', (questions: readonly Question[]) =>
-    setImmediate(() => port.postMessage(questions.map(answerTo))),
+  port.on('message', (requests: readonly InspectionRequest[]) =>
+    setImmediate(() => port.postMessage(requests.map(answerTo))),
   )
   port.postMessage('ready')
 }
 
-function answerTo([batch, rules]: Question): Findings {
+function answerTo([batch, rules]: InspectionRequest): Findings {
   const findings = inspectRecords(Buffer.from(batch.buffer), rules)
   free(batch)
   return findings

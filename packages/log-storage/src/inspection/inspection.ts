@@ -80,7 +80,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
   const wrongTimes: RecordError[] = []
   const withoutKey: RecordError[] = []
   let batchIndex = 0
-  const look = (timestampDelta: number, hasKey: boolean) => {
+  const checkRecord = (timestampDelta: number, hasKey: boolean) => {
     const timestampMs = baseTimestampMs + timestampDelta
     if (times !== null && timestampMs !== -1)
       if (timestampMs < times.earliestMs || timestampMs > times.latestMs) {
@@ -91,7 +91,7 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
     batchIndex++
   }
   const records = decompressToScratch(compression, stored) ?? decompress(compression, stored, maxRecordBytes)
-  const largestDelta = checkRecords(records, recordCount, needsKeys || times !== null ? look : null)
+  const largestDelta = checkRecords(records, recordCount, needsKeys || times !== null ? checkRecord : null)
   if (records !== stored) free(records)
   return {
     refusal:

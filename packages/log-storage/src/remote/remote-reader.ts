@@ -2,7 +2,7 @@ import { MalformedBytesError } from '@vivarium/bytes'
 import { batchOverheadBytes, CorruptBatchError } from '@vivarium/kafka-protocol'
 import { background, type Clock } from '@vivarium/platform'
 import { Throttle } from '../compaction/throttle.ts'
-import { Turns } from '../turns.ts'
+import { Semaphore } from '../semaphore.ts'
 import { BatchRange, type ReadPosition } from './batch-range.ts'
 import { MissingObjectError, type ObjectStore } from './object-store.ts'
 import { type CachedRange, RangeCache } from './range-cache.ts'
@@ -40,7 +40,7 @@ export class RemoteReader {
   readonly #store: ObjectStore
   readonly #clock: Clock
   readonly #settings: RemoteReaderSettings
-  readonly #requests: Turns
+  readonly #requests: Semaphore
   readonly #throttle: Throttle
   readonly #cache: RangeCache
   /** By segment id, the least recently used first. */
@@ -50,7 +50,7 @@ export class RemoteReader {
     this.#store = store
     this.#clock = clock
     this.#settings = settings
-    this.#requests = new Turns(settings.requestsAtOnce)
+    this.#requests = new Semaphore(settings.requestsAtOnce)
     this.#throttle = new Throttle(clock, () => settings.bytesPerSecond)
     this.#cache = new RangeCache(settings.cacheBytes, settings.rangeBytes)
   }
@@ -78,7 +78,7 @@ export class RemoteReader {
   }
 
   #readAhead(segment: RemoteSegment, range: BatchRange): void {
-    if (range.next.position >= segment.sizeBytes || this.#requests.areTaken) return
+    if (range.next.position >= segment.sizeBytes || this.#requests.isFull) return
     if (this.#cache.find(segment.id, range.endOffset) !== null) return
     if (this.#cache.budget(this.#clock.monotonicMs()).mayReadAhead) this.#load(segment, range.endOffset)
   }

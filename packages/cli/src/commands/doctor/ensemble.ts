@@ -79,7 +79,7 @@ export function examineEnsemble(servers: readonly ServerFacts[]): Finding[] {
 }
 
 /** Maximum gap between a broker's registration timestamp and ZooKeeper's, unless their clocks differ. */
-const longestRegistrationMs = 5_000
+const maxRegistrationGapMs = 5_000
 
 /**
  * Compares clocks: a broker writes its own time into its registration, and ZooKeeper records the time at which it stored that.
@@ -90,7 +90,7 @@ export function examineClocks(
 ): Finding[] {
   const late = brokers
     .map(({ id, registeredMs, storedMs }) => ({ id, differenceMs: registeredMs - storedMs }))
-    .filter(({ differenceMs }) => Math.abs(differenceMs) > longestRegistrationMs)
+    .filter(({ differenceMs }) => Math.abs(differenceMs) > maxRegistrationGapMs)
   if (late.length === 0) return [ok('clocks', 'brokers and ZooKeeper agree')]
   return late.map(({ id, differenceMs }) =>
     warning(

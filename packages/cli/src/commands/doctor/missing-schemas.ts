@@ -8,8 +8,8 @@ import { type Finding, problem, some, warning } from './finding.ts'
  * Maximum number of partitions to examine, and of records in each: the oldest ones, whose schemas are the most likely to be gone,
  * and the newest.
  */
-const mostPartitions = 1_000
-const mostRecords = 100
+const maxPartitions = 1_000
+const maxRecords = 100
 const patienceMs = 5_000
 const headBytes = 5
 
@@ -27,7 +27,7 @@ export async function examineSchemas(bootstrapServers: string, security: ClientS
     )
     const partitions = topics
       .flatMap(({ name: topic, partitions: list }) => list.map((_, partition) => ({ topic, partition })))
-      .slice(0, mostPartitions)
+      .slice(0, maxPartitions)
     return judge(await missingIn(cluster, partitions, stored))
   } catch (error) {
     if (!(error instanceof KafkaError)) throw error
@@ -56,7 +56,7 @@ async function missingIn(
   ])
   const places = first.flatMap(({ topic, partition, offset }) => {
     const end = ends.find(one => one.topic === topic && one.partition === partition)?.offset ?? offset
-    const newest = Math.max(offset, end - mostRecords)
+    const newest = Math.max(offset, end - maxRecords)
     return offset === end ? [] : [{ topic, partition, from: [...new Set([offset, newest])] }]
   })
   for (const round of [0, 1]) {
@@ -72,7 +72,7 @@ async function missingIn(
       for (const { topic, partition, records } of await reader.poll(500)) {
         if (!open.delete(`${topic} ${partition}`)) continue
         reader.remove({ topic, partition })
-        for (let count = 0; count < mostRecords && records.next(); count++)
+        for (let count = 0; count < maxRecords && records.next(); count++)
           for (const bytes of [records.key, records.value]) {
             const id = missingId(bytes, stored)
             if (id === null) continue

@@ -4,7 +4,7 @@ import { type Finding, ok, problem } from './finding.ts'
 import { examineZnodes } from './session.ts'
 
 /** Facts that a broker registers when it joins a cluster. */
-export interface Applicant {
+export interface BrokerRegistration {
   id: number
   /** Its advertised addresses, as `host:port`. */
   addresses: readonly string[]
@@ -16,15 +16,15 @@ export interface Applicant {
 export function examineRegistration(
   connect: string,
   access: ClientAccess,
-  applicant: Applicant,
+  registration: BrokerRegistration,
 ): Promise<Finding[]> {
   const subject = `zookeeper.connect=${connect}`
-  return examineZnodes(connect, { subject, access }, zk => compare(zk, subject, applicant))
+  return examineZnodes(connect, { subject, access }, zk => compare(zk, subject, registration))
 }
 
-async function compare(zk: ZooKeeper, subject: string, applicant: Applicant): Promise<Finding[]> {
+async function compare(zk: ZooKeeper, subject: string, registration: BrokerRegistration): Promise<Finding[]> {
   const clusterId = (await json<{ id: string }>(zk, '/cluster/id'))?.id ?? null
-  const findings = [...applicant.clusterIds]
+  const findings = [...registration.clusterIds]
     .filter(([, own]) => clusterId !== null && own !== clusterId)
     .map(([file, own]) =>
       problem(
@@ -33,16 +33,16 @@ async function compare(zk: ZooKeeper, subject: string, applicant: Applicant): Pr
         'correct zookeeper.connect. If the old data can be discarded, give the broker an empty directory',
       ),
     )
-  const registered = await read(zk, `/brokers/ids/${applicant.id}`)
+  const registered = await read(zk, `/brokers/ids/${registration.id}`)
   if (registered === null)
     return [...findings, ok(subject, 'the ensemble responds, and this broker’s id is free')]
-  const others = readBroker(applicant.id, registered).endpoints.map(({ host, port }) => `${host}:${port}`)
-  if (others.some(address => applicant.addresses.includes(address)))
-    return [...findings, ok(subject, `broker ${applicant.id} is running`)]
+  const others = readBroker(registration.id, registered).endpoints.map(({ host, port }) => `${host}:${port}`)
+  if (others.some(address => registration.addresses.includes(address)))
+    return [...findings, ok(subject, `broker ${registration.id} is running`)]
   const fix = 'give each broker its own broker.id'
   return [
     ...findings,
-    problem(`broker.id=${applicant.id}`, `is used by the broker at ${others.join(', ')}`, fix),
+    problem(`broker.id=${registration.id}`, `is used by the broker at ${others.join(', ')}`, fix),
   ]
 }
 

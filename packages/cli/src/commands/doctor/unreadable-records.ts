@@ -16,9 +16,9 @@ import { type Finding, problem, warning } from './finding.ts'
 
 const mostUnpackedBytes = 256 * 1024 * 1024
 /** Maximum number of partitions to examine, since each costs a request. */
-const mostPlaces = 1_000
+const maxPartitions = 1_000
 
-interface Place extends TopicPartition {
+interface Position extends TopicPartition {
   offset: number
   /** The groups whose committed offset this is. */
   groups: string[]
@@ -30,16 +30,16 @@ interface Place extends TopicPartition {
  */
 export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   try {
-    const places = await committedPlaces(cluster)
+    const positions = await groupPositions(cluster)
     const leaders = await leadersOf(
       cluster,
-      places.map(({ topic }) => topic),
+      positions.map(({ topic }) => topic),
     )
     const findings: Finding[] = []
-    for (const place of places.slice(0, mostPlaces)) {
-      const leader = leaders.get(partitionName(place))
-      const found = leader === undefined ? null : obstacle(await recordsAt(cluster, leader, place))
-      if (found !== null) findings.push(judge(place, found))
+    for (const position of positions.slice(0, maxPartitions)) {
+      const leader = leaders.get(partitionName(position))
+      const found = leader === undefined ? null : obstacle(await recordsAt(cluster, leader, position))
+      if (found !== null) findings.push(judge(position, found))
     }
     return findings
   } catch (error) {
@@ -50,20 +50,20 @@ export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
   }
 }
 
-async function committedPlaces(cluster: Cluster): Promise<Place[]> {
-  const places = new Map<string, Place>()
+async function groupPositions(cluster: Cluster): Promise<Position[]> {
+  const positions = new Map<string, Position>()
   for (const { id } of await groupsOf(cluster))
-    for (const place of await committedOffsets(cluster, id)) {
-      const key = `${partitionName(place)} ${place.offset}`
-      const known = places.get(key)
-      if (known === undefined) places.set(key, { ...place, groups: [id] })
+    for (const position of await committedOffsets(cluster, id)) {
+      const key = `${partitionName(position)} ${position.offset}`
+      const known = positions.get(key)
+      if (known === undefined) positions.set(key, { ...position, groups: [id] })
       else known.groups.push(id)
     }
-  return [...places.values()]
+  return [...positions.values()]
 }
 
-async function recordsAt(cluster: Cluster, leader: number, place: Place): Promise<Buffer | null> {
-  const { topic, partition, offset: fetchOffset } = place
+async function recordsAt(cluster: Cluster, leader: number, position: Position): Promise<Buffer | null> {
+  const { topic, partition, offset: fetchOffset } = position
   // A broker sends one whole batch, however small the limit is.
   const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1 }]
   const limits = { replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 1 }
@@ -96,7 +96,10 @@ function obstacle(records: Buffer | null): Obstacle | null {
   }
 }
 
-function judge({ topic, partition, groups }: Place, { firstOffset, nextOffset, reason }: Obstacle): Finding {
+function judge(
+  { topic, partition, groups }: Position,
+  { firstOffset, nextOffset, reason }: Obstacle,
+): Finding {
   const group = groups.length === 1 ? `group ${groups[0]} is stuck` : `groups ${groups.join(', ')} are stuck`
   return problem(
     partitionName({ topic, partition }),

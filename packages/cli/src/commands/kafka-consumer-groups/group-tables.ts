@@ -26,9 +26,15 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
   for (const entry of await committedOffsets(cluster, group.id))
     rows.set(partitionName(entry), { ...entry, consumerId: '-', host: '-', clientId: '-' })
   for (const { memberId, host, clientId, assignment } of group.members)
-    for (const place of assignment) {
-      const offset = rows.get(partitionName(place))?.offset ?? null
-      rows.set(partitionName(place), { ...place, offset, consumerId: memberId, host, clientId })
+    for (const coordinatorText of assignment) {
+      const offset = rows.get(partitionName(coordinatorText))?.offset ?? null
+      rows.set(partitionName(coordinatorText), {
+        ...coordinatorText,
+        offset,
+        consumerId: memberId,
+        host,
+        clientId,
+      })
     }
   const sorted = [...rows.values()].sort(byTopicAndPartition)
   const ends = await endsOf(cluster, sorted)
@@ -145,12 +151,12 @@ export async function printStates(
 ): Promise<void> {
   for (const { id, state, assignor, members } of groups) {
     const coordinator = await cluster.groupCoordinator(id)
-    const place = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
-    const widths = [columnWidth(25, [id]), columnWidth(25, [place]), 20, 15, 0]
+    const coordinatorText = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
+    const widths = [columnWidth(25, [id]), columnWidth(25, [coordinatorText]), 20, 15, 0]
     out.text(`\n${row(widths, ['GROUP', 'COORDINATOR (ID)', 'ASSIGNMENT-STRATEGY', 'STATE', '#MEMBERS'])}`)
     out.result(
       { group: id, coordinator, assignor, state, members: members.length },
-      row(widths, [id, place, assignor, state, members.length]),
+      row(widths, [id, coordinatorText, assignor, state, members.length]),
     )
   }
 }

@@ -43,7 +43,7 @@ export async function dumpLog(file: string, options: DumpOptions, out: Output): 
 /** The fields of a batch, under the names and in the order of Apache's tool. */
 function factsOf(batch: BatchCursor, position: number) {
   const { isLegacy, deleteHorizonMs } = batch
-  const place = isLegacy
+  const location = isLegacy
     ? { offset: batch.lastOffset }
     : {
         baseOffset: batch.baseOffset,
@@ -59,7 +59,7 @@ function factsOf(batch: BatchCursor, position: number) {
         deleteHorizonMs: deleteHorizonMs === null ? 'OptionalLong.empty' : `OptionalLong[${deleteHorizonMs}]`,
       }
   return {
-    ...place,
+    ...location,
     position,
     [timestampType(batch)]: batch.maxTimestampMs,
     size: batch.sizeBytes,

@@ -101,7 +101,7 @@ export class ZooKeeperTopics {
     if (colliding.length > 0)
       throw new ToolError(`Topic '${name}' collides with existing topics: ${colliding.join(', ')}`)
     const replicas =
-      topic.assignment ?? (await this.#place(partitions, replicationFactor, topic.isRackAware, null))
+      topic.assignment ?? (await this.#assign(partitions, replicationFactor, topic.isRackAware, null))
     const config = writeConfig(Object.fromEntries(configs))
     const configPath = paths.config('topics', name)
     await this.#ensure(paths.configs('topics'))
@@ -134,7 +134,7 @@ export class ZooKeeperTopics {
     const first = topic.partitions.get(0)?.replicas ?? []
     const added =
       assignment?.slice(existing) ??
-      (await this.#place(count - existing, Math.max(1, first.length), isRackAware, {
+      (await this.#assign(count - existing, Math.max(1, first.length), isRackAware, {
         leader: first[0],
         partition: existing,
       }))
@@ -150,7 +150,7 @@ export class ZooKeeperTopics {
    * Chooses brokers for partitions. New partitions of a topic continue the rotation that began with the leader of its first
    * one.
    */
-  async #place(
+  async #assign(
     count: number,
     replicationFactor: number,
     isRackAware: boolean,

@@ -11,7 +11,7 @@ import {
 } from './planned.ts'
 import { registryUrl } from './registry.ts'
 
-/** The servers and brokers that monitor and dashboard look at. */
+/** The servers and brokers that the monitor and the dashboard watch. */
 interface Watched {
   servers: readonly PlannedProcess[]
   brokers: readonly PlannedProcess[]
@@ -96,10 +96,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
   return { processes: [dashboard], files: new Map([[configFile, json(settings)]]) }
 }
 
-/**
- * Whether the dashboard requires its token: in a protected cluster, and if other machines can reach it, unless people log in with
- * their names.
- */
+/** Whether the dashboard requires its token: in a protected cluster, and if other machines can reach it, unless users log in. */
 export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
   return protection !== null || !/^(localhost|127(\.\d+){3}|::1)$/.test(host)
@@ -110,7 +107,7 @@ export function dashboardToken({ dataDirectory }: Pick<UpOptions, 'dataDirectory
   return join(dataDirectory, 'dashboard-token')
 }
 
-/** Returns the path of the file with the people who may use the dashboard. */
+/** Returns the path of the file with the dashboard's users. */
 export function peopleFile({ dataDirectory }: Pick<UpOptions, 'dataDirectory'>): string {
   return join(dataDirectory, 'people.json')
 }

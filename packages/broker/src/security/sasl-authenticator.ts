@@ -18,7 +18,7 @@ const gssapiTag = 0x60
 /** Time for a rejected client to read the reason. */
 const lingerMs = 1_000
 
-export interface EntranceOptions {
+export interface SaslAuthenticatorOptions {
   readonly session: SaslSession
   readonly clock: Clock
   /** Maximum message size before the client is authenticated. */
@@ -48,9 +48,9 @@ export interface EntranceOptions {
  *  SaslHandshake v0   bare messages of the mechanism follow, each after its length (clients before Kafka 1.0)
  *  no handshake       bare messages of GSSAPI (Kafka 0.9, and Sarama)
  */
-export class Entrance {
+export class SaslAuthenticator {
   readonly #connection: Connection
-  readonly #options: EntranceOptions
+  readonly #options: SaslAuthenticatorOptions
   readonly #timer: Timer
   #chunks: Buffer[] = []
   #bytes = 0
@@ -60,7 +60,7 @@ export class Entrance {
   #isBusy = false
   #isOver = false
 
-  constructor(connection: Connection, options: EntranceOptions) {
+  constructor(connection: Connection, options: SaslAuthenticatorOptions) {
     this.#connection = connection
     this.#options = options
     this.#timer = options.clock.after(options.timeoutMs, () =>

@@ -1,17 +1,22 @@
 import { Fifo } from '@vivarium/platform'
 
 /** A FIFO semaphore: runs a limited number of tasks concurrently, and queues the others. */
-export class Turns {
+export class Semaphore {
   #free: number
   readonly #waiting = new Fifo<() => void>()
 
-  constructor(most: number) {
-    this.#free = most
+  constructor(max: number) {
+    this.#free = max
   }
 
   /** Whether another task would have to wait. */
-  get areTaken(): boolean {
+  get isFull(): boolean {
     return this.#free === 0
+  }
+
+  /** @deprecated Use `isFull`. */
+  get areTaken(): boolean {
+    return this.isFull
   }
 
   async run<T>(task: () => Promise<T>): Promise<T> {
