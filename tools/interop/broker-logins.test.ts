@@ -167,6 +167,6 @@ test('clients reject expired and untrusted certificates, and both sides report i
     [login('PLAIN'), endpoint('LOGIN', foreign)],
   ])
   for (const { client, seen } of results) assert.match(seen, /certificate|CertPath/i, client)
-  assert.match(cluster.log(), /the client refuses the certificate of this server: certificate expired/)
-  assert.match(cluster.log(), /the client refuses the certificate of this server: unknown ca/)
+  assert.match(cluster.log(), /the client rejected this server's certificate: certificate expired/)
+  assert.match(cluster.log(), /the client rejected this server's certificate: unknown ca/)
 })

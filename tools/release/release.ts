@@ -1,5 +1,6 @@
-// `npm run release`: builds everything that people can install, tries each artefact in an empty folder, and puts the files into
-// `release/`. docs/releasing.md says what a person does with them. `npm run release -- --untried` leaves out the tries.
+// `npm run release`: builds everything that users can install, smoke-tests each artefact in an empty folder, and puts the files
+// into `release/`. docs/releasing.md says what a maintainer does with them. `npm run release -- --untried` skips the smoke
+// tests.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
@@ -11,7 +12,7 @@ import { packKafkajs } from './kafkajs.ts'
 import { buildPackage } from './package.ts'
 import { publishedPackages, root } from './published.ts'
 import { pack, releasedManifest } from './tarball.ts'
-import { tryAll } from './tries.ts'
+import { runSmokeTests } from './tries.ts'
 import { Types } from './types.ts'
 
 const branch = 'package'
@@ -55,7 +56,7 @@ writeFileSync(join(into, 'SHA256SUMS'), sums.join(''))
 
 if (!process.argv.includes('--untried')) {
   console.error('Trying each artefact in an empty folder …')
-  await tryAll({
+  await runSmokeTests({
     tarball,
     clients,
     executable:
@@ -66,14 +67,14 @@ if (!process.argv.includes('--untried')) {
   })
 }
 console.log(`${into} has the release, and the branch ${branch} the built package (${commit.slice(0, 9)}).
-docs/releasing.md says how to go on.`)
+docs/releasing.md says how to proceed.`)
 
 /** The part of the changelog about this version. */
 function releaseNotes(): string {
   const text = readFileSync(join(root, 'CHANGELOG.md'), 'utf8')
   const parts = text.split(/^## /m).slice(1)
   const own = parts.find(part => part.startsWith(`${version} `) || part.startsWith(`${version}\n`))
-  if (own === undefined) throw new Error(`CHANGELOG.md has no part "## ${version}". Fix: write it`)
+  if (own === undefined) throw new Error(`CHANGELOG.md has no section "## ${version}". Fix: write it`)
   return `# Vivarium ${own.trim()}\n`
 }
 
@@ -92,17 +93,17 @@ ${names.map(name => `- ${name}: ${megabytes(join(into, name))}`).join('\n')}
 
 Built from the commit ${source}. The executables contain Node ${process.versions.node}.
 
-## Packages of ours
+## Our packages
 
 ${publishedPackages()
   .map(({ manifest: { name, description } }) => `- ${name}: ${description}`)
   .join('\n')}
 
-## Packages of others, included
+## Third-party packages, bundled
 
 ${included.join('\n')}
 
-## Packages of others that npm installs beside
+## Third-party packages that npm installs
 
 ${needed.map(([name, wanted]) => `- ${name} ${wanted}`).join('\n')}
 `

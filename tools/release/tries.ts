@@ -22,7 +22,7 @@ interface SmokeTest {
 }
 
 /** Installs each artefact in an empty folder, as its users will, and smoke-tests it. */
-export async function tryAll(artefacts: Artefacts): Promise<void> {
+export async function runSmokeTests(artefacts: Artefacts): Promise<void> {
   for (const { title, run } of smokeTests(artefacts)) {
     const folder = mkdtempSync(join(tmpdir(), 'try-'))
     const beganMs = performance.now()

@@ -69,7 +69,7 @@ test('a client that the OAuth provider does not know is told that reason', async
   const tokenUrl = `${provider.url}/tokens`
   await assert.rejects(
     oauthTokens({ tokenUrl, clientId: 'app', clientSecret: 'wrong' })(),
-    /refuses the client app \(status 401\)$/,
+    /rejected the client app \(status 401\)$/,
   )
   assert.throws(
     () => oauthTokens({ tokenUrl: 'file:///etc/passwd', clientId: 'app', clientSecret: 'a' }),

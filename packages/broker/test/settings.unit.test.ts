@@ -275,7 +275,7 @@ test('log directories are found in every encoding of the file, and never confuse
   assert.deepEqual([...logDirs, values['broker.rack']], ['/data/a', '/data/bröker', 'Zürich'])
   await assert.rejects(
     start('utf8'),
-    /server\.properties:2: log\.dirs=\/data\/bröker holds nothing, but \/data\/brÃ¶ker does.* Fix: /,
+    /server\.properties:2: log\.dirs=\/data\/bröker is empty, but \/data\/brÃ¶ker, the same name in a different encoding, has data.* Fix: /,
   )
   folders.set('/data/bröker', ['meta.properties'])
   assert.deepEqual((await start('utf8')).logDirs, logDirs)

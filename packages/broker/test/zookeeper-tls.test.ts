@@ -68,6 +68,6 @@ test('brokers connect to ZooKeeper over TLS, and protect their znodes from other
   })
   assert.match(
     zookeeper.lines.join(''),
-    /certificate \(CN=broker\) is refused: no trusted authority has signed it/,
+    /certificate \(CN=broker\) was rejected: it is not signed by a trusted CA/,
   )
 })

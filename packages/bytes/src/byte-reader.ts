@@ -84,7 +84,7 @@ export class ByteReader {
     const at = this.advance(8, 'int64')
     const high = this.buffer.readInt32BE(at)
     if (high < -0x200000 || high >= 0x200000) {
-      throw new MalformedBytesError(`int64 at position ${at} does not fit 53 bits`)
+      throw new MalformedBytesError(`int64 at position ${at} does not fit in 53 bits`)
     }
     return high * 0x1_0000_0000 + this.buffer.readUInt32BE(at + 4)
   }
@@ -136,7 +136,7 @@ export class ByteReader {
       }
       scale *= 128
     }
-    throw new MalformedBytesError(`varlong ending at position ${this.position} does not fit 53 bits`)
+    throw new MalformedBytesError(`varlong ending at position ${this.position} does not fit in 53 bits`)
   }
 
   /** Returns the next `length` bytes. They share memory with the buffer. */

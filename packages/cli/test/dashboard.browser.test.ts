@@ -303,7 +303,7 @@ test('an open page shows the alert about a killed leader, its advice and its end
   await page.evaluate('globalThis.isFirstLoad = true')
   cluster.kill((await cluster.leader())!)
   await shows(page, /ZooKeeper leader changed from server-\d to server-\d/)
-  await shows(page, 'The log of the former leader shows the reason')
+  await shows(page, "The previous leader's log shows the reason")
   await cluster.until('the title counts it', async () => /^\(\d\) /.test(await page.title()))
   await keepPicture(page, 'firing')
   assert.deepEqual(await barriers(page), [])
@@ -355,7 +355,7 @@ test('a page with old data shows its age, and is live again when new data arrive
 test('an alert is silenced, and the silence ended', { skip }, async () => {
   const { page, problems } = await openAt('/alerts')
   await cluster.logError('server-1', 'Digests are not matching. Value is Zxid. 0x2')
-  const alert = page.getByRole('listitem').filter({ hasText: 'server-1 has other data than the leader' })
+  const alert = page.getByRole('listitem').filter({ hasText: 'server-1 has data that differs from the leader' })
   await alert.getByRole('button', { name: 'Silence …' }).click(patient)
   await confirm(page, 'Silence')
   await page.getByRole('heading', { name: 'Silenced' }).waitFor(patient)

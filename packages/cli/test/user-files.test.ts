@@ -73,7 +73,7 @@ test('doctor finds the data of a server in every encoding of its configuration',
   // Apache's server reads every file as Latin-1.
   await rename(data, join(folder.path, 'kÃ¤se'))
   const [found] = await examine('utf8')
-  assert.match(found!.text, /käse holds nothing, but .*kÃ¤se does/)
+  assert.match(found!.text, /käse is empty, but .*kÃ¤se, the same name in a different encoding, has data/)
 })
 
 test('vivarium users and the role admin write the same file as their older names', async () => {

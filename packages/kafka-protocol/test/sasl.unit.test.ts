@@ -50,7 +50,7 @@ test('SCRAM authentication proves that both sides know the password', async () =
   assert.match(await logIn(scram(), { password: 'wrong' }), /invalid credentials/)
   assert.match(await logIn(scram(), { username: 'stranger' }), /invalid credentials/)
   const forged = { reply: (text: string) => text.replace(/^v=./, 'v=A') }
-  assert.match(await logIn(scram(), {}, forged), /signature is wrong/)
+  assert.match(await logIn(scram(), {}, forged), /signature is invalid/)
 })
 
 // CVE-2024-56128: the last message's nonce was not compared.
@@ -76,7 +76,7 @@ test('a client rejects a server that repeats its nonce, or asks for too many ite
 
 test('a client rejects a server that asks for too few iterations', async () => {
   const weak = { reply: (text: string) => text.replace(/i=4096/, 'i=4095') }
-  assert.match(await logIn(scram(), {}, weak), /4095 SCRAM iterations; safe are 4096 to/)
+  assert.match(await logIn(scram(), {}, weak), /4095 SCRAM iterations; the allowed range is 4096 to/)
 })
 
 // Listing topics seemed to work then, and found none.

@@ -39,7 +39,7 @@ export function missingKey(
   const [name, found] = [...given].find(([name]) => name.toLowerCase() === key.toLowerCase()) ?? []
   if (found === undefined)
     return new ConfigError({ key, where: file, problem: 'is missing', fix: `add ${key}=${example}` })
-  const problem = `is missing, because ${name} is another key`
+  const problem = `is missing, because ${name} is a different key`
   return new ConfigError({ key, where: found.where, problem, fix: `write ${key}` })
 }
 

@@ -30,7 +30,7 @@ export function parseJaasFile(
   const tokens = tokensOf(text)
   const foreign = [...tokens].find(({ quote }) => quote === "'")
   if (foreign !== undefined)
-    throw new Error(`has '${foreign.text}' in single quotes, which Java refuses here: use double quotes`)
+    throw new Error(`has '${foreign.text}' in single quotes, which Java rejects here: use double quotes`)
   const sections = new Map<string, JaasEntry[]>()
   while (tokens.length > 0) {
     const name = tokens.shift()!.text
@@ -91,7 +91,7 @@ const flags = ['required', 'requisite', 'sufficient', 'optional']
 function readEntry(tokens: Fifo<Token>, fillIn = (value: string) => value): JaasEntry {
   const name = tokens.shift()?.text ?? ''
   const [odd] = /(?! )\p{Z}/u.exec(name) ?? []
-  if (odd !== undefined) throw new Error(`has the character ${showHidden(odd)} where a space must be`)
+  if (odd !== undefined) throw new Error(`has the character ${showHidden(odd)} where a space is expected`)
   if (!flags.includes(tokens.shift()?.text.toLowerCase() ?? ''))
     throw new Error(`lacks the word "required" after the name of the login module`)
   const options = new Map<string, string>()
@@ -163,7 +163,7 @@ function filledIn(value: string, properties: ReadonlyMap<string, Pick<Property, 
     if (brace === '') return found
     const given =
       properties.get(name)?.value ?? (Object.hasOwn(ownProperties, name) ? ownProperties[name]!() : undefined)
-    if (given === undefined) throw new Error(`asks for \${${name}}, which no flag -D${name}=… sets`)
+    if (given === undefined) throw new Error(`refers to \${${name}}, which no flag -D${name}=… sets`)
     return given
   })
 }

@@ -11,12 +11,12 @@ export interface DirectorySetting {
 
 /** Disk problems that an operator can fix, by error code. */
 const problems: Readonly<Record<string, readonly [problem: string, fix: string]>> = {
-  ENOSPC: ['has no room left on its disk', 'free some space, or move the directory to a larger disk'],
-  EDQUOT: ['has used up its quota', 'raise the quota, or free some space'],
-  ENOTDIR: ['is a file, or lies below one', 'name a directory'],
-  EACCES: ['is not open to the user of this server', 'give that user the right to write there'],
-  EPERM: ['is not open to the user of this server', 'give that user the right to write there'],
-  EROFS: ['is on a disk that is mounted read-only', 'mount it for writing'],
+  ENOSPC: ['has no space left on its disk', 'free some space, or move the directory to a larger disk'],
+  EDQUOT: ['has exceeded its quota', 'raise the quota, or free some space'],
+  ENOTDIR: ['is a file, or is inside a path that is a file', 'name a directory'],
+  EACCES: ['is not accessible to the user of this server', 'give that user write permission there'],
+  EPERM: ['is not accessible to the user of this server', 'give that user write permission there'],
+  EROFS: ['is on a read-only file system', 'remount it read-write'],
 }
 
 /**
@@ -38,7 +38,7 @@ export async function lockDirectory(disk: Disk, setting: DirectorySetting): Prom
       value: path,
       where,
       problem: `is in use by another server (${error.holder})`,
-      fix: 'stop that server, or give this one a directory of its own',
+      fix: 'stop that server, or give this one its own directory',
     })
   }
 }
@@ -62,7 +62,7 @@ export async function refuseMisreadDirectory(
         key,
         value: path,
         where,
-        problem: `holds nothing, but ${other} does, which is the same name in another encoding`,
+        problem: `is empty, but ${other}, the same name in a different encoding, has data`,
         fix: `if that is the data of this server, rename the directory to ${path}; otherwise move it elsewhere`,
       })
 }

@@ -61,7 +61,7 @@ test('the error about a missing key names a line that has it in different case',
   assert.equal(missing('tickTime=2000'), 'zoo.cfg: dataDir is missing. Fix: add dataDir=/some/folder')
   assert.equal(
     missing('tickTime=2000\nDATADIR=/a'),
-    'zoo.cfg:2: dataDir is missing, because DATADIR is another key. Fix: write dataDir',
+    'zoo.cfg:2: dataDir is missing, because DATADIR is a different key. Fix: write dataDir',
   )
 })
 

@@ -44,7 +44,7 @@ test('comments may be anywhere, and quotes and escapes mean the same as in Java'
   // A password that Java refuses, too, must not become part of another one.
   for (const wrong of ['x=;', 'x="a', "x='a", 'x="a" "b";'])
     assert.throws(() => parseJaas(`a.B required ${wrong}`), /./, wrong)
-  assert.throws(() => parseJaas('a.B\u00A0required x=y;'), /the character \\u00A0 where a space must be/)
+  assert.throws(() => parseJaas('a.B\u00A0required x=y;'), /the character \\u00A0 where a space is expected/)
   assert.throws(() => parseJaasFile("S { a.B required x='y'; };"), /'y' in single quotes/)
 })
 
@@ -54,7 +54,7 @@ test('a JAAS file can take passwords from the flags of the JVM', () => {
   assert.equal(entry!.options.get('password'), 'secret!')
   assert.doesNotMatch(entry!.options.get('home')!, /\$/)
   // The text itself must not become a password that anybody could guess.
-  assert.throws(() => parseJaasFile(text), /asks for \$\{pw\}, which no flag -Dpw=… sets/)
+  assert.throws(() => parseJaasFile(text), /refers to \$\{pw\}, which no flag -Dpw=… sets/)
 })
 
 test('a file with half a million users is read, and a value with as many open braces stays as it is', () => {

@@ -39,7 +39,7 @@ test('a directory that another process has locked is rejected until that process
   const who = existsSync('/proc/locks') ? `pid ${other.pid}` : 'pid unknown'
   await assert.rejects(lockDirectory(nodeDisk, directory), {
     name: 'ConfigError',
-    message: `zoo.cfg:3: dataDir=${directory.path} is in use by another server (${who}). Fix: stop that server, or give this one a directory of its own`,
+    message: `zoo.cfg:3: dataDir=${directory.path} is in use by another server (${who}). Fix: stop that server, or give this one its own directory`,
   })
   other.kill('SIGKILL')
   await once(other, 'exit')
@@ -64,10 +64,10 @@ test('a file in the place of a directory is named with its setting', async t => 
   const directory = setting(t)
   writeFileSync(directory.path, '')
   await assert.rejects(lockDirectory(nodeDisk, directory), {
-    message: `zoo.cfg:3: dataDir=${directory.path} is a file, or lies below one. Fix: name a directory`,
+    message: `zoo.cfg:3: dataDir=${directory.path} is a file, or is inside a path that is a file. Fix: name a directory`,
   })
   const below = { ...directory, path: join(directory.path, 'below') }
-  await assert.rejects(lockDirectory(nodeDisk, below), /below is a file, or lies below one/)
+  await assert.rejects(lockDirectory(nodeDisk, below), /below is a file, or is inside a path that is a file/)
 })
 
 test('a full disk is named with the setting of the directory that was written to', () => {
@@ -78,7 +78,7 @@ test('a full disk is named with the setting of the directory that was written to
   const full = Object.assign(new Error('ENOSPC'), { code: 'ENOSPC', path: '/logs/version-2/log.1' })
   const explained = explainDiskError(full, settings)
   assert.ok(explained instanceof ConfigError)
-  assert.match(explained.message, /^zoo\.cfg:4: dataLogDir=\/logs has no room left on its disk\. Fix: free /)
+  assert.match(explained.message, /^zoo\.cfg:4: dataLogDir=\/logs has no space left on its disk\. Fix: free /)
   assert.equal(explained.cause, full)
   const elsewhere = Object.assign(new Error('EACCES'), { code: 'EACCES', syscall: 'listen' })
   assert.equal(explainDiskError(elsewhere, settings), elsewhere)

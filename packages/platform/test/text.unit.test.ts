@@ -60,7 +60,7 @@ test('a server rejects an empty directory beside one with data whose name is the
     await mkdir(join(folder, other))
     await check()
     await writeFile(join(folder, other, 'data'), '')
-    const message = `f:1: dir=${folder}/bröker holds nothing, but ${folder}/${other} does`
+    const message = `f:1: dir=${folder}/bröker is empty, but ${folder}/${other}, the same name in a different encoding, has data`
     await assert.rejects(check(), (error: Error) => error.message.startsWith(message))
     await mkdir(directory.path)
     await assert.rejects(check())
@@ -72,7 +72,7 @@ test('a server rejects an empty directory beside one with data whose name is the
   // Macs store an accent as a separate character.
   await mkdir(join(folder, 'käse'.normalize('NFD'), 'version-2'), { recursive: true })
   const typed = { key: 'dir', path: join(folder, 'käse'), where: 'f:1' }
-  await assert.rejects(refuseMisreadDirectory(nodeDisk, typed, ''), /the same name in another encoding/)
+  await assert.rejects(refuseMisreadDirectory(nodeDisk, typed, ''), /the same name in a different encoding/)
 })
 
 test('a path with quotes, a comment or the placeholder of a template causes a warning', () => {

@@ -95,8 +95,8 @@ test('TLS servers reject expired, untrusted and missing certificates, and say wh
   for (const own of [expired, foreign, null])
     assert.notEqual((await server.visit(identity(own))).slice(0, 5), 'hello')
   assert.deepEqual(server.refused, [
-    "the client's certificate (CN=app) is refused: it has expired",
-    "the client's certificate (CN=app) is refused: no trusted authority has signed it",
+    "the client's certificate (CN=app) was rejected: it has expired",
+    "the client's certificate (CN=app) was rejected: it is not signed by a trusted CA",
     'the client has no certificate',
   ])
   assert.equal(await server.visit(identity(client)), 'hello CN=app')
@@ -107,7 +107,7 @@ test('a TLS server also serves or rejects clients whose certificates have no sub
   assert.equal(await server.visit(identity(makeCertificate({ name: '', authority, from, until }))), 'hello ')
   await server.visit(identity(makeCertificate({ name: '', authority: stranger, from, until })))
   assert.deepEqual(server.refused, [
-    "the client's certificate (without a name) is refused: no trusted authority has signed it",
+    "the client's certificate (without a name) was rejected: it is not signed by a trusted CA",
   ])
 })
 
@@ -144,8 +144,8 @@ test('TLS clients reject expired and untrusted certificates, and those of other 
       makeCertificate({ name: 'broker', hosts, authority, from, until: yesterday }),
       /refused: it has expired/,
     ],
-    [makeCertificate({ name: 'broker', hosts, authority: stranger, from, until }), /no trusted authority/],
-    [makeCertificate({ name: 'broker', hosts: ['elsewhere'], authority, from, until }), /for another host/],
+    [makeCertificate({ name: 'broker', hosts, authority: stranger, from, until }), /not signed by a trusted CA/],
+    [makeCertificate({ name: 'broker', hosts: ['elsewhere'], authority, from, until }), /does not match the host name/],
   ]
   for (const [own, reason] of bad) {
     await using server = await greeter(own, 'none')
@@ -156,7 +156,7 @@ test('TLS clients reject expired and untrusted certificates, and those of other 
 test('a TLS server replaces its certificate while it runs', async () => {
   await using server = await greeter(broker, 'none')
   const other = makeCertificate({ name: 'authority', from, until })
-  assert.match(await server.visit(identity(null, other)), /no trusted authority/)
+  assert.match(await server.visit(identity(null, other)), /not signed by a trusted CA/)
   server.listener.replaceIdentity!(
     identity(makeCertificate({ name: 'broker', hosts, authority: other, from, until })),
   )

@@ -81,7 +81,7 @@ test('a client whose properties are unusable reports an error before it connects
     access('', [secure, 'zookeeper.ssl.keyStore.passwordPath=/nowhere.txt']),
     /:2: zookeeper\.ssl\.keyStore\.passwordPath=\/nowhere\.txt cannot be read/,
   )
-  await assert.rejects(access('', [secure, 'zookeeper.ssl.crl=true']), /check of certificates/)
+  await assert.rejects(access('', [secure, 'zookeeper.ssl.crl=true']), /certificate check/)
   await assert.rejects(
     access('-Djava.security.auth.login.config=/nowhere.conf'),
     /KAFKA_OPTS: java\.security\.auth\.login\.config=\/nowhere\.conf cannot be used/,

@@ -49,7 +49,7 @@ export class DigestServer {
     const phase = this.#phase
     this.#phase = phase === 'new' ? 'challenged' : 'over'
     if (phase === 'challenged') return this.#check(message)
-    if (phase === 'over') return { refused: 'the login is over already' }
+    if (phase === 'over') return { refused: 'the authentication is already complete' }
     if (message.length > 0) return { refused: 'the mechanism is not DIGEST-MD5' }
     const challenge = `realm="${this.#service.server}",nonce="${this.#nonce}",qop="auth",charset=utf-8,algorithm=md5-sess`
     return { reply: Buffer.from(challenge), user: null }
@@ -70,7 +70,7 @@ export class DigestServer {
       return { refused: 'the DIGEST-MD5 response is invalid' }
     const authzid = given.get('authzid') ?? ''
     // Otherwise a user could impersonate another.
-    if (authzid !== '' && authzid !== user) return { refused: 'a user may log in only as itself' }
+    if (authzid !== '' && authzid !== user) return { refused: 'a user may authenticate only as itself' }
     const password = this.#passwordOf(user)
     const values = { user, password: password ?? '', nonce: this.#nonce, cnonce, authzid }
     const isRight = isSame(given.get('response') ?? '', proof(this.#service, values, 'AUTHENTICATE'))
@@ -104,12 +104,12 @@ export class DigestClient {
     const given = message === null ? null : directivesIn(message)
     if (this.#expected !== null) {
       if (isSame(given?.get('rspauth') ?? '', this.#expected)) return null
-      throw new DigestError('the server does not know the password itself')
+      throw new DigestError('the server failed to prove that it knows the password')
     }
     const nonce = given?.get('nonce') ?? ''
     const qop = given?.get('qop')?.split(/\s*,\s*/) ?? ['auth']
     if (nonce === '' || !qop.includes('auth') || given!.get('algorithm') !== 'md5-sess')
-      throw new DigestError('the server offers no login with DIGEST-MD5')
+      throw new DigestError('the server does not offer DIGEST-MD5 authentication')
     const { username: user, password } = this.#credentials
     const values = { user, password, nonce, cnonce: this.#cnonce, authzid: '' }
     this.#expected = proof(this.#service, values, '')

@@ -43,7 +43,7 @@ export function readMessages(set: Buffer, maxBytes: number): LegacyMessage[] {
       left -= stored.length
       const inner: LegacyMessage[] = []
       read(stored, inner, true)
-      if (inner.length === 0) throw new MalformedBytesError(`no messages in that before position ${end}`)
+      if (inner.length === 0) throw new MalformedBytesError(`empty compressed message before position ${end}`)
       // The outer message has the offset of the last inner one; in format 1 the inner offsets are relative.
       const shift = magic === 1 ? offset - (inner.at(-1)?.offset ?? 0) : 0
       for (const message of inner) {

@@ -27,7 +27,7 @@ export function checkRecords(records: Uint8Array, count: number, look: LookAtRec
     // One byte for attributes, which have no meaning yet.
     const timestampAt = at + 1
     at = endOfNumber(records, timestampAt)
-    if (at - timestampAt > maxVarlongBytes) refuse(index, 'has an endless timestamp')
+    if (at - timestampAt > maxVarlongBytes) refuse(index, 'has an unterminated timestamp')
     if (varint(records, at) !== index) refuse(index, `has the offset ${varint(records, at)} in the batch`)
     at = endOfNumber(records, at)
     const keyBytes = varint(records, at)

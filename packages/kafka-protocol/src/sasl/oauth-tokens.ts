@@ -153,12 +153,12 @@ async function fetchToken(
     text = await limitedText(response)
   } catch (error) {
     const { message, cause } = error as Error
-    throw fail(`does not answer: ${cause instanceof Error ? cause.message : message}`)
+    throw fail(`does not respond: ${cause instanceof Error ? cause.message : message}`)
   }
   // Never quote the response: it is untrusted, and the message may be logged (CVE-2025-27817).
   if (response.status >= 400 && response.status < 500 && !retriableStatuses.includes(response.status))
-    throw new OAuthRefusal(fail(`refuses the client ${clientId} (status ${response.status})`).message)
-  if (!response.ok) throw fail(`has a problem (status ${response.status})`)
+    throw new OAuthRefusal(fail(`rejected the client ${clientId} (status ${response.status})`).message)
+  if (!response.ok) throw fail(`returned an error (status ${response.status})`)
   const token = readToken(text)
   if (token === null) throw fail('sent no valid token')
   return token
@@ -173,7 +173,7 @@ async function limitedText(response: Response): Promise<string> {
   let bytes = 0
   for await (const chunk of response.body ?? []) {
     bytes += chunk.length
-    if (bytes > maxResponseBytes) throw new Error('its answer is too long')
+    if (bytes > maxResponseBytes) throw new Error('its response is too long')
     chunks.push(chunk)
   }
   return Buffer.concat(chunks).toString('utf8')

@@ -6,7 +6,7 @@ import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/l
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
 import { type Connection, type Outgoing, objectIn } from './connection.ts'
 
-/** Records read from the end of each topic at a start, to find out what has been published. */
+/** Records read from the end of each topic at startup, to find out what has been published. */
 const firstTail = 1_000
 const deepestTail = 1_000_000
 const quietMs = 250
@@ -14,9 +14,9 @@ const quietMs = 250
 const idleMs = 3_000
 
 /**
- * Publishes one log file. The file is its buffer, and the topic shows how far it has got: each record contains its position in the
- * file. So no entry is lost when the monitor or the brokers fail. One is published twice only if a request of a crashed monitor
- * reaches the broker after the next monitor has read the topic.
+ * Publishes one log file. The file is its buffer, and the topic shows its progress: each record contains its position in the file.
+ * So no entry is lost when the monitor or the brokers fail. One is published twice only if a request of a crashed monitor reaches
+ * the broker after the next monitor has read the topic.
  */
 export class LogShipper {
   readonly #source: PublishedLog
@@ -60,7 +60,7 @@ export class LogShipper {
     const { name } = this.#source
     while (!this.#connection.signal.aborted) {
       this.#wakeUp = new AbortController()
-      // A file that cannot be read is reported by the LogWatcher, and no reason to search the topic again.
+      // A file that cannot be read is reported by the LogWatcher, and is no reason to search the topic again.
       const { entries, isCaughtUp } = await reader.poll().catch(() => ({ entries: [], isCaughtUp: true }))
       const records = entries.flatMap(({ record }) => this.#outgoing(record))
       await this.#connection.send(`log ${name}`, records)

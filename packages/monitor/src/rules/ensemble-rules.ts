@@ -37,7 +37,7 @@ export const ensembleRules: readonly Rule[] = [
     forSeconds: 1,
     thresholds: { restartSeconds },
     advice:
-      'The log of the former leader shows the reason. The alert resolves when the ensemble has been complete for five seconds.',
+      "The previous leader's log shows the reason. The alert resolves when the ensemble has been complete for five seconds.",
     find: (view, limits) => {
       if (view.leaderChange === null) return []
       const { from, to, ts, ledUntilMs = 0 } = view.leaderChange

@@ -139,7 +139,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     atLeast: 1,
     withinSeconds: 300,
     matches: message(/^Digests are not matching/),
-    summarize: () => 'has other data than the leader',
+    summarize: () => "has data that differs from the leader's",
     advice:
       'The replicas have diverged. Stop this server, move its dataDir aside, and start it again to resync from the leader.',
   },

@@ -273,7 +273,7 @@ export const serverRules: readonly Rule[] = [
     // DigestMismatch reports it if the monitor reads the log.
     read: (record, view) =>
       view.presence.logged[record.server] === true ? 0 : rose('digest_mismatches_count')(record, view),
-    summarize: () => 'has other data than the leader',
+    summarize: () => "has data that differs from the leader's",
     advice:
       'The replicas have diverged. Stop this server, move its dataDir aside, and start it again to resync from the leader.',
   }),

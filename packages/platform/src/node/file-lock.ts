@@ -22,7 +22,7 @@ export async function lockFile(path: string): Promise<FileLock> {
   const sqlite = loadSqlite()
   if (sqlite === undefined) {
     process.emitWarning(
-      `${path} is not locked, because this Node.js was built without SQLite: let no second server use the directory`,
+      `${path} is not locked, because this Node.js was built without SQLite: make sure that no other server uses the directory`,
     )
     return { release: () => {} }
   }

@@ -107,7 +107,7 @@ export class FileThreads {
       const timer = setTimeout(() => {
         isLate = true
         if (name !== 'close') this.#queue.delete(call)
-        const message = `ETIMEDOUT: the file system has not answered for ${this.#timeoutMs} ms, ${name} '${path}'`
+        const message = `ETIMEDOUT: the file system has not responded for ${this.#timeoutMs} ms, ${name} '${path}'`
         fail({ message, code: 'ETIMEDOUT' })
       }, this.#timeoutMs)
       const call: Call = {

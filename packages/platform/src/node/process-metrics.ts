@@ -53,7 +53,7 @@ export function processMetrics(): readonly Metric<unknown>[] {
     {
       name: 'process_start_time_seconds',
       kind: 'gauge',
-      about: 'When the process started, in seconds since 1970.',
+      about: 'When the process started, in seconds since the Unix epoch.',
       read: () => startSeconds,
     },
     {
@@ -71,7 +71,7 @@ export function processMetrics(): readonly Metric<unknown>[] {
     {
       name: 'process_max_fds',
       kind: 'gauge',
-      about: 'Most files and sockets that may be open.',
+      about: 'Maximum number of open files and sockets.',
       read: () => fromProc(() => numberAfter('/proc/self/limits', /^Max open files +(\d+)/m)),
     },
     {
@@ -98,7 +98,7 @@ export function processMetrics(): readonly Metric<unknown>[] {
       name: 'jvm_memory_max_bytes',
       alias: 'jvm_memory_bytes_max',
       kind: 'gauge',
-      about: 'Most memory that the JavaScript heap may take.',
+      about: 'Maximum size of the JavaScript heap.',
       read: () => [[{ area: 'heap' }, getHeapStatistics().heap_size_limit]],
     },
     {

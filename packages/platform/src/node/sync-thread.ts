@@ -36,7 +36,7 @@ class SyncThread {
       else reject(Object.assign(new Error(failure.message), failure))
     })
     this.#thread.on('error', (error: Error) => this.#end(error))
-    this.#thread.on('exit', () => this.#end(new Error('the thread that syncs files has ended')))
+    this.#thread.on('exit', () => this.#end(new Error('the thread that syncs files has exited')))
     this.#idle = setTimeout(() => {
       if (this.#waiting.length > 0) return void this.#idle.refresh()
       this.hasEnded = true

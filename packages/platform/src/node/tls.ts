@@ -95,20 +95,20 @@ function certificateProblem(socket: TLSSocket, clientAuth: TlsServer['clientAuth
   if (certificate === undefined) return clientAuth === 'required' ? 'the client has no certificate' : null
   // The type says Error, but Node gives the code alone.
   const code = String(socket.authorizationError)
-  return `the client's certificate (${nameOf(certificate) || 'without a name'}) is refused: ${reasons[code] ?? code}`
+  return `the client's certificate (${nameOf(certificate) || 'without a name'}) was rejected: ${reasons[code] ?? code}`
 }
 
 const reasons: Readonly<Record<string, string>> = {
-  CERT_SIGNATURE_FAILURE: 'no trusted authority has signed it',
-  INVALID_PURPOSE: 'it is not meant for this use',
+  CERT_SIGNATURE_FAILURE: 'it is not signed by a trusted CA',
+  INVALID_PURPOSE: 'it is not valid for this purpose',
   CERT_HAS_EXPIRED: 'it has expired',
   CERT_NOT_YET_VALID: 'it is not valid yet',
-  DEPTH_ZERO_SELF_SIGNED_CERT: 'no trusted authority has signed it',
-  SELF_SIGNED_CERT_IN_CHAIN: 'no trusted authority has signed it',
-  UNABLE_TO_GET_ISSUER_CERT: 'no trusted authority has signed it',
-  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'no trusted authority has signed it',
-  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'no trusted authority has signed it',
-  ERR_TLS_CERT_ALTNAME_INVALID: 'it is for another host',
+  DEPTH_ZERO_SELF_SIGNED_CERT: 'it is not signed by a trusted CA',
+  SELF_SIGNED_CERT_IN_CHAIN: 'it is not signed by a trusted CA',
+  UNABLE_TO_GET_ISSUER_CERT: 'it is not signed by a trusted CA',
+  UNABLE_TO_GET_ISSUER_CERT_LOCALLY: 'it is not signed by a trusted CA',
+  UNABLE_TO_VERIFY_LEAF_SIGNATURE: 'it is not signed by a trusted CA',
+  ERR_TLS_CERT_ALTNAME_INVALID: 'it does not match the host name',
 }
 
 function explain(error: Error): string {
@@ -121,7 +121,7 @@ function explain(error: Error): string {
   if (code === 'ERR_TLS_HANDSHAKE_TIMEOUT') return 'the client did not finish the TLS handshake in time'
   const [, alert] = /ALERT_(.*(?:CERTIFICATE|UNKNOWN_CA).*)/.exec(code) ?? []
   if (alert !== undefined)
-    return `the client refuses the certificate of this server: ${alert.replaceAll('_', ' ').toLowerCase()}`
+    return `the client rejected this server's certificate: ${alert.replaceAll('_', ' ').toLowerCase()}`
   return `the TLS handshake failed: ${reasons[code] ?? code.replace('ERR_SSL_', '').replaceAll('_', ' ').toLowerCase()}`
 }
 
@@ -144,7 +144,7 @@ export function tlsConnect({ host, port }: Address, tls: TlsClient): TLSSocket {
 export function explainServer(error: Error, { host, port }: Address): Error {
   const reason = reasons[(error as NodeJS.ErrnoException).code ?? '']
   if (reason === undefined) return error
-  return new Error(`the certificate of ${host}:${port} is refused: ${reason}`, { cause: error })
+  return new Error(`the certificate of ${host}:${port} was rejected: ${reason}`, { cause: error })
 }
 
 /** The subject of the client's valid certificate, as Java writes it: the most specific part first. */

@@ -21,7 +21,7 @@ export function readJks(
   if (passwords.store !== null) checkDigest(bytes, end, passwords.store)
   let at = 4
   const take = (length: number): Buffer => {
-    if (length < 0 || length > end - at) throw new Error('is damaged: it ends too early')
+    if (length < 0 || length > end - at) throw new Error('is corrupt: it is truncated')
     at += length
     return bytes.subarray(at - length, at)
   }
@@ -59,7 +59,7 @@ function checkDigest(bytes: Buffer, end: number, password: string): void {
     .update(digestText)
     .update(bytes.subarray(0, end))
   if (end < 0 || !nodeCrypto().timingSafeEqual(digest.digest(), bytes.subarray(end)))
-    throw new Error('cannot be read: wrong password, or damaged')
+    throw new Error('cannot be read: wrong password, or corrupt')
 }
 
 /**
@@ -70,7 +70,7 @@ function decryptKey(encrypted: Buffer, password: string): string {
   const protectedKey = lastElement(encrypted)
   const secret = utf16(password)
   const length = protectedKey.length - 2 * digestBytes
-  if (length <= 0) throw new Error('has a damaged private key')
+  if (length <= 0) throw new Error('has a corrupt private key')
   const key = Buffer.from(protectedKey.subarray(digestBytes, digestBytes + length))
   let pad = protectedKey.subarray(0, digestBytes)
   for (let at = 0; at < length; at++) {
@@ -79,7 +79,7 @@ function decryptKey(encrypted: Buffer, password: string): string {
   }
   const digest = nodeCrypto().createHash('sha1').update(secret).update(key).digest()
   if (!nodeCrypto().timingSafeEqual(digest, protectedKey.subarray(digestBytes + length)))
-    throw new Error('has a private key with another password: set the key password')
+    throw new Error('has a private key with a different password: set the key password')
   return nodeCrypto()
     .createPrivateKey({ key, format: 'der', type: 'pkcs8' })
     .export({ type: 'pkcs8', format: 'pem' })
@@ -98,9 +98,9 @@ function elementAt(der: Buffer, at: number): { start: number; end: number } {
   const first = der[at + 1] ?? 0
   const lengthBytes = first < 0x80 ? 0 : first & 0x7f
   const start = at + 2 + lengthBytes
-  if (lengthBytes > 4 || start > der.length) throw new Error('has a damaged private key')
+  if (lengthBytes > 4 || start > der.length) throw new Error('has a corrupt private key')
   const end = start + (lengthBytes === 0 ? first : der.readUIntBE(at + 2, lengthBytes))
-  if (end > der.length) throw new Error('has a damaged private key')
+  if (end > der.length) throw new Error('has a corrupt private key')
   return { start, end }
 }
 

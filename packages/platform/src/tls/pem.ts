@@ -33,7 +33,7 @@ function plainKey(pem: string, password: string | null): string {
       .export({ type: 'pkcs8', format: 'pem' })
       .toString()
   } catch (cause) {
-    throw new Error('has a private key that cannot be read: wrong key password, or damaged', { cause })
+    throw new Error('has a private key that cannot be read: wrong key password, or corrupt', { cause })
   }
 }
 
@@ -41,7 +41,7 @@ function plainKey(pem: string, password: string | null): string {
 function firstElement(der: Buffer): Buffer {
   const first = der[1] ?? 0
   const lengthBytes = first < 0x80 ? 0 : Math.min(first & 0x7f, 4)
-  if (der.length < 2 + lengthBytes) throw new Error('has a damaged certificate')
+  if (der.length < 2 + lengthBytes) throw new Error('has a corrupt certificate')
   return der.subarray(0, 2 + lengthBytes + (lengthBytes === 0 ? first : der.readUIntBE(2, lengthBytes)))
 }
 

@@ -26,7 +26,7 @@ function bagsOf(bytes: Buffer, password: string): forge.pkcs12.Bag[] {
     const store = forge.pkcs12.pkcs12FromAsn1(asn1, false, password)
     return store.safeContents.flatMap(({ safeBags }) => safeBags)
   } catch (cause) {
-    throw new Error('cannot be read: wrong password, or damaged', { cause })
+    throw new Error('cannot be read: wrong password, or corrupt', { cause })
   }
 }
 

@@ -59,7 +59,7 @@ function refuseMissingChecks({ get, explain }: SslValues): void {
     throw new ConfigError({
       ...explain(name),
       value,
-      problem: 'asks for a check of certificates that is not supported',
+      problem: 'asks for a certificate check that is not supported',
       fix: 'remove the line',
     })
   }
