@@ -46,7 +46,7 @@ test('a bucket that is slow, fails and goes down loses no record, and keeps no o
   await write(0, recordCount / 2)
   await reachesBucket(recordCount * 0.3)
 
-  troubled.isAway = true
+  troubled.isDown = true
   await write(recordCount / 2, recordCount)
   // Consumers get no records and no error, so they fetch again.
   assert.deepEqual(await readAt(cluster, 0), { errorCode: errorCode.NONE, sizeBytes: 0 })
@@ -57,7 +57,7 @@ test('a bucket that is slow, fails and goes down loses no record, and keeps no o
   await until(reportsFailure, () => `the broker does not report the failure:\n${broker.output}`)
   // Segments that were copied before may still leave the disk.
   assert.ok((await localStart(cluster)) <= recordCount / 2)
-  troubled.isAway = false
+  troubled.isDown = false
 
   await reachesBucket(recordCount * 0.8)
   await until(

@@ -21,7 +21,7 @@ export class TroubledStore implements AsyncDisposable {
   readonly #target: URL
   readonly #server = createServer((received, answer) => this.#take(received, answer))
   /** Whether every request loses its connection. */
-  isAway = false
+  isDown = false
   #next = 0
 
   private constructor(target: string) {
@@ -51,7 +51,7 @@ export class TroubledStore implements AsyncDisposable {
   #take(received: IncomingMessage, answer: ServerResponse): void {
     received.on('error', () => {})
     answer.on('error', () => {})
-    const trouble = this.isAway ? 'away' : this.#nextTrouble()
+    const trouble = this.isDown ? 'away' : this.#nextTrouble()
     this.#counts.set(String(trouble), (this.#counts.get(String(trouble)) ?? 0) + 1)
     if (trouble === 'away' || trouble === 'request lost') received.socket.destroy()
     else if (trouble === 'late') setTimeout(() => this.#forward(received, answer, trouble), delayMs)

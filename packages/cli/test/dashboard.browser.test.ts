@@ -355,7 +355,9 @@ test('a page with old data shows its age, and is live again when new data arrive
 test('an alert is silenced, and the silence ended', { skip }, async () => {
   const { page, problems } = await openAt('/alerts')
   await cluster.logError('server-1', 'Digests are not matching. Value is Zxid. 0x2')
-  const alert = page.getByRole('listitem').filter({ hasText: 'server-1 has data that differs from the leader' })
+  const alert = page
+    .getByRole('listitem')
+    .filter({ hasText: 'server-1 has data that differs from the leader' })
   await alert.getByRole('button', { name: 'Silence …' }).click(patient)
   await confirm(page, 'Silence')
   await page.getByRole('heading', { name: 'Silenced' }).waitFor(patient)

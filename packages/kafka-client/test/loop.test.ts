@@ -411,7 +411,7 @@ test('timers and heartbeats run between the records of a program that only compu
         program.compute()
         if (program.records === 30) void consumer.close()
       })
-      assert.ok(program.mostInOneTurn <= 2, `${program.mostInOneTurn} records in one turn`)
+      assert.ok(program.maxInOneTurn <= 2, `${program.maxInOneTurn} records in one turn`)
     })
 })
 

@@ -44,7 +44,7 @@ test('locks are renewed between the jobs of a program that only computes', async
     program.compute()
     if (program.records === 26) void queue.close()
   })
-  assert.ok(program.mostInOneTurn <= 2, `${program.mostInOneTurn} jobs in one turn`)
+  assert.ok(program.maxInOneTurn <= 2, `${program.maxInOneTurn} jobs in one turn`)
 })
 
 test('a queue goes on while leaders move, and when a broker dies', async () => {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { damagedBatches, soundBatches } from '../../test-support/src/damaged-batches.ts'
+import { damagedBatches, validBatches } from '../../test-support/src/damaged-batches.ts'
 import { BatchCursor, batchHeaderBytes, buildBatch, checkRecords, decodeRecords } from '../src/index.ts'
 
 function check(batch: Buffer): number {
@@ -22,7 +22,7 @@ test('valid records pass the check, with their largest timestamp', () => {
     seen,
     times.map(time => [time, false]),
   )
-  for (const [what, sound] of Object.entries(soundBatches))
+  for (const [what, sound] of Object.entries(validBatches))
     if (new BatchCursor(sound).compression === 0) check(sound)
     else assert.ok([...decodeRecords(sound)].length > 0, what)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BatchCursor, buildBatch, errorCode } from '@vivarium/kafka-protocol'
-import { damagedBatches, soundBatches } from '../../test-support/src/damaged-batches.ts'
+import { damagedBatches, validBatches } from '../../test-support/src/damaged-batches.ts'
 import { type Findings, type Inspect, inspectInThread, type LogError } from '../src/index.ts'
 import { inspectRecords, recordRules } from '../src/inspection/inspection.ts'
 import { InspectionQueue } from '../src/inspection/inspection-queue.ts'
@@ -23,7 +23,7 @@ test('a batch that no consumer could read is refused as a whole', async () => {
     )
   assert.equal(log.logEndOffset, 0)
   let count = 0
-  for (const bytes of Object.values(soundBatches)) {
+  for (const bytes of Object.values(validBatches)) {
     count += new BatchCursor(Buffer.from(bytes)).next() ? bytes.readInt32BE(57) : 0
     log.appendAsLeader(Buffer.from(bytes), 0, 'client')
   }
@@ -83,7 +83,7 @@ test('batches are appended in the order of their arrival, even if another thread
 
 test('an inspection in another thread has the same result', async () => {
   const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
-  const samples = Object.entries({ ...soundBatches, ...damagedBatches })
+  const samples = Object.entries({ ...validBatches, ...damagedBatches })
   const asked = await whenReady(inspect)
   assert.equal(asked.refusal, null)
   const found = await Promise.all(samples.map(([, bytes]) => inspect(bytes, rules)))

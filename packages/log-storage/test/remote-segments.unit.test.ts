@@ -198,23 +198,23 @@ test('a segment that the plugin has compressed or encrypted is refused with the 
 test('an object is stored again after a transient error, but not when its source has failed', async () => {
   const { directory, store } = await logWith()
   let failures = 2
-  let isAway = false
+  let isDown = false
   const unreliable: ObjectStore = {
     ...{ address: store.address, get: store.get.bind(store) },
     ...{ remove: store.remove.bind(store), list: store.list.bind(store) },
     put: async (name, content) => {
       await store.put(name, content)
-      if (isAway || failures-- > 0) throw new Error('slow down')
+      if (isDown || failures-- > 0) throw new Error('slow down')
     },
   }
   const { clock } = directory.doors
   await directory.run(persistent(unreliable, clock).put('one', contentOf(Buffer.from('content'))))
   assert.equal(failures, -1)
   assert.equal(String(await directory.run(store.get('one', 0, 100))), 'content')
-  isAway = true
+  isDown = true
   const put = persistent(unreliable, clock).put('two', contentOf(Buffer.from('content')))
   await assert.rejects(directory.run(put), /slow down/)
-  isAway = false
+  isDown = false
   const beforeMs = clock.monotonicMs()
   const pieces = async function* () {
     yield Buffer.from('half')

@@ -142,10 +142,16 @@ test('TLS clients reject expired and untrusted certificates, and those of other 
   const bad: [Certified, RegExp][] = [
     [
       makeCertificate({ name: 'broker', hosts, authority, from, until: yesterday }),
-      /refused: it has expired/,
+      /rejected: it has expired/,
     ],
-    [makeCertificate({ name: 'broker', hosts, authority: stranger, from, until }), /not signed by a trusted CA/],
-    [makeCertificate({ name: 'broker', hosts: ['elsewhere'], authority, from, until }), /does not match the host name/],
+    [
+      makeCertificate({ name: 'broker', hosts, authority: stranger, from, until }),
+      /not signed by a trusted CA/,
+    ],
+    [
+      makeCertificate({ name: 'broker', hosts: ['elsewhere'], authority, from, until }),
+      /does not match the host name/,
+    ],
   ]
   for (const [own, reason] of bad) {
     await using server = await greeter(own, 'none')

@@ -32,7 +32,7 @@ export interface DiskFaults {
   isLying: boolean
 }
 
-export const soundDisk: DiskFaults = {
+export const healthyDisk: DiskFaults = {
   errorRate: 0,
   syncErrorRate: 0,
   latencyMs: [0.05, 1],
@@ -44,7 +44,7 @@ export const soundDisk: DiskFaults = {
 
 /** A machine's disk. It survives crashes. After a power loss, data that was not synced may be missing or incomplete. */
 export class SimulatedDisk {
-  faults: DiskFaults = { ...soundDisk }
+  faults: DiskFaults = { ...healthyDisk }
   readonly #chance: Chance
   readonly #root = new Folder()
   /** Locked files, and the process that holds each lock. */

@@ -12,7 +12,7 @@ export interface NetworkFaults {
   resetRate: number
 }
 
-export const soundNetwork: NetworkFaults = { latencyMs: [0.05, 0.5], stallRate: 0.001, resetRate: 0 }
+export const healthyNetwork: NetworkFaults = { latencyMs: [0.05, 0.5], stallRate: 0.001, resetRate: 0 }
 
 /** Maximum number of bytes in flight before a writer must wait. */
 const windowBytes = 64 * 1024
@@ -20,9 +20,9 @@ const firstEphemeralPort = 40_000
 
 /** Connections between machines. They keep the order of bytes, but can be slow, blocked or broken, and split data anywhere. */
 export class SimulatedNetwork {
-  faults: NetworkFaults = { ...soundNetwork }
+  faults: NetworkFaults = { ...healthyNetwork }
   /** Alters data in transit to a host. Null: no changes. */
-  onTheWay: ((bytes: Buffer, to: string) => Buffer) | null = null
+  inTransit: ((bytes: Buffer, to: string) => Buffer) | null = null
   readonly #timeline: Timeline
   readonly #chance: Chance
   /** Listeners by `host:port`. */
@@ -83,7 +83,7 @@ export class SimulatedNetwork {
   /**
    * Breaks each connection of a host at the next response to it: its peers have processed the requests, but it never finds out.
    */
-  loseAnswersTo(host: string): void {
+  dropResponsesTo(host: string): void {
     for (const end of this.#ends) if (this.#ownerOf(end.remote.host) === host) end.breaksAtNextWrite = true
   }
 
@@ -228,7 +228,7 @@ class End implements Connection {
   /** Data written in the current turn of the event loop. */
   #written: Buffer[] = []
   /** Data in transit, in order. */
-  readonly #onTheWay: Parcel[] = []
+  readonly #inTransit: Parcel[] = []
   #lastArrivalMs = 0
   #pendingBytes = 0
   #mustDrain = false
@@ -286,7 +286,7 @@ class End implements Connection {
     if (this.#written.length === 0 || this.#isClosed) return
     let bytes: Buffer = Buffer.concat(this.#written)
     this.#written = []
-    if (this.#network.onTheWay !== null) bytes = this.#network.onTheWay(bytes, this.remote.host)
+    if (this.#network.inTransit !== null) bytes = this.#network.inTransit(bytes, this.remote.host)
     if (this.breaksAtNextWrite) return this.break(reset())
     if (this.#chance.happens(this.#network.faults.resetRate)) {
       bytes = bytes.subarray(0, this.#chance.below(bytes.length))
@@ -303,7 +303,7 @@ class End implements Connection {
   }
 
   #send(parcel: Parcel): void {
-    this.#onTheWay.push(parcel)
+    this.#inTransit.push(parcel)
     this.#lastArrivalMs = Math.max(this.#lastArrivalMs, this.#timeline.nowMs + this.#network.latencyMs())
     this.#timeline.after(this.#lastArrivalMs - this.#timeline.nowMs, () => this.#arrive())
   }
@@ -311,7 +311,7 @@ class End implements Connection {
   /** Delivers the oldest parcel. If the direction is blocked, it waits, and so do all later ones. */
   #arrive(): void {
     if (this.#isLost || this.#network.isBlocked(this.local.host, this.remote.host)) return
-    const parcel = this.#onTheWay.shift()
+    const parcel = this.#inTransit.shift()
     if (parcel === undefined) return
     this.#leaveIfDone()
     if (parcel.kind === 'bytes') {
@@ -326,7 +326,7 @@ class End implements Connection {
   }
 
   #leaveIfDone(): void {
-    if (this.#isClosed && this.#onTheWay.length === 0) this.#network.gone(this)
+    if (this.#isClosed && this.#inTransit.length === 0) this.#network.gone(this)
   }
 
   /** Delays all data until `ms`. */
@@ -336,7 +336,7 @@ class End implements Connection {
 
   /** Delivers the waiting data in order, because the direction is open again. */
   release(): void {
-    for (let i = this.#onTheWay.length; i > 0; i--)
+    for (let i = this.#inTransit.length; i > 0; i--)
       this.#timeline.after(this.#network.latencyMs(), () => this.#arrive())
   }
 
@@ -365,7 +365,7 @@ class End implements Connection {
     if (isToldOf && !this.#isClosed) this.#send({ kind: 'end' })
     this.#isClosed = true
     this.#hasEnded = true
-    if (!isToldOf) this.#onTheWay.length = 0
+    if (!isToldOf) this.#inTransit.length = 0
     this.#leaveIfDone()
   }
 

@@ -5,7 +5,7 @@
 export class BusyProgram {
   records = 0
   /** The largest number of records that it has received in one turn of the event loop. */
-  mostInOneTurn = 0
+  maxInOneTurn = 0
   #inThisTurn = 0
 
   /** Blocks the thread for longer than a library may block the event loop. */
@@ -15,7 +15,7 @@ export class BusyProgram {
         this.#inThisTurn = 0
       })
     this.records++
-    this.mostInOneTurn = Math.max(this.mostInOneTurn, ++this.#inThisTurn)
+    this.maxInOneTurn = Math.max(this.maxInOneTurn, ++this.#inThisTurn)
     Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 15)
   }
 }

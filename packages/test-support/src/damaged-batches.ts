@@ -121,7 +121,7 @@ export const damagedBatches: Readonly<Record<string, Buffer>> = {
 }
 
 /** Batches that are unusual but valid. */
-export const soundBatches: Readonly<Record<string, Buffer>> = {
+export const validBatches: Readonly<Record<string, Buffer>> = {
   ...Object.fromEntries(
     codecs.map((codec, compression) => [
       `two records (${codec})`,

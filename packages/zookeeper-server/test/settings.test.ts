@@ -156,7 +156,10 @@ test('directories are found in every encoding of the file, and never confused wi
   assert.equal((await start('latin1')).dataDir, join(folder.path, 'käse'))
   // Apache's server created this one from the same file.
   await mkdir(join(folder.path, 'kÃ¤se', 'version-2'), { recursive: true })
-  await assert.rejects(start('utf8'), /zoo\.cfg:1: dataDir=.*käse is empty, but .*kÃ¤se, the same name in a different encoding, has data.* Fix: /)
+  await assert.rejects(
+    start('utf8'),
+    /zoo\.cfg:1: dataDir=.*käse is empty, but .*kÃ¤se, the same name in a different encoding, has data.* Fix: /,
+  )
   const { warnings } = await start('utf8', '{{ data }}')
   assert.match(warnings.join(), /zoo\.cfg:1: dataDir names .*, where \{\{ data \}\} is part of the name/)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { errorCode, findCoordinator, offsetCommit, offsetFetch } from '@vivarium/kafka-protocol'
-import { soundDisk } from '@vivarium/simulator'
+import { healthyDisk } from '@vivarium/simulator'
 import {
   during,
   type SimulatedBroker,
@@ -102,7 +102,7 @@ test('a group finds every offset that it has committed, whatever happens to its 
       // Records reach the disks of followers late, also those of the next coordinator.
       const isSlow = world.chance.happens(0.5)
       for (const { host } of brokers)
-        world.machine(host).disk.faults = { ...soundDisk, ...(isSlow && { latencyMs: [5, 120] }) }
+        world.machine(host).disk.faults = { ...healthyDisk, ...(isSlow && { latencyMs: [5, 120] }) }
       await world.pass(world.chance.between(1, 300))
       world.chance.pick(ends)(made, brokers.find(leads)!)
       await world.pass(world.chance.between(1, 4_000))

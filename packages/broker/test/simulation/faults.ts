@@ -1,4 +1,4 @@
-import { type DiskFaults, soundDisk, soundNetwork } from '@vivarium/simulator'
+import { type DiskFaults, healthyDisk, healthyNetwork } from '@vivarium/simulator'
 import type { SimulatedBroker, SimulatedCluster } from '../../../test-support/src/simulation/cluster.ts'
 import type { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
 import type { Duplicates } from './duplicates.ts'
@@ -162,7 +162,7 @@ export function strike(
     },
     'slow network': () => {
       events.add('slow network')
-      network.faults = { ...soundNetwork, latencyMs: [1, 60], resetRate: 0.001 }
+      network.faults = { ...healthyNetwork, latencyMs: [1, 60], resetRate: 0.001 }
     },
     'ZooKeeper server down': () => {
       events.add('ZooKeeper server down')
@@ -173,18 +173,18 @@ export function strike(
     'remote storage away': () => {
       if (store === null) return
       events.add('remote storage away')
-      store.faults = { ...store.faults, isAway: true }
+      store.faults = { ...store.faults, isDown: true }
     },
     'failing remote storage': () => {
       if (store === null) return
       events.add('failing remote storage')
-      store.faults = { isAway: false, errorRate: 0.3, corruptionRate: 0.1, latencyMs: [10, 2_000] }
+      store.faults = { isDown: false, errorRate: 0.3, corruptionRate: 0.1, latencyMs: [10, 2_000] }
     },
   }
   if (luck.kinds.length > 0 && chance.happens(0.7)) cause[chance.pick(luck.kinds)]()
   if (chance.happens(0.35)) {
     network.heal()
-    network.faults = { ...soundNetwork }
+    network.faults = { ...healthyNetwork }
   }
   if (chance.happens(0.3)) resetDisks(cluster)
   if (store !== null && chance.happens(0.3)) store.heal()
@@ -193,13 +193,13 @@ export function strike(
 }
 
 function resetDisks({ world, brokers }: SimulatedCluster): void {
-  for (const { host } of brokers) world.machine(host).disk.faults = { ...soundDisk }
+  for (const { host } of brokers) world.machine(host).disk.faults = { ...healthyDisk }
 }
 
 export function heal(cluster: SimulatedCluster): void {
   const { network } = cluster.world
   network.heal()
-  network.faults = { ...soundNetwork }
+  network.faults = { ...healthyNetwork }
   resetDisks(cluster)
   for (const member of [...cluster.ensemble.members, ...cluster.brokers]) if (!member.isUp) member.boot()
 }

@@ -1,4 +1,4 @@
-import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 import { requireFeatures } from './features.ts'
 import { tieringMistakes } from './planted-tiering-bugs.ts'
 
@@ -10,7 +10,7 @@ const transactions = 'broker/src/transactions'
  * Bugs to test the simulation itself: `npm run sim -- brokers --planted` puts each into the real code. If the simulation misses
  * one, it would also miss a real bug of that kind.
  */
-export const mistakes: Readonly<Record<string, Mistake>> = {
+export const bugs: Readonly<Record<string, PlantedBug>> = {
   'lets consumers read records that followers lack': {
     file: `${replication}/partition.ts`,
     right: 'return this.log.highWatermark',
@@ -176,16 +176,16 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(mistakes).map(([name, mistake]) => [
+  Object.entries(bugs).map(([name, bug]) => [
     name,
     () => {
-      plant(mistake)
+      plant(bug)
       requireFeatures(requirements[name] ?? [])
     },
   ]),
 )
 
 /** Mistakes whose place in the code has changed since they were written down. */
-export function misplacedMistakes(): string[] {
-  return misplaced(mistakes)
+export function staleBugs(): string[] {
+  return staleAmong(bugs)
 }

@@ -1,7 +1,7 @@
-import type { Mistake } from '@vivarium/simulator'
+import type { PlantedBug } from '@vivarium/simulator'
 
 /** The planted bugs of tiered storage. */
-export const tieringMistakes: Readonly<Record<string, Mistake>> = {
+export const tieringMistakes: Readonly<Record<string, PlantedBug>> = {
   'takes segments off the disk before they are in remote storage': {
     file: 'log-storage/src/partition-log.ts',
     right: 'const end = localRetention.areCopied ? this.remoteEndOffset : this.logEndOffset',

@@ -24,7 +24,7 @@ test('consumers find offsets on both sides of the boundary between remote and lo
 
 test('consumers retry a timestamp lookup while remote storage cannot be searched', async () => {
   const { store, offsetAt } = await tieredTopic()
-  store.faults = { ...store.faults, isAway: true }
+  store.faults = { ...store.faults, isDown: true }
   assert.equal(await offsetAt(1_007), 'OFFSET_NOT_AVAILABLE')
   store.heal()
   assert.equal(await offsetAt(1_007), 7)
@@ -133,7 +133,7 @@ test('a topic can keep what is in remote storage, and stop copying', async () =>
 
 test('while remote storage is down, segments stay on the disk, and the broker reports it', async () => {
   const { world, cluster, store, log, write } = await tieredTopic()
-  store.faults = { ...store.faults, isAway: true }
+  store.faults = { ...store.faults, isDown: true }
   const { copied } = { copied: log().remoteEndOffset }
   await write(30)
   await world.pass(150_000)

@@ -1,5 +1,5 @@
 import { alterPartitionReassignments, createPartitions, electLeaders } from '@vivarium/kafka-protocol'
-import { soundNetwork } from '@vivarium/simulator'
+import { healthyNetwork } from '@vivarium/simulator'
 import type { CachedTopic } from '../../../broker/src/metadata/metadata-cache.ts'
 import type { Host } from '../../../test-support/src/simulation/host.ts'
 import { brokerFaults } from '../../../test-support/src/simulation/site.ts'
@@ -111,12 +111,12 @@ async function moveLeader({ world: { chance } }: Site, admin: Cluster): Promise<
 const faults: Readonly<Record<string, (scene: Scene) => void>> = {
   'answers lost': scene => {
     const program = anyProgram(scene)
-    scene.site.world.network.loseAnswersTo(program.address)
+    scene.site.world.network.dropResponsesTo(program.address)
     // That must not affect the records whose answers are lost.
     program.err()
   },
   'slow network': ({ site }) => {
-    site.world.network.faults = { ...soundNetwork, latencyMs: [1, 60], resetRate: 0.001 }
+    site.world.network.faults = { ...healthyNetwork, latencyMs: [1, 60], resetRate: 0.001 }
   },
   'records damaged': scene => damageNextRecords(scene.site, anyProgram(scene).address),
   'program killed': scene => restart(anyProgram(scene)),
@@ -151,10 +151,10 @@ export function killMembers({ site, members }: Scene): void {
 
 /** Changes a letter in the next records that a host receives, as faulty hardware does. */
 function damageNextRecords({ world }: Site, address: string): void {
-  world.network.onTheWay = (bytes, to) => {
+  world.network.inTransit = (bytes, to) => {
     const at = to === address ? bytes.toString('latin1').search(/[pt]\d\.\d+:\d/) : -1
     if (at < 0) return bytes
-    world.network.onTheWay = null
+    world.network.inTransit = null
     const damaged = Buffer.from(bytes)
     damaged[at + 1]! ^= 1
     return damaged

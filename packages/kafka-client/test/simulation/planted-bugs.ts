@@ -1,4 +1,4 @@
-import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 
 const client = 'kafka-client/src'
 
@@ -6,7 +6,7 @@ const client = 'kafka-client/src'
  * Bugs to test the simulation itself: `npm run sim -- clients --planted` inserts each into the real client, which once had most
  * of them. If the simulation misses one, it would also miss a real bug of that kind.
  */
-const mistakes: Readonly<Record<string, Mistake>> = {
+const bugs: Readonly<Record<string, PlantedBug>> = {
   'leaves half of an invalid record in a batch': {
     file: `${client}/producer/batch-writer.ts`,
     right: 'checkRecord(key, value, timestampMs, headers)\n    const timeMs',
@@ -147,10 +147,10 @@ const mistakes: Readonly<Record<string, Mistake>> = {
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
+  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
 )
 
 /** Bugs whose code has changed since they were written down. */
-export function misplacedMistakes(): string[] {
-  return misplaced(mistakes)
+export function staleBugs(): string[] {
+  return staleAmong(bugs)
 }

@@ -111,9 +111,9 @@ export function producing(records: SentRecords): Program {
     }
     while (!process.isStopping) {
       const sent = Array.from({ length: chance.between(1, 3) }, () => send(chance.pick(topics))).flat()
-      if (process.mustErr) void sendMistake(process, producer, narrowTopic, tooLarge)
+      if (process.mustSendInvalid) void sendMistake(process, producer, narrowTopic, tooLarge)
       else if (chance.happens(0.05)) void sendMistake(process, producer, chance.pick(topics))
-      process.mustErr = false
+      process.mustSendInvalid = false
       if (chance.happens(0.1))
         await flush(process, producer, () => sent.forEach(value => void records.acknowledge(value)))
       else if (chance.happens(0.5)) await Promise.all(underWay)

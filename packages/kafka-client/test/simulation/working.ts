@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { subscribe } from 'node:diagnostics_channel'
-import { soundNetwork, World } from '@vivarium/simulator'
+import { healthyNetwork, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { type Cluster, createTopics, JobQueue, Producer, shareGroupProgress } from '../../src/index.ts'
@@ -72,7 +72,7 @@ const faults: typeof changes = {
     if (broker.isServing) void broker.shutDown()
   },
   'slow network': ({ world }) => {
-    world.network.faults = { ...soundNetwork, latencyMs: [1, 60], resetRate: 0.001 }
+    world.network.faults = { ...healthyNetwork, latencyMs: [1, 60], resetRate: 0.001 }
   },
 }
 

@@ -81,7 +81,9 @@ export async function saslLogin(sasl: Sasl, exchange: (message: Buffer) => Promi
     throw new SaslError('the broker sent an invalid SCRAM challenge')
   const { min, max } = iterationLimits
   if (Number(iterations) < min || Number(iterations) > max)
-    throw new SaslError(`the broker asks for ${iterations} SCRAM iterations; the allowed range is ${min} to ${max}`)
+    throw new SaslError(
+      `the broker asks for ${iterations} SCRAM iterations; the allowed range is ${min} to ${max}`,
+    )
   const salted = await promisify(nodeCrypto().pbkdf2)(
     password,
     Buffer.from(salt!, 'base64'),
@@ -96,5 +98,5 @@ export async function saslLogin(sasl: Sasl, exchange: (message: Buffer) => Promi
   const verdict = (await exchange(Buffer.from(`${last},p=${proof.toString('base64')}`))).toString()
   const expected = hmac(mechanism, hmac(mechanism, salted, 'Server Key'), transcript)
   if (!isSameSecret(Buffer.from(/^v=([^,]+)/.exec(verdict)?.[1] ?? '', 'base64'), expected))
-    throw new SaslError('the broker\'s SCRAM signature is invalid, so it does not know the password')
+    throw new SaslError("the broker's SCRAM signature is invalid, so it does not know the password")
 }

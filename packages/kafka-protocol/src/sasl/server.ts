@@ -36,7 +36,9 @@ export function plainServer(passwordOf: (user: string) => string | null): SaslSe
       const parts = message.toString('utf8').split('\0')
       const [asUser, user, password] = parts
       if (parts.length !== 3 || !user || !password)
-        return { refused: 'Authentication failed: the credentials must consist of a user name and a password' }
+        return {
+          refused: 'Authentication failed: the credentials must consist of a user name and a password',
+        }
       // Otherwise a user could impersonate another (CVE-2017-12610).
       if (asUser !== '' && asUser !== user)
         return {

@@ -1,4 +1,4 @@
-import { type Mistake, misplaced, plant } from '@vivarium/simulator'
+import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 
 const source = 'monitor/src'
 
@@ -6,7 +6,7 @@ const source = 'monitor/src'
  * Bugs to test the simulation itself: `npm run sim -- monitor --planted` inserts each into the real monitor, which once had most of
  * them. If the simulation misses one, it would also miss a real bug of that kind.
  */
-const mistakes: Readonly<Record<string, Mistake>> = {
+const bugs: Readonly<Record<string, PlantedBug>> = {
   'stops alerting while the brokers refuse its writes': {
     file: `${source}/alerts/alerter.ts`,
     right: 'const transitions = this.#engine.evaluate()',
@@ -91,10 +91,10 @@ const mistakes: Readonly<Record<string, Mistake>> = {
 }
 
 export const plantedBugs: Readonly<Record<string, () => void>> = Object.fromEntries(
-  Object.entries(mistakes).map(([name, mistake]) => [name, () => plant(mistake)]),
+  Object.entries(bugs).map(([name, bug]) => [name, () => plant(bug)]),
 )
 
 /** Bugs that no longer apply, because the code that they replace has changed. */
-export function misplacedMistakes(): string[] {
-  return misplaced(mistakes)
+export function staleBugs(): string[] {
+  return staleAmong(bugs)
 }

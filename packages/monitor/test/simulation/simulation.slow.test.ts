@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { misplacedMistakes } from './planted-bugs.ts'
+import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -18,5 +18,5 @@ test('a monitor that restarts while its last batch waits for a follower publishe
 })
 
 test('every planted bug still applies to the code', () => {
-  assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
+  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

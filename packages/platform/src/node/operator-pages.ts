@@ -83,7 +83,8 @@ export async function serveOperatorPages(
         : answer(response, 503, { status: 'not ready', reasons })
     }
     const page = pages.page?.(path, asked) ?? null
-    if (page === null) return answer(response, 404, { error: 'not found; the endpoints are /metrics, /health and /ready' })
+    if (page === null)
+      return answer(response, 404, { error: 'not found; the endpoints are /metrics, /health and /ready' })
     send(page, response)
   })
   if (idleMs !== undefined) {

@@ -338,5 +338,5 @@ test('heartbeats and commits run between the records of a step that computes for
     () => `${program.records} records`,
   )
   // Each task gets a record in each round.
-  assert.ok(program.mostInOneTurn <= 3, `${program.mostInOneTurn} records in one turn`)
+  assert.ok(program.maxInOneTurn <= 3, `${program.maxInOneTurn} records in one turn`)
 })

@@ -1,4 +1,4 @@
-import { soundNetwork } from '@vivarium/simulator'
+import { healthyNetwork } from '@vivarium/simulator'
 import type { Host } from '../../../test-support/src/simulation/host.ts'
 import { brokerFaults, type Site } from '../../../test-support/src/simulation/site.ts'
 import type { Disk } from './disk.ts'
@@ -45,9 +45,9 @@ const faults: Readonly<Record<string, (scene: Scene) => void>> = {
     world.partition([world.chance.pick(scene.instances).host.address], some, world.chance.happens(0.3))
   },
   'answers lost': ({ site: { world }, instances }) =>
-    world.network.loseAnswersTo(world.chance.pick(instances).host.address),
+    world.network.dropResponsesTo(world.chance.pick(instances).host.address),
   'slow network': ({ site }) => {
-    site.world.network.faults = { ...soundNetwork, latencyMs: [1, 60], resetRate: 0.001 }
+    site.world.network.faults = { ...healthyNetwork, latencyMs: [1, 60], resetRate: 0.001 }
   },
   ...brokerFaults,
 }

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { eventNames } from './faults.ts'
-import { misplacedMistakes } from './planted-bugs.ts'
+import { staleBugs } from './planted-bugs.ts'
 import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
@@ -23,5 +23,5 @@ test('the same seed always gives the same history', async () => {
 })
 
 test('every planted bug still applies to the code', () => {
-  assert.deepEqual(misplacedMistakes(), [], 'Write down in planted-bugs.ts what the line is now')
+  assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import type { Connection } from '@vivarium/platform'
-import { soundDisk, World } from '@vivarium/simulator'
+import { healthyDisk, World } from '@vivarium/simulator'
 import type { Member } from '../simulation/ensemble.ts'
 
 /** A part of the product that reads untrusted bytes, in its own simulated world. */
@@ -31,7 +31,7 @@ export function calmWorld(seed: number): World {
 }
 
 export function calmDisk(world: World, host: string): void {
-  world.machine(host).disk.faults = { ...soundDisk, latencyMs: [0.01, 0.01], stallRate: 0 }
+  world.machine(host).disk.faults = { ...healthyDisk, latencyMs: [0.01, 0.01], stallRate: 0 }
 }
 
 /** Asserts that every process still runs. */

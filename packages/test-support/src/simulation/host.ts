@@ -22,7 +22,7 @@ export class Process {
   isHanging = false
   isKilled = false
   /** Whether the program's next record is one that the brokers reject. */
-  mustErr = false
+  mustSendInvalid = false
   readonly #access: ReturnType<ReturnType<World['machine']>['start']>
 
   constructor(name: string, address: string, site: Site) {
@@ -113,7 +113,7 @@ export class Host {
 
   /** Makes the program send a record that the brokers reject. */
   err(): void {
-    if (this.#process !== null) this.#process.mustErr = true
+    if (this.#process !== null) this.#process.mustSendInvalid = true
   }
 
   /** Asks the program to stop. */

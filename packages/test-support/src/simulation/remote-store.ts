@@ -3,7 +3,7 @@ import type { MachineAccess, World } from '@vivarium/simulator'
 
 export interface StoreFaults {
   /** Whether the store is unreachable. */
-  isAway: boolean
+  isDown: boolean
   /** Probability that a request fails. Half of those take effect anyway. */
   errorRate: number
   /** Minimum and maximum latency of a request. */
@@ -15,7 +15,7 @@ export interface StoreFaults {
 /** The fault of one request. `lost`: it takes effect, but its response never arrives. */
 export type RequestFault = 'refused' | 'lost' | 'delayed' | 'hanging' | 'corrupted'
 
-const soundStore: StoreFaults = { isAway: false, errorRate: 0, latencyMs: [2, 30] }
+const healthyStore: StoreFaults = { isDown: false, errorRate: 0, latencyMs: [2, 30] }
 const address = 'simulated://records'
 /** As in the real stores. */
 const timeoutMs = 30_000
@@ -23,7 +23,7 @@ const delayMs = 5_000
 
 /** Remote storage that all brokers of a simulated cluster share, and that can fail like any machine. It passes `store-contract.ts`. */
 export class SimulatedStore {
-  faults: StoreFaults = { ...soundStore }
+  faults: StoreFaults = { ...healthyStore }
   /** Chooses a fault for single requests, besides the random ones. */
   faultOf: (operation: 'put' | 'get' | 'remove' | 'list', name: string) => RequestFault | null = () => null
   readonly objects = new Map<string, Buffer>()
@@ -36,14 +36,14 @@ export class SimulatedStore {
   }
 
   heal(): void {
-    this.faults = { ...soundStore }
+    this.faults = { ...healthyStore }
     this.faultOf = () => null
   }
 
   #randomFault(): RequestFault | null {
     const { chance } = this.#world
-    const { isAway, errorRate, corruptionRate = 0 } = this.faults
-    if (isAway) return 'refused'
+    const { isDown, errorRate, corruptionRate = 0 } = this.faults
+    if (isDown) return 'refused'
     if (chance.happens(errorRate)) return chance.happens(0.5) ? 'lost' : 'refused'
     return corruptionRate > 0 && chance.happens(corruptionRate) ? 'corrupted' : null
   }

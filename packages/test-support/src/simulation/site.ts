@@ -1,5 +1,5 @@
 import type { KafkaBroker } from '@vivarium/broker'
-import { soundNetwork, type World } from '@vivarium/simulator'
+import { healthyNetwork, type World } from '@vivarium/simulator'
 import { clusterOf, type SimulatedCluster } from './cluster.ts'
 
 /** After the last fault, all programs must have finished their work within this time. */
@@ -89,8 +89,8 @@ export class Site {
   heal(): void {
     const { network } = this.world
     network.heal()
-    network.faults = { ...soundNetwork }
-    network.onTheWay = null
+    network.faults = { ...healthyNetwork }
+    network.inTransit = null
     for (const broker of this.cluster.brokers) if (!broker.isUp) broker.boot()
   }
 

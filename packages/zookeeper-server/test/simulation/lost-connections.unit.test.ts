@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { FrameDecoder } from '@vivarium/bytes'
-import { soundDisk, soundNetwork, World } from '@vivarium/simulator'
+import { healthyDisk, healthyNetwork, World } from '@vivarium/simulator'
 import {
   connectRequest,
   encode,
@@ -44,7 +44,7 @@ async function connectTo(
 
 test('a follower gives the result of a write to the connection that sent it, not to the next one of the session', async () => {
   const world = new World(11)
-  world.network.faults = soundNetwork
+  world.network.faults = healthyNetwork
   const { members, connect } = ensembleOf(3, world)
   for (const member of members) member.boot()
   await world.until('all serve', 10_000, () => members.every(({ isServing }) => isServing))
@@ -53,7 +53,7 @@ test('a follower gives the result of a write to the connection that sent it, not
   const lost = await connectTo(host, world)
   // The first write is still being stored when the client returns.
   for (const member of members)
-    world.machine(member.host).disk.faults = { ...soundDisk, latencyMs: [100, 100] }
+    world.machine(member.host).disk.faults = { ...healthyDisk, latencyMs: [100, 100] }
   lost.setData('/missing', 7)
   const next = await connectTo(host, world, lost.session)
   next.setData('/here', 7)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { soundNetwork, World } from '@vivarium/simulator'
+import { healthyNetwork, World } from '@vivarium/simulator'
 import { encode, learnerInfo, packetType } from '@vivarium/zookeeper-protocol'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { ensembleOf, hostOf, type Member } from '../../../test-support/src/simulation/ensemble.ts'
@@ -11,7 +11,7 @@ const observerMasterPort = 2191
 /** Three voters, and two observers that learn from followers. */
 async function serving(settings: Record<string, string> = {}) {
   const world = new World(41)
-  world.network.faults = soundNetwork
+  world.network.faults = healthyNetwork
   const { members } = ensembleOf(3, world, { observerMasterPort, ...settings }, { observers: 2 })
   for (const member of members) member.boot()
   const allServe = () => members.every(({ isUp, isServing }) => !isUp || isServing)

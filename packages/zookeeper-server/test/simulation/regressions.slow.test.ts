@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { soundDisk, World } from '@vivarium/simulator'
+import { healthyDisk, World } from '@vivarium/simulator'
 import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { configFor, ensembleOf, hostOf, Member } from '../../../test-support/src/simulation/ensemble.ts'
@@ -151,7 +151,7 @@ async function joining(mode: Mode): Promise<Joining> {
     // Every acknowledged write must now be on the learner's disk.
     leader.kill()
     for (const member of [third, learner]) {
-      world.machine(member.host).disk.faults = { ...soundDisk }
+      world.machine(member.host).disk.faults = { ...healthyDisk }
       if (!member.isUp) member.boot()
     }
     await world.until('the two serve', 30_000, () => third.isServing && learner.isServing)
@@ -199,7 +199,7 @@ for (const mode of ['DIFF', 'TRUNC', 'SNAP'] as const) {
       async life => {
         const { learner, world } = life as Joining
         const { disk } = world.machine(learner.host)
-        disk.faults = { ...soundDisk, errorRate: 1 }
+        disk.faults = { ...healthyDisk, errorRate: 1 }
         await world.pass(50)
         learner.losePower()
       },
@@ -249,7 +249,7 @@ test('a leader with a full disk is replaced by another, and no data is lost (ZOO
   const { world, members, writer, leaders } = await serving(63)
   const [full] = leaders() as [Member]
   const { disk } = world.machine(full.host)
-  disk.faults = { ...soundDisk, isFull: true }
+  disk.faults = { ...healthyDisk, isFull: true }
   const writing = writer.write(5)
   await world.until('another leads', 20_000, () => leaders().some(leader => leader !== full))
   await during(world, writing)
@@ -258,7 +258,7 @@ test('a leader with a full disk is replaced by another, and no data is lost (ZOO
   full.boot()
   await world.pass(5_000)
   await during(world, writer.write(5))
-  disk.faults = { ...soundDisk }
+  disk.faults = { ...healthyDisk }
   if (!full.isUp) full.boot()
   await world.until('all serve', 20_000, () => members.every(({ isServing }) => isServing))
   for (const member of members) await expectAll(world, member, writer.acknowledged)

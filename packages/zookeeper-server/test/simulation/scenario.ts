@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { type Chance, type DiskFaults, soundDisk, soundNetwork, World } from '@vivarium/simulator'
+import { type Chance, type DiskFaults, healthyDisk, healthyNetwork, World } from '@vivarium/simulator'
 import { ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
 import { type Ensemble, ensembleOf, type Member } from '../../../test-support/src/simulation/ensemble.ts'
@@ -24,7 +24,7 @@ export interface Faults {
 const clientCount = 3
 /** Two of three groups are needed, and the first has only one server with a weight. */
 const groups = { 'group.1': '1:2', 'group.2': '3:4', 'group.3': '5', 'weight.2': '0' }
-const slowDisk: DiskFaults = { ...soundDisk, latencyMs: [2, 40] }
+const slowDisk: DiskFaults = { ...healthyDisk, latencyMs: [2, 40] }
 /** Many short runs find more bugs than a few long ones, but some bugs need a long run. */
 const fewestRounds = 2
 const maxRounds = 14
@@ -67,9 +67,9 @@ export async function live(seed: number, faults: Faults = {}): Promise<Outcome> 
   )
   try {
     // With slow disks, there are always many pending writes.
-    const usual = seed % 4 === 2 ? slowDisk : soundDisk
+    const usual = seed % 4 === 2 ? slowDisk : healthyDisk
     const disks: DiskFaults = { ...usual, isLying: faults.areDisksLying === true }
-    resetDisks(world, ensemble.members, { ...disks, latencyMs: soundDisk.latencyMs })
+    resetDisks(world, ensemble.members, { ...disks, latencyMs: healthyDisk.latencyMs })
     for (const member of ensemble.members.slice(0, founders)) member.boot()
     await prepare(world, ensemble)
     resetDisks(world, ensemble.members, disks)
@@ -215,13 +215,13 @@ function strike(
     },
     () => {
       events.add('slow network')
-      network.faults = { ...soundNetwork, latencyMs: [1, 80], resetRate: 0.001 }
+      network.faults = { ...healthyNetwork, latencyMs: [1, 80], resetRate: 0.001 }
     },
   ]
   if (chance.happens(0.55)) chance.pick(kinds)()
   if (chance.happens(0.45)) {
     network.heal()
-    network.faults = { ...soundNetwork }
+    network.faults = { ...healthyNetwork }
   }
   if (chance.happens(0.3)) resetDisks(world, members, disks)
   for (const member of members) if (!member.isUp && !retired.has(member) && chance.happens(0.6)) member.boot()
@@ -242,7 +242,7 @@ async function recover(
   work: readonly Promise<void>[],
 ): Promise<readonly Member[]> {
   world.network.heal()
-  world.network.faults = { ...soundNetwork }
+  world.network.faults = { ...healthyNetwork }
   resetDisks(world, ensemble.members, disks)
   operator.stop()
   const missing = () => ensemble.members.filter(member => !member.isUp && !operator.retired.has(member))

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { soundDisk, soundNetwork, World } from '@vivarium/simulator'
+import { healthyDisk, healthyNetwork, World } from '@vivarium/simulator'
 import {
   encode,
   learnerInfo,
@@ -25,12 +25,12 @@ const { PROPOSAL, COMMIT, NEWLEADER, LEADERINFO, DIFF } = packetType
 test('a voter that joins gets pending proposals after NEWLEADER, so that no commit refers to an earlier one', async () => {
   // Apache's learners of 3.7 and 3.8 fail at such a commit, and repeat the synchronisation endlessly (ZOOKEEPER-4394).
   const world = new World(7)
-  world.network.faults = soundNetwork
+  world.network.faults = healthyNetwork
   const { members, connect } = ensembleOf(3, world)
   for (const member of members) member.boot()
   await world.until('all serve', 10_000, () => members.every(({ isServing }) => isServing))
   // With slow disks, there is always a pending proposal.
-  for (const { host } of members) world.machine(host).disk.faults = { ...soundDisk, latencyMs: [20, 20] }
+  for (const { host } of members) world.machine(host).disk.faults = { ...healthyDisk, latencyMs: [20, 20] }
   const zookeeper = clientOn('10.0.1.1', world, connect)
   await during(world, zookeeper.create('/busy'))
   const writing = { isOver: false }
@@ -80,7 +80,7 @@ function uncommittedOf(packets: readonly QuorumPacket[]): bigint[] {
 
 test('a learner that its leader cannot synchronise backs off between its attempts', async () => {
   const world = new World(8)
-  world.network.faults = soundNetwork
+  world.network.faults = healthyNetwork
   const member = new Member(3, hostOf(3), world)
   member.configure(configFor(3, [1, 2, 3].map(serverLine)))
   const states = { [hostOf(1)]: 1, [hostOf(2)]: 2 } as const

@@ -11,14 +11,14 @@ interface Change {
 }
 
 /** A bug to plant in the code, to check that a simulation finds it (mutation testing). */
-export interface Mistake extends Change {
+export interface PlantedBug extends Change {
   /** Further changes that belong to the bug. */
   also?: readonly Change[]
 }
 
 /** Plants a bug into every module that is loaded from now on. */
-export function plant(mistake: Mistake): void {
-  for (const { file, right, wrong } of changesOf(mistake))
+export function plant(bug: PlantedBug): void {
+  for (const { file, right, wrong } of changesOf(bug))
     registerHooks({
       load(url, context, nextLoad) {
         const loaded = nextLoad(url, context)
@@ -31,16 +31,16 @@ export function plant(mistake: Mistake): void {
 }
 
 /** Returns the bugs that no longer apply, because the code that they replace has changed. */
-export function misplaced(mistakes: Readonly<Record<string, Mistake>>): string[] {
-  return Object.entries(mistakes).flatMap(([name, mistake]) =>
-    changesOf(mistake)
+export function staleAmong(bugs: Readonly<Record<string, PlantedBug>>): string[] {
+  return Object.entries(bugs).flatMap(([name, bug]) =>
+    changesOf(bug)
       .filter(({ file, right }) => textOf(file).split(right).length !== 2)
       .map(({ file }) => `${file}: ${name}`),
   )
 }
 
-function changesOf(mistake: Mistake): readonly Change[] {
-  return [mistake, ...(mistake.also ?? [])]
+function changesOf(bug: PlantedBug): readonly Change[] {
+  return [bug, ...(bug.also ?? [])]
 }
 
 function textOf(file: string): string {
