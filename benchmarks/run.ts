@@ -23,6 +23,7 @@ import {
 import { withResults } from './results-page.ts'
 import * as scale from './scale.ts'
 import * as streams from './streams.ts'
+import * as transfers from './transfers.ts'
 import * as zookeeper from './zookeeper.ts'
 
 const resultsFile = fileURLToPath(new URL('results.md', import.meta.url))
@@ -41,12 +42,14 @@ const suites: Record<string, (options: Options) => Promise<Figures>> = {
   Streams: eachRound(streams.measure),
   Clients: eachRound(clients.measure),
   Pages: pages.measure,
+  Transfers: transfers.measure,
 }
 const methods: Readonly<Record<string, string>> = {
   Clients: clients.method,
   Compaction: compaction.method,
   Queues: queues.method,
   Pages: pages.method,
+  Transfers: transfers.method,
 }
 
 const command = new Command('npm run bench --')
@@ -55,7 +58,7 @@ const command = new Command('npm run bench --')
   )
   .argument(
     '[suites...]',
-    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages; default: all',
+    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages, transfers; default: all',
   )
   .option('--rounds <count>', 'how often to measure each side, in turn', rounds, 3)
   .option(
