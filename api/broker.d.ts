@@ -2,11 +2,6 @@ import * as $kafka_protocol from './kafka-protocol.js';
 import * as $log_storage from './log-storage.js';
 import * as $platform from './platform.js';
 import * as $zookeeper_client from './zookeeper-client.js';
-export interface Abilities {
-    readonly handlers: readonly Supported[];
-    readonly features: ClusterFeatures;
-    readonly settings: BrokerSettings;
-}
 export interface Acl {
     perms: number;
     id: {
@@ -73,6 +68,7 @@ export interface BrokerSettings {
     jvmFlags?: ReadonlyMap<string, $platform.Property>;
     zooKeeperAccess: $zookeeper_client.ClientAccess;
     embeddedZooKeeper?: string;
+    mayBeStandalone?: boolean;
     remoteStore: RemoteStore | null;
     warnings: string[];
 }
@@ -97,6 +93,11 @@ export interface BrokerZnode {
         };
     };
     mayLackRecords: boolean;
+}
+export interface Capabilities {
+    readonly handlers: readonly Supported[];
+    readonly features: ClusterFeatures;
+    readonly settings: BrokerSettings;
 }
 export declare class Client {
 }
@@ -287,7 +288,7 @@ export interface Supported {
     readonly api: $kafka_protocol.Api;
     readonly versions: readonly [number, number];
     readonly extension?: Extension | undefined;
-    readonly isAnnounced?: (abilities: Abilities, software?: string) => boolean;
+    readonly isAnnounced?: (abilities: Capabilities, software?: string) => boolean;
 }
 export interface Synonym {
     key: keyof typeof brokerKeys;
@@ -447,6 +448,7 @@ export declare const brokerKeys: {
     readonly 'controlled.shutdown.enable': $platform.ConfigKey<boolean>;
     readonly 'controlled.shutdown.max.retries': $platform.ConfigKey<number>;
     readonly 'controlled.shutdown.retry.backoff.ms': $platform.ConfigKey<number>;
+    readonly 'vivarium.fast.failover.enable': $platform.ConfigKey<boolean>;
     readonly 'controller.socket.timeout.ms': $platform.ConfigKey<number>;
     readonly 'auto.leader.rebalance.enable': $platform.ConfigKey<boolean>;
     readonly 'leader.imbalance.per.broker.percentage': $platform.ConfigKey<number>;

@@ -1084,7 +1084,7 @@ export interface Terms {
     readonly transactionalId: string | null;
     readonly versions: VersionRange | undefined;
     identify(): Promise<Identity>;
-    isPrepared(place: TopicPartition): boolean;
+    isPrepared(partition: TopicPartition): boolean;
     prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>;
 }
 export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number;
@@ -1287,7 +1287,7 @@ export declare function protobuf<D extends $_bufbuild_protobuf.DescMessage>(regi
 export declare function readTopics<K = Buffer, V = Buffer>(cluster: Cluster, from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & {
     topic: ReadableTopic<K, V>;
 })[], options?: ReadOptions): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]>;
-export declare function reassignPartitions(cluster: Cluster, moves: readonly PartitionReassignment[]): Promise<void>;
+export declare function reassignPartitions(cluster: Cluster, changes: readonly PartitionReassignment[]): Promise<void>;
 export declare function remoteOffsets(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<RemoteOffsets[]>;
 export declare function removeMembers(cluster: Cluster, groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
 export declare function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;

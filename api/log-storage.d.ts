@@ -176,8 +176,8 @@ export declare class LogCatalogue {
 export interface LogContext extends LogWorld {
     pages: PageCache;
     openFiles: OpenFiles;
-    epochTurns: Turns;
-    rollTurns: Turns;
+    epochTurns: Semaphore;
+    rollTurns: Semaphore;
     saveRecoveryPoints(): Promise<void>;
     saveStartOffsets(): Promise<void>;
     saveCleanedOffsets(): Promise<void>;
@@ -209,7 +209,7 @@ export declare class LogDirectory {
     create(topic: string, partition: number): Promise<PartitionLog>;
     delete(topic: string, partition: number, uniqueName: string): Promise<void>;
     setAside(topic: string, partition: number, uniqueName: string): Promise<string | null>;
-    receive(log: PartitionLog, from: LogDirectory, uniqueName: string, copy: (context: LogContext, folder: string, enter: (onEntered?: () => void) => Promise<string>) => Promise<void>): Promise<void>;
+    receive(log: PartitionLog, from: LogDirectory, uniqueName: string, copy: (context: LogContext, folder: string, enter: (onEntered?: () => void | Promise<void>) => Promise<string>) => Promise<void>): Promise<void>;
     checkpoint(): Promise<void>;
     checkpointStartOffsets(): Promise<void>;
     checkpointHighWatermarks(): Promise<void>;
@@ -343,7 +343,7 @@ export declare class PartitionLog extends AppendableLog {
     learnDeleteHorizons(maxBytes: number): Promise<number>;
     dirtiness(): Dirtiness;
     compact(run: Compact, budget: CompactionBudget, signal: AbortSignal): Promise<void>;
-    moveTo(context: LogContext, copy: LogCopy, enter: (onEntered: () => void) => Promise<string>): Promise<void>;
+    moveTo(context: LogContext, copy: LogCopy, enter: (onEntered: () => void | Promise<void>) => Promise<string>): Promise<void>;
     flush(): Promise<void>;
     close(): Promise<void>;
     abandon(): Promise<void>;
@@ -491,6 +491,13 @@ export declare class SegmentInfo {
     get oldestMs(): number;
 }
 export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>;
+export declare class Semaphore {
+    constructor(max: number);
+    get isFull(): boolean;
+    /** @deprecated */
+    get areTaken(): boolean;
+    run<T>(task: () => Promise<T>): Promise<T>;
+}
 export declare class Throttle {
     constructor(clock: $platform.Clock, bytesPerSecond: () => number);
     take(bytes: number): Promise<void>;
@@ -523,11 +530,6 @@ export interface TopicLogConfig {
     maxCompactionLagMs: number;
     deleteRetentionMs: number;
     localRetention?: LocalRetention | null;
-}
-export declare class Turns {
-    constructor(most: number);
-    get areTaken(): boolean;
-    run<T>(task: () => Promise<T>): Promise<T>;
 }
 export declare class WorkQueue {
 }

@@ -80,6 +80,7 @@ export interface DirectorySetting {
 }
 export interface Disk {
     readonly maxOpenFiles?: number | undefined;
+    readonly mayIgnoreCase?: boolean | undefined;
     open(path: string, mode: 'read' | 'read-write' | 'append-or-create' | 'create'): Promise<DiskFile>;
     readFile(path: string): Promise<Buffer>;
     replaceFile(path: string, content: string | Uint8Array, options?: {
@@ -95,6 +96,10 @@ export interface Disk {
         modifiedMs: number;
         isDirectory: boolean;
     } | null>;
+    statAll?(folder: string): Promise<Map<string, {
+        sizeBytes: number;
+        modifiedMs: number;
+    }>>;
     syncDirectory(path: string): Promise<void>;
     space(path: string): Promise<{
         totalBytes: number;

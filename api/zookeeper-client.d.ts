@@ -20,7 +20,7 @@ export type Data = Buffer | string | null;
 export declare class Held implements AsyncDisposable {
     readonly token: bigint;
     readonly signal: AbortSignal;
-    constructor(zk: ZooKeeper, place: Place);
+    constructor(zk: ZooKeeper, node: QueueNode);
     release(): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
 }
@@ -58,12 +58,6 @@ export interface OperationResult {
     path: string;
     stat: $zookeeper_protocol.Stat | null;
 }
-export interface Place {
-    parent: string;
-    name: string;
-    path: string;
-    czxid: bigint;
-}
 export declare class Presence implements AsyncDisposable {
     readonly path: string;
     private constructor();
@@ -73,6 +67,12 @@ export declare class Presence implements AsyncDisposable {
     [Symbol.asyncDispose](): Promise<void>;
 }
 export type Properties = ReadonlyMap<string, $platform.Property>;
+export interface QueueNode {
+    parent: string;
+    name: string;
+    path: string;
+    czxid: bigint;
+}
 export type ReadFile = (path: string) => Promise<Buffer>;
 export type RemovedEvent = 'DataWatchRemoved' | 'ChildWatchRemoved' | 'PersistentWatchRemoved';
 export declare class ServiceDirectory<Payload = unknown> {
@@ -273,14 +273,14 @@ export declare function joinGroup(zk: ZooKeeper, path: string, name: string, dat
 export declare function leadershipOf(zk: ZooKeeper, path: string, candidate: string, options?: {
     signal?: AbortSignal;
 }): AsyncGenerator<Term, void, void>;
-export declare function lowerBarrier(zk: ZooKeeper, path: string): Promise<void>;
 export declare function membersOf(zk: ZooKeeper, path: string, options?: {
     signal?: AbortSignal;
 }): AsyncGenerator<ReadonlyMap<string, string>, void, void>;
 export declare function parseConnectString(text: string): ConnectString;
-export declare function raiseBarrier(zk: ZooKeeper, path: string): Promise<void>;
 export declare function readAccess(properties: Properties, readFile: ReadFile): Promise<ClientAccess>;
 export declare function readCounter(zk: ZooKeeper, path: string): Promise<bigint>;
+export declare function removeBarrier(zk: ZooKeeper, path: string): Promise<void>;
+export declare function setBarrier(zk: ZooKeeper, path: string): Promise<void>;
 export declare function takeFromQueue(zk: ZooKeeper, path: string, options?: {
     signal?: AbortSignal;
 }): AsyncGenerator<Buffer, void, void>;

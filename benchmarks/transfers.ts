@@ -45,13 +45,27 @@ export async function measure({ rounds }: Options): Promise<Figures> {
   for (let round = 0; round < rounds; round++) {
     const url = `${origin}/orders/export?search=amount>=0`
     const counted = `| wc -l | grep -qx ${exportedRecords}`
-    ours.push(...(await timed('export', exportedRecords, () => byDashboard(() => shell(`curl -fs '${url}' ${counted}`)))))
-    apache.push(...(await timed('export', exportedRecords, () => shell(`${consumer('orders', exportedRecords, all)} ${counted}`))))
+    ours.push(
+      ...(await timed('export', exportedRecords, () =>
+        byDashboard(() => shell(`curl -fs '${url}' ${counted}`)),
+      )),
+    )
+    apache.push(
+      ...(await timed('export', exportedRecords, () =>
+        shell(`${consumer('orders', exportedRecords, all)} ${counted}`),
+      )),
+    )
     ours.push(...(await timed('replay', deadLetters, () => byDashboard(() => replay(origin)))))
-    apache.push(...(await timed('replay', deadLetters, () => shell(`${consumer('orders-dlq', deadLetters, ['headers', 'key'])} | ${producer}`))))
+    apache.push(
+      ...(await timed('replay', deadLetters, () =>
+        shell(`${consumer('orders-dlq', deadLetters, ['headers', 'key'])} | ${producer}`),
+      )),
+    )
   }
   const peakKb = /VmHWM:\s+(\d+)/.exec(readFileSync(`/proc/${pid}/status`, 'utf8'))![1]
-  console.error(`The dashboard's peak RSS was ${Math.round(Number(peakKb) / 1024)} MiB, with a heap limit of ${heapMb} MiB`)
+  console.error(
+    `The dashboard's peak RSS was ${Math.round(Number(peakKb) / 1024)} MiB, with a heap limit of ${heapMb} MiB`,
+  )
   return { ours, apache }
 }
 
@@ -71,7 +85,11 @@ async function fill(bootstrapServers: string[]): Promise<void> {
       await producer.send(
         Array.from({ length: batchRecords }, (_, index) => {
           const id = first + index
-          return { ...rest, key: `order-${id}`, value: `{"id":${id},"amount":${id % 500},"note":"${'x'.repeat(115)}"}` }
+          return {
+            ...rest,
+            key: `order-${id}`,
+            value: `{"id":${id},"amount":${id % 500},"note":"${'x'.repeat(115)}"}`,
+          }
         }),
       )
   }
@@ -107,7 +125,10 @@ async function replay(origin: string): Promise<void> {
   const headers = { 'content-type': 'application/json' }
   await fetch(`${origin}/orders-dlq/replays`, { method: 'POST', headers, body: '{"withoutErrors":true}' })
   for (;;) {
-    const transfers = (await (await fetch(`${origin}/orders-dlq/transfers`)).json()) as { state: string; written: number }[]
+    const transfers = (await (await fetch(`${origin}/orders-dlq/transfers`)).json()) as {
+      state: string
+      written: number
+    }[]
     const last = transfers.at(-1)!
     if (last.state === 'done' && last.written === deadLetters) return
     if (last.state !== 'running') throw new Error(`the replay failed: ${JSON.stringify(last)}`)
@@ -119,7 +140,10 @@ async function replay(origin: string): Promise<void> {
 async function shell(command: string): Promise<number> {
   const { stdout } = await promisify(execFile)('bash', ['-c', `set -eo pipefail; ${command}; times`])
   const ofChildren = stdout.trim().split('\n').at(-1)!
-  return [...ofChildren.matchAll(/(\d+)m([\d.]+)s/g)].reduce((sum, [, m, s]) => sum + 60 * Number(m) + Number(s), 0)
+  return [...ofChildren.matchAll(/(\d+)m([\d.]+)s/g)].reduce(
+    (sum, [, m, s]) => sum + 60 * Number(m) + Number(s),
+    0,
+  )
 }
 
 function cpuSecondsOf(pid: number): number {

@@ -21,6 +21,7 @@ test('a learner that reads its snapshot too slowly is disconnected before waitin
     clock: nodeClock,
     log: silentLog,
     logSyncBytes: 0,
+    settings: { values: {} },
     stats: { syncsUnderWay: { diff: 0, snap: 0 }, inflightDiffs: summary, inflightSnaps: summary },
     database: {
       committedLog: [],

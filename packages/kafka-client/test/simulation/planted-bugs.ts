@@ -27,8 +27,8 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'never commits offsets at intervals': {
     file: `${client}/consumer/progress/offset-commits.ts`,
-    right: 'intervalMs === null ? null :',
-    wrong: 'intervalMs !== 0 ? null :',
+    right: 'this.#schedule = commits',
+    wrong: 'this.#schedule = false',
   },
   'does not commit where it starts': {
     file: `${client}/consumer/group-reader.ts`,
