@@ -14,13 +14,13 @@ const headlines: Readonly<Record<string, string>> = {
   'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
   'three brokers, acks=all, 16 KB batches': 'Kafka writes, three brokers, `acks=all`, 16 KB batches',
   'memory after the load (PSS), three brokers': 'memory of three brokers after that load',
-  'kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
+  'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
   'produce with TLS, 1 MB batches': 'Kafka writes with TLS, one broker, 1 MB batches',
 }
 
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
 const kafkaSections: readonly (readonly [RegExp, string])[] = [
-  [/^kill -9/, 'failover'],
+  [/^failover/, 'failover'],
   [/TLS/, 'TLS'],
   [/^transactions|^commit/, 'transactions'],
   [/three brokers/, 'replication'],

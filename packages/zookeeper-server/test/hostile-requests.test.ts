@@ -59,7 +59,7 @@ for (const seed of [1, 2, 3]) {
   test(`odd and damaged requests, seed ${seed}: each gets a reply or closes its connection, and the log can be replayed`, async () => {
     const chance = new Chance(seed)
     await using zookeeper = await startServer({ config: { extendedTypesEnabled: 'true', snapCount: 200 } })
-    const witness = await WireClient.connect(zookeeper.port)
+    const witness = await WireClient.connect(zookeeper.port, { timeoutMs: 40_000 })
     let client = await WireClient.connect(zookeeper.port)
     for (let i = 0; i < 1500; i++) {
       const { code, body } = oddRequest(chance)
