@@ -131,7 +131,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),
     summarize: (_, last) => `cannot use its data: ${last}`,
     advice:
-      'A file in dataDir is corrupt or missing. Keep a copy, then see "Damaged data" in docs/operations.md.',
+      'A file in dataDir is corrupt or missing. Keep a copy, then see "Data corruption" in docs/operations.md.',
   },
   DigestMismatch: {
     entry: '"Digests are not matching"',
