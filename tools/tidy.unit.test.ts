@@ -251,6 +251,44 @@ test('comments name their subject', () => {
   assert.deepEqual(found, [], 'Say what it is about. Not "What is in flight", but "The requests in flight"')
 })
 
+/** Paraphrases that nobody would search for, and the terms to use instead. */
+const paraphrases: readonly (readonly [RegExp, string])[] = [
+  [/coordination server/i, 'ZooKeeper server'],
+  [
+    /orderly (stop|shutdown)|\b(stop|restart)(s|ped|ed)? in order\b(?! to| of)/i,
+    'graceful shutdown, gracefully',
+  ],
+  [/groups? of the new kind/i, 'the consumer protocol (KIP-848)'],
+  [/places of (a|the) group|places of groups|next to read/i, 'committed offsets'],
+  [/takes? away (a|the) right/i, 'delete an ACL'],
+  [/copies of (a|the) program/i, 'instances'],
+  [/rules that learn/i, 'anomaly detection'],
+  [/\blasting log/i, 'durable log'],
+  [/\bthe numbers of (a|the|this) producer/i, 'sequence numbers'],
+  [/\bpatience/i, 'timeout'],
+  [/\banew\b/i, 'reset, restart, again'],
+  [/\bmend(s|ed|ing)?\b/i, 'fix, repair'],
+  [/\bfor ever\b/i, 'forever, indefinitely'],
+  [/(?<!there )\bis no (JSON|address|text|number|URL)\b/i, 'is not valid JSON, is not a string'],
+  [/\b(written|read) a second\b(?! time)/i, 'writes/s, per second'],
+  [/\ban? (broker|server|client|tool) of Apache['’]s/i, 'an Apache Kafka broker, one of Apache’s tools'],
+  [/graveyard/i, 'dead letter queue'],
+]
+
+test('documents, comments and messages use the field’s terms', () => {
+  const quotesThem = ['CONTRIBUTING.md', 'tools/tidy.unit.test.ts']
+  const exempt = /^(ARCHITECTURE\.md|benchmarks\/(pages|queues|topics)\.ts)$/
+  const found = [...textOf]
+    .filter(([path]) => !quotesThem.includes(path) && !exempt.test(path))
+    .flatMap(([path, text]) =>
+      paraphrases.flatMap(([pattern, term]) => {
+        const [phrase] = pattern.exec(text) ?? []
+        return phrase === undefined ? [] : `${path}: "${phrase}" → ${term}`
+      }),
+    )
+  assert.deepEqual(found, [])
+})
+
 test('subjects of unpublished commits have at most 72 characters', () => {
   const log = (range: string) => spawnSync('git', ['log', '--format=%s', range], { encoding: 'utf8' })
   const unpublished = log('@{upstream}..')

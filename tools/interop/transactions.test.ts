@@ -45,7 +45,7 @@ for (const { title, clients, before, after } of [
   },
   {
     // They use transactions v2 (KIP-890) until one of Apache's brokers joins.
-    title: 'clients of Kafka 4 and Vivarium brokers, which a broker of Apache’s joins',
+    title: 'clients of Kafka 4 and Vivarium brokers, which an Apache Kafka broker joins',
     clients: 'apache-4',
     before: ['ours', 'ours', 'ours'],
     after: ['ours', 'apache', 'ours'],

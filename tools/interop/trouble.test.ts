@@ -28,7 +28,7 @@ const partitions = 6
 type Trouble = (cluster: TestCluster, source: Source, caughtUp: () => Promise<void>) => Promise<void>
 
 const shortTroubles: Readonly<Record<string, Trouble>> = {
-  async 'brokers restart in order'(cluster) {
+  async 'brokers restart gracefully'(cluster) {
     for (const id of ids) {
       await cluster.broker(id).stop()
       await cluster.broker(id).restart()

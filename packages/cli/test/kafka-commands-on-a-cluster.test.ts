@@ -198,7 +198,7 @@ test('a misspelt topic in a file of offsets is named, and no offset is reset', a
   assert.match((await kafka('consumer-groups', '--describe --group typo')).stdout, /does not exist/)
 })
 
-test('a stream application with members begins anew only if that is forced', async () => {
+test('a stream application with members is reset only if that is forced', async () => {
   await kafka('topics', '--create --topic clicks --partitions 1 --replication-factor 1')
   await using client = new Cluster({ bootstrapServers: bootstrap })
   await using member = new GroupConsumer(client, { groupId: 'counter', topics: ['clicks'] })

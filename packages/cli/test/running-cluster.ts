@@ -12,7 +12,7 @@ import { readClusterFile } from '../src/local-cluster/cluster-file.ts'
 
 const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url))
 
-const patienceMs = 90_000
+const timeoutMs = 90_000
 
 /** A cluster as `npm start` runs it: three ZooKeeper servers, three brokers, monitor and dashboard, on free ports. */
 export class RunningCluster implements AsyncDisposable {
@@ -146,7 +146,7 @@ export class RunningCluster implements AsyncDisposable {
       if (exitCode === null && signalCode === null) return false
       throw new Error(`it exited before: ${what}\n${this.#output}`)
     }
-    await until(probe, () => `not in ${patienceMs} ms: ${what}\n${this.#output}`, patienceMs)
+    await until(probe, () => `not in ${timeoutMs} ms: ${what}\n${this.#output}`, timeoutMs)
   }
 
   #processes() {

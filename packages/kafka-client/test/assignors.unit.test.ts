@@ -61,7 +61,7 @@ test('of two members that claim a partition, the one of the later generation kee
   assert.deepEqual(sticky({ a: 'x / x0 @ 4', b: 'x / x0 @ 3' }, { x: 2 }), { a: 'x0', b: 'x1' })
 })
 
-test('if both claims are of the same generation, the partition has no owner, and is given anew', () => {
+test('if both claims are of the same generation, the partition has no owner, and is reassigned', () => {
   assert.deepEqual(sticky({ a: 'x / x0 @ 4', b: 'x / x0 x1 @ 4' }, { x: 2 }), { a: 'x0', b: 'x1' })
 })
 

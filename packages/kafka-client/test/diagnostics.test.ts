@@ -27,7 +27,7 @@ before(async () => {
 })
 after(() => servers?.[Symbol.asyncDispose]())
 
-/** For this client's time limits, time passes ten times as fast. */
+/** For this client's timeouts, time passes ten times as fast. */
 const fastClock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() * 10 }
 
 test('a port that expects TLS causes an error at once if the server reports it', async () => {

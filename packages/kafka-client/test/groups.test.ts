@@ -37,7 +37,7 @@ after(async () => {
   await servers?.stop()
 })
 
-/** Waits for a condition. If it never becomes true, the test runner's time limit ends the test. */
+/** Waits for a condition. If it never becomes true, the test runner's timeout ends the test. */
 async function write(topic: string, values: readonly (string | number)[]): Promise<void> {
   await producer.send(values.map((value, i) => ({ topic, key: `${i}`, value: `${value}` })))
 }

@@ -126,7 +126,7 @@ test('members of a group share the partitions, and one continues where another s
   await producer.close()
 })
 
-test('a group of the new kind is described like a classic one', async () => {
+test('a group with the consumer protocol is described like a classic one', async () => {
   await createTopics(cluster, [{ name: 'letters', partitions: 2 }])
   // The group's coordinator may be the last broker to know the topic.
   await until(

@@ -77,7 +77,7 @@ test('a reader names the epoch of the leader that it knows, so that no former le
 test('a reader continues with the new leader of a partition while the old one hangs', async () => {
   await using servers = await startCluster({ brokers: 3 })
   await servers.createTopic('orders')
-  // The reader must notice it before the time limit of a request.
+  // The reader must notice it before the request times out.
   await using cluster = new Cluster({
     bootstrapServers: servers.bootstrapServers,
     requestTimeoutMs: 600_000,

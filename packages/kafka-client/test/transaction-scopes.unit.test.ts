@@ -79,7 +79,7 @@ test(
 
 for (const sendsLast of [false, true])
   test(
-    `a handler that is slower than the transaction timeout fails in its ${sendsLast ? 'send' : 'commit'}, and is not retried for ever`,
+    `a handler that is slower than the transaction timeout fails in its ${sendsLast ? 'send' : 'commit'}, and is not retried forever`,
     simulated(async scene => {
       await Promise.all([scene.topicWith('in', 2), scene.topicWith('out', 0), scene.topicWith('dead', 0)])
       const producer = new TransactionalProducer(scene.cluster, {

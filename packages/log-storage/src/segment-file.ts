@@ -10,7 +10,7 @@ export interface SegmentFileOptions {
 
 /**
  * The file with a segment's batches. It is opened on demand, and closed while idle if too many files are open. Readers hold a
- * reference while they read, and it is closed for good after the last one.
+ * reference while they read, and it is closed permanently after the last one.
  */
 export class SegmentFile {
   /** Changes when the file is renamed. */
@@ -177,7 +177,7 @@ export class SegmentFile {
     })
   }
 
-  /** Closes the file for good. Wait until it is free. */
+  /** Closes the file permanently. Call it only when the file is no longer in use. */
   async close(): Promise<void> {
     await this.#resting
     const file = this.#file

@@ -102,7 +102,7 @@ test('a directory that Apache’s broker left in a crash opens with Apache’s o
 
 test('every offset of Apache’s segments is found, even after a graceful shutdown', async t => {
   const path = apacheDirectory(t)
-  for (const round of ['after the crash', 'after an orderly stop']) {
+  for (const round of ['after the crash', 'after a graceful shutdown']) {
     const directory = await open(path)
     for (const log of directory.partitions()) {
       for (let offset = 0; offset < log.logEndOffset; offset++) {

@@ -128,7 +128,7 @@ test('Protocol Buffers: field numbers keep their meaning', () => {
       message('sint32 a = 1;'),
       'FIELD_SCALAR_KIND_CHANGED',
     ],
-    'a message is no number': [message('int32 a = 1;'), message('M a = 1;'), 'FIELD_KIND_CHANGED'],
+    'a message is not a number': [message('int32 a = 1;'), message('M a = 1;'), 'FIELD_KIND_CHANGED'],
     'a message may not disappear': [`${message('')} message N {}`, message(''), 'MESSAGE_REMOVED'],
     'packages stay': [message('', 'package a;'), message('', 'package b;'), 'PACKAGE_CHANGED'],
     'one field may move into a new oneof': [message('int32 a = 1;'), message('oneof o { int32 a = 1; }')],

@@ -96,7 +96,7 @@ export class Wire implements Connection {
     return this.#gate?.sent(bytes) !== false && this.#connection.writeNow(bytes)
   }
 
-  /** Sends bytes that the gate has produced, not the server. */
+  /** Sends bytes that come from the `RequestGate` instead of the server. */
   writeUnseen(bytes: Uint8Array): void {
     this.#connection.write(bytes)
   }

@@ -61,7 +61,7 @@ export interface LearnerHistory {
   currentEpoch: bigint
   lastZxid: bigint
   /**
-   * The log is corrupt, or could not be truncated, so the learner needs a snapshot of the whole database. It claims to have no
+   * The log is corrupt, or could not be truncated, so the learner needs a full snapshot. It claims to have no
    * data, and any leader will send everything. Until then it keeps its files, because they may hold the only copy of a
    * transaction. It also does not count towards any quorum, because it hides transactions that the leader may lack.
    */

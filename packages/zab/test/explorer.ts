@@ -32,7 +32,7 @@ export interface Bounds {
     | 'current epoch before history'
     | 'learners ahead of their leader are led'
     | 'the epoch is not kept'
-  /** Whether leaders keep committed transactions in memory. Otherwise learners get the whole database. */
+  /** Whether leaders keep committed transactions in memory. Otherwise learners get a full snapshot. */
   remembers: boolean
 }
 

@@ -7,9 +7,9 @@ const requestVersion = 3
 const maxBackoffMs = 1000
 
 /**
- * Controlled shutdown: asks the controller to move leadership of this broker's partitions to other brokers. Otherwise clients wait
- * until its session expires. A broker that has only just restarted may still be catching up, so this retries as often as the
- * settings allow, or as long as leaders keep moving.
+ * Controlled shutdown, the first step of a graceful shutdown: asks the controller to move leadership of this broker's partitions to
+ * other brokers. Otherwise clients wait until its session expires. A broker that has only just restarted may still be catching up, so
+ * this retries as often as the settings allow, or as long as leaders keep moving.
  */
 export async function handOver(broker: Broker): Promise<void> {
   const { settings, clock, zookeeper, metadata } = broker

@@ -54,7 +54,7 @@ class ControlQueue {
   #pushed = 0
   /** When the request in flight was first sent; −∞ once it has failed. */
   #sentMs = 0
-  /** Each is called when the broker has answered the first `upTo` requests, or when waiting for that is useless. */
+  /** Callbacks that run once the broker has responded to the first `upTo` requests, or is no longer expected to. */
   readonly #watchers = new Set<{ readonly upTo: number; readonly call: () => void }>()
 
   constructor(broker: LiveBroker, address: Address, host: QueueHost) {

@@ -36,7 +36,7 @@ export function configResource(broker: Broker, type: number, name: string): Conf
   return unsupported(type)
 }
 
-/** Tells why `config` cannot be stored for a resource, or null. `changed` are the entries that the client gave. */
+/** Returns the reason why `config` is invalid for a resource, or null. `changed` are the entries that the client gave. */
 export async function problemOf(
   resource: ConfigResource,
   config: Config,

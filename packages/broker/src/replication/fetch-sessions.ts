@@ -27,7 +27,7 @@ export class FetchSession {
   readonly #partitions = new Map<string, FetchedFrom>()
   /** Partitions that the next request must check. */
   readonly #awake = new Set<FetchedFrom>()
-  /** Functions that stop listening to idle partitions. */
+  /** Unsubscribe functions for the listeners on idle partitions. */
   readonly #idle = new Map<FetchedFrom, () => void>()
   #onWake: (() => void) | null = null
 

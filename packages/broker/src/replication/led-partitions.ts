@@ -30,7 +30,7 @@ export class LedPartitions {
   start(): void {
     const { clock, metadata, lagLimitMs } = this.#options
     this.#timer = clock.every(lagLimitMs / 2, () => this.#checkFollowers())
-    // A high watermark may have waited for a follower whose broker is gone.
+    // A follower whose broker is now down may have been holding back a high watermark.
     metadata.onUpdate(() => this.#advanceAll())
   }
 

@@ -12,7 +12,7 @@ export function row(widths: readonly number[], cells: readonly (string | number)
   return `${cells.map((cell, i) => String(cell).padEnd(widths[i] ?? 0)).join(' ')}\n`
 }
 
-/** Prints a table whose columns are as wide as their widest cell and are separated by tabs, as newer tools of Apache's do. */
+/** Prints a table whose columns are as wide as their widest cell and are separated by tabs, as Apache's newer tools do. */
 export function tabTable(
   out: Output,
   headings: readonly string[],

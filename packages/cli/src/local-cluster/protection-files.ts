@@ -9,7 +9,7 @@ export interface ClientFiles {
   readonly zookeeper: string
 }
 
-/** Paths of the protection files of a cluster, whether they exist or not. */
+/** Paths of a secure cluster's keys, certificates and credentials, whether they exist or not. */
 export function clientFilesIn(dataDirectory: string): ClientFiles {
   const folder = protectionFolder(dataDirectory)
   return { client: join(folder, 'client.properties'), zookeeper: join(folder, 'zookeeper.properties') }

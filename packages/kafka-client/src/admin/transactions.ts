@@ -142,7 +142,7 @@ async function producersAt(cluster: Cluster, broker: number, partitions: readonl
 
 /**
  * Ends an open transaction in one partition, without its coordinator. This is for transactions that the coordinator has forgotten: they
- * hold up consumers for ever. `describeProducers` shows the producer.
+ * hold up consumers indefinitely. `describeProducers` shows the producer.
  */
 export async function abortTransaction(
   cluster: Cluster,

@@ -61,7 +61,7 @@ export function checkNames(names: unknown, what: string): void {
     throw new KafkaError(`expected an array of ${what}, not ${describe(names)}`)
 }
 
-/** Throws a KafkaError unless `offset` is one. NaN would read nothing, for ever. */
+/** Throws a KafkaError unless `offset` is a valid offset. A consumer at NaN would never get a record. */
 export function checkOffset(call: string, { offset }: { offset: unknown }): void {
   if (!Number.isSafeInteger(offset) || (offset as number) < 0)
     throw new KafkaError(`the offset for ${call} is ${describe(offset)}; it takes a whole number from 0`)

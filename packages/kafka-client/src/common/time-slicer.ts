@@ -25,7 +25,7 @@ export class TimeSlicer {
     return new Promise(resolve => this.#waiting.push(resolve))
   }
 
-  /** Returns the end of the new turn. */
+  /** Returns the time at which the new time slice ends. */
   #begin(nowMs: number): number {
     this.#clock.soon(() => {
       this.#endMs = null

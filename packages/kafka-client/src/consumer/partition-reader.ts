@@ -480,7 +480,7 @@ export class PartitionReader {
         `offset ${position} of ${topic}-${partition} is out of range; reading continues at the ${side} offset, ${offset}`,
       ),
     )
-    // At the end, no record follows that would show the new position. A caller that reads up to an offset would wait for ever.
+    // At the end, no record follows that would show the new position. A caller that reads up to an offset would wait forever.
     if (isAtEnd || offset < position) return this.#skipTo(reading, offset)
     reading.position = offset
     reading.epochs = new LeaderEpochs()

@@ -73,7 +73,7 @@ export class AvroCodec {
     try {
       this.#type = typeOf(schema, smallLong)
     } catch {
-      // Either a default is a large long, or the schema is invalid, and then this throws an error that explains it.
+      // Either a default is a long beyond 2^53, or the schema is invalid. In the second case this throws with the reason.
       this.#type = this.#large
     }
   }

@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { refuseHidden } from './exact-json.ts'
 
-/** Defines how values of a type are written to a topic. */
+/** A serde: serializes and deserializes the keys or values of a topic. */
 export interface Format<T> extends WriteFormat<T> {
   /** Reads the value in `bytes` from `start` to `end`. `bytes` must not be changed. */
   readonly deserialize: (bytes: Buffer, start: number, end: number) => T

@@ -11,7 +11,7 @@ export interface ProducerOptions {
    * leader. 0: send without acknowledgement.
    */
   acks?: 'all' | -1 | 1 | 0
-  /** Whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`. */
+  /** Idempotence: whether to prevent retries from writing records twice or out of order. Needs `acks: 'all'`. */
   isIdempotent?: boolean
   /** Time for which a record is retried before `send` and `flush` reject. Default: 2 minutes. */
   deliveryTimeoutMs?: number

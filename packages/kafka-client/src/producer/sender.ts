@@ -45,7 +45,7 @@ const recheckMs = 50
 /** A broker may learn late of a new topic or partition. After this time, it counts as missing. */
 const missingForMs = 5_000
 
-/** Holds the batches of all partitions and sends them to the leaders, with one request at a time for each. */
+/** Holds the batches of all partitions, sends them to the leaders with one request in flight for each, and retries them. */
 export class Sender {
   /** The error after which a transaction cannot continue. */
   failure: Error | null = null

@@ -10,7 +10,7 @@ const defaultLimit = 5
 const limitKey = 'share.delivery.count.limit'
 
 /**
- * Writes jobs that no attempt can finish to a topic, before the broker learns that they are done.
+ * Writes jobs that have failed permanently to the dead letter queue, before they are acknowledged.
  *
  * A worker that dies in a job's last delivery can report nothing, and the broker drops the job. So a job whose handler fails in the
  * delivery before gets its last attempt here, without being released. Any job that still arrives for its last delivery has lost a

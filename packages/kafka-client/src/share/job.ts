@@ -18,7 +18,7 @@ export interface Job<K = Buffer, V = Buffer> extends ReceivedRecord<K, V> {
   readonly reject: (reason?: unknown) => void
 }
 
-/** Part of a lock's time after which it is renewed. */
+/** Fraction of the lock duration after which it is renewed. */
 const renewalShare = 0.5
 
 /** The state of a job's lock, and the program's verdict. */

@@ -15,7 +15,7 @@ import { KafkaJSError, KafkaJSNumberOfRetriesExceeded } from '../types/errors.ts
 export interface Progress extends TopicPartition {
   resolved: number | null
   committed: number | null
-  /** Whether a handler has its records. */
+  /** Whether a handler is processing records of this partition. */
   isBusy: boolean
   /** Whether it may have another owner. */
   isGone: boolean

@@ -70,7 +70,7 @@ export class Receivers {
     return [...this.#outboxes.values()].map(({ name }) => name)
   }
 
-  /** Problems of the receivers that do not get every alert, by the receiver's name. */
+  /** The delivery problem of each failing receiver, by its name. */
   get troubles(): Record<string, ReceiverTrouble> {
     return Object.fromEntries(
       [...this.#outboxes.values()].flatMap(({ name, trouble }) =>

@@ -85,7 +85,7 @@ export class Collector {
     return this.#logs.flatMap(({ source, position }) => (position === null ? [] : [[source.name, position]]))
   }
 
-  /** Why logs cannot be read, by the name of their server or broker. */
+  /** The errors of unreadable log files, by the name of their server or broker. */
   get logProblems(): [string, string][] {
     return this.#logs.flatMap(({ source, problem }) => (problem === null ? [] : [[source.name, problem]]))
   }

@@ -39,7 +39,8 @@ export interface GroupScraperOptions {
 }
 
 /**
- * Samples all consumer groups and evaluates their progress. Reads the offsets of each partition once, however many groups there are.
+ * Samples the consumer lag of all groups and evaluates their progress. Reads the offsets of each partition once, however many groups
+ * there are.
  */
 export class GroupScraper {
   readonly #cluster: Cluster

@@ -83,7 +83,7 @@ export class StateReader {
 
   /**
    * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's input topics; tables
-   * that are read from these topics are restored up to there. Describes the other stores, by name.
+   * that are read from these topics are restored up to there. Returns a description of the other stores, by name.
    */
   async restore(
     stores: readonly StoreSpec[],

@@ -28,7 +28,7 @@ export class Answers {
     this.lastXid = xid
   }
 
-  /** Counts a reply to any other request. */
+  /** Counts a reply to a request that is not a read. */
   updated(xid: number, code: number, receivedMs: number): void {
     this.#updates.add(receivedMs)
     this.#lastOpCode = code

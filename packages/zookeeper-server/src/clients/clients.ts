@@ -275,7 +275,7 @@ export class Clients implements ConnectionHost {
     }
   }
 
-  // ---- throttling -------- -------------------------------------------------------------------------------------------
+  // ---- throttling ----------------------------------------------------------------------------------------------------
 
   submit(connection: ClientConnection, operation: PendingOperation): void {
     if (this.#requestThrottle.admits(connection, operation)) this.#process(connection, operation)

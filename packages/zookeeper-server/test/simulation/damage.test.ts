@@ -208,9 +208,11 @@ test('members with damage in different places repair each other’s logs', async
   for (const member of members) member.boot()
   await world.until('all serve', 20_000, () => members.every(({ isServing }) => isServing))
   // Two members suffice for a quorum. The third may have got the database from the leader.
-  const mended = members.filter(({ log }) => /The corrupt log has been repaired: this server votes/.test(log))
-  assert.ok(mended.length >= 2)
-  for (const { log } of mended)
+  const repaired = members.filter(({ log }) =>
+    /The corrupt log has been repaired: this server votes/.test(log),
+  )
+  assert.ok(repaired.length >= 2)
+  for (const { log } of repaired)
     assert.match(log, /Repaired from the log of server \d: \d+ bytes at position \d+ of .*\/log\.\w+/)
   await create(world, zookeeper, '/afterwards')
   const { children } = await during(world, zookeeper.getChildren('/'))

@@ -67,7 +67,7 @@ test('a server joins, votes and leaves, and clients that watch the configuration
   await world.pass(1_000)
   assert.equal(joiner.server!.role, 'follower')
   const shares = ensemble.members.map(({ server }) => server?.clients.limits.outstanding)
-  assert.deepEqual(new Set(shares), new Set([333]), 'what may be under way is shared out anew')
+  assert.deepEqual(new Set(shares), new Set([333]), 'the limit of outstanding requests is divided again')
   // Three of four servers are a majority, two are not.
   const others = ensemble.members.filter(member => member !== leaderOf(ensemble) && member !== joiner)
   others[0]!.kill()

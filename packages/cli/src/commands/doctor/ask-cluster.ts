@@ -14,7 +14,7 @@ import { ToolError } from '../../tool/tool.ts'
 import type { BrokerFacts } from './brokers.ts'
 import type { ServerFacts } from './ensemble.ts'
 
-const patienceMs = 3_000
+const timeoutMs = 3_000
 
 /** Asks every broker for its view of the cluster. */
 export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
@@ -70,7 +70,7 @@ export function askEnsemble(connect: string, { tls }: ClientAccess): Promise<Ser
     hosts.map(async address => {
       const facts = { address: `${address.host}:${address.port}`, mode: null, zxid: null, outstanding: 0 }
       try {
-        const options = { network: nodeNetwork, clock: nodeClock, timeoutMs: patienceMs, tls }
+        const options = { network: nodeNetwork, clock: nodeClock, timeoutMs, tls }
         const text = await fourLetterWord(address, 'srvr', options)
         const value = (name: string) => new RegExp(`^${name}: (\\S+)$`, 'm').exec(text)?.[1] ?? null
         const zxid = value('Zxid')

@@ -10,7 +10,7 @@ import { type Finding, problem, some, warning } from './finding.ts'
  */
 const maxPartitions = 1_000
 const maxRecords = 100
-const patienceMs = 5_000
+const timeoutMs = 5_000
 const headBytes = 5
 
 /**
@@ -18,7 +18,7 @@ const headBytes = 5
  * examined.
  */
 export async function examineSchemas(bootstrapServers: string, security: ClientSecurity): Promise<Finding[]> {
-  await using cluster = new Cluster({ bootstrapServers, retryForMs: patienceMs, ...security })
+  await using cluster = new Cluster({ bootstrapServers, retryForMs: timeoutMs, ...security })
   try {
     const stored = await readStoredIds(cluster)
     if (stored === null || stored.highest === 0) return []
@@ -67,7 +67,7 @@ async function missingIn(
       reader.add(place, from[round])
       open.add(`${place.topic} ${place.partition}`)
     }
-    const deadlineMs = performance.now() + patienceMs
+    const deadlineMs = performance.now() + timeoutMs
     while (open.size > 0 && performance.now() < deadlineMs)
       for (const { topic, partition, records } of await reader.poll(500)) {
         if (!open.delete(`${topic} ${partition}`)) continue

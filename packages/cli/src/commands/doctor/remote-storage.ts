@@ -53,7 +53,7 @@ export async function askRemotePartitions(cluster: Cluster): Promise<RemoteParti
 
 const portKey = 'vivarium.http.port'
 const requestsMetric = 'vivarium_remote_storage_requests_total'
-const patienceMs = 2_000
+const timeoutMs = 2_000
 
 /** Reads from the brokers' metrics how many requests they have sent to remote storage. Null if one of them cannot be read from here. */
 export async function askRemoteRequests(cluster: Cluster): Promise<number | null> {
@@ -65,7 +65,7 @@ export async function askRemoteRequests(cluster: Cluster): Promise<number | null
         const configs = await cluster.once(client => new Admin(client).describeConfigs(owner, [portKey]))
         const port = configs.find(({ name }) => name === portKey)?.value
         const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/metrics?name[]=${requestsMetric}`
-        const response = await fetch(url, { signal: AbortSignal.timeout(patienceMs) })
+        const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })
         const [, count] = new RegExp(`^${requestsMetric} (\\d+)$`, 'm').exec(await response.text()) ?? []
         return count === undefined ? null : Number(count)
       } catch {

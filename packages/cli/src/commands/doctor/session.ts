@@ -2,7 +2,7 @@ import { type ClientAccess, errorCode, ZooKeeper, ZooKeeperError } from '@vivari
 import { type Finding, problem } from './finding.ts'
 import { examineZooKeeperTickets } from './kerberos.ts'
 
-const patienceMs = 4_000
+const timeoutMs = 4_000
 const refusals: readonly number[] = [errorCode.AUTHFAILED, errorCode.NOAUTH]
 
 /**
@@ -19,7 +19,7 @@ export async function examineZnodes(
   if (problems.length > 0) return problems
   let zk: ZooKeeper | null = null
   try {
-    zk = await ZooKeeper.connect(connect, { withinMs: patienceMs, ...access })
+    zk = await ZooKeeper.connect(connect, { withinMs: timeoutMs, ...access })
     return await examine(zk)
   } catch (error) {
     const { message } = error as Error

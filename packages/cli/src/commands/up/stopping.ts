@@ -24,7 +24,7 @@ const askEveryMs = 500
 const quietMs = 2_000
 const reportEveryMs = 10_000
 
-/** Asks a process to stop, and waits as long as it makes progress. */
+/** Asks a process for a graceful shutdown, and waits as long as it makes progress. */
 export async function stopProcess(
   planned: PlannedProcess,
   handle: ChildProcess,

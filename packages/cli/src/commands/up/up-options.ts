@@ -64,7 +64,7 @@ export const upSpec = {
     'Without --config, a clone uses its config/, and any other installation ./vivarium-config/ if that exists.',
 } as const
 
-/** The choices of the command line. Protection and users are stored in the data directory instead. */
+/** The command-line options. The security mode and the users are stored in the data directory instead. */
 interface GivenUpOptions {
   options: Omit<UpOptions, 'protection' | 'wasProtected' | 'asksForNames'>
   /** The directory of `--config`, or null. */

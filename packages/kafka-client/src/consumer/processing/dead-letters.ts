@@ -7,10 +7,10 @@ import type { OutgoingRecord, ReceivedRecord } from '../../common/records.ts'
 import { Producer, senderOf } from '../../producer/producer.ts'
 import type { TransactionalProducer } from '../../producer/transactional-producer.ts'
 
-/** Longer error messages are cut. */
+/** Longer error messages are truncated. */
 const maxMessageLength = 2_000
 
-/** Writes records that a program cannot process to a separate topic. The headers are named as in KIP-1191. */
+/** Writes records that a program cannot process to a dead letter queue. The headers are named as in KIP-1191. */
 export class DeadLetters {
   readonly #cluster: Cluster
   readonly #topic: string

@@ -163,7 +163,7 @@ export class ExactlyOnce {
     this.#timer?.cancel()
     this.#timer = null
     const slow = this.#slow.splice(0)
-    // The loop counts a handler's own errors.
+    // Errors thrown by a handler are counted by the record loop.
     const isCounted = this.#error !== none && !canGoOn(this.#error)
     let problem: unknown = null
     if (this.#error === none && !this.#isAbandoned)

@@ -69,7 +69,7 @@ export class Failures {
     return failures
   }
 
-  /** Notes that all records before this offset are processed. */
+  /** Marks all records before this offset as processed. */
   clear({ topic, partition }: TopicPartition, offset: number): void {
     if (this.#troubles.size === 0) return
     const trouble = this.#troubles.get(`${topic} ${partition}`)

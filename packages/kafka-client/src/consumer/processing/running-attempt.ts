@@ -61,7 +61,7 @@ export class RunningAttempt implements BatchAttempt {
 
   /**
    * Whether the handler may have given up because of its signal. A `seek` skips the records anyway. The outcome of a handler that was
-   * too slow counts, or its record would be retried for ever.
+   * too slow counts, or its record would be retried forever.
    */
   get isAborted(): boolean {
     return this.#signal?.aborted === true && this.#position.movedTo === null && !hangs(this.#work)
