@@ -101,7 +101,7 @@ export class ControlRequests {
     return this.#inOrder(async () => {
       const stale = this.#check(request)
       if (stale !== errorCode.NONE) return { errorCode: stale, partitionErrors: [], topics: [] }
-      // A controller that knows this run has read its registration.
+      // A controller that knows this broker epoch has read the registration.
       if (request.brokerEpoch === this.#broker.epoch) await this.#replicas.losses.noted()
       const topics = statesByTopic(request)
       if (request.type === leaderAndIsrType.full) await this.#replicas.keepOnly(namesOf(topics))

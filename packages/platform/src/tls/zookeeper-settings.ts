@@ -3,7 +3,7 @@ import { ConfigError } from '../config.ts'
 import { decodeText } from '../text.ts'
 import { readTlsIdentity, type SslValues, type TlsIdentity } from './settings.ts'
 
-/** ZooKeeper's names of TLS settings, by Kafka's names. Both lack their prefix. */
+/** Maps Kafka's names of TLS settings to ZooKeeper's, both without their prefix. */
 export const zooKeeperTlsNames: Readonly<Record<string, string>> = {
   'keystore.location': 'keyStore.location',
   'keystore.password': 'keyStore.password',

@@ -40,7 +40,7 @@ export type Decision = { readonly group: ConsumerGroup; readonly member: Consume
 
 const none: Partitions = new Set()
 
-/** Handles a member that joins, stays or changes its subscription. For leaving, see `without` and `pause`. */
+/** Handles a member that joins, heartbeats or changes its subscription. For leaving, see `without` and `pause`. */
 export function heartbeat(
   group: ConsumerGroup,
   request: Heartbeat,

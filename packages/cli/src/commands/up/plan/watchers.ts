@@ -96,7 +96,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
   return { processes: [dashboard], files: new Map([[configFile, json(settings)]]) }
 }
 
-/** Whether the dashboard requires its token: in a protected cluster, and if other machines can reach it, unless users log in. */
+/** Whether the dashboard requires its token: in a secure cluster, and if other machines can reach it, unless users log in. */
 export function asksForToken({ protection, host, asksForNames }: UpOptions): boolean {
   if (asksForNames) return false
   return protection !== null || !/^(localhost|127(\.\d+){3}|::1)$/.test(host)
