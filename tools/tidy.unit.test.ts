@@ -277,7 +277,7 @@ const paraphrases: readonly (readonly [RegExp, string])[] = [
 
 test('documents, comments and messages use the field’s terms', () => {
   const quotesThem = ['CONTRIBUTING.md', 'tools/tidy.unit.test.ts']
-  const exempt = /^(ARCHITECTURE\.md|benchmarks\/(pages|queues|topics)\.ts)$/
+  const exempt = /^benchmarks\/(pages|queues|topics)\.ts$/
   const found = [...textOf]
     .filter(([path]) => !quotesThem.includes(path) && !exempt.test(path))
     .flatMap(([path, text]) =>
