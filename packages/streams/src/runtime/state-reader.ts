@@ -38,6 +38,8 @@ interface Reading extends TopicPartition {
   end: number | null
   readonly caughtUp: PromiseWithResolvers<void>
   isCaughtUp: boolean
+  /** Number of records that have been applied. */
+  records: number
 }
 
 /** A standby replica with at most this lag counts as caught up: reading them takes less than a second. */
@@ -83,7 +85,8 @@ export class StateReader {
 
   /**
    * Brings a task's stores up to date, unless the lease ends first. `inputs`: committed offsets of the task's input topics; tables
-   * that are read from these topics are restored up to there. Returns a description of the other stores, by name.
+   * that are read from these topics are restored up to there. Returns a description of the other stores, by name, and the number of
+   * records restored.
    */
   async restore(
     stores: readonly StoreSpec[],
@@ -91,20 +94,21 @@ export class StateReader {
     engine: Engine,
     inputs: ReadonlyMap<string, number>,
     lease: Lease,
-  ): Promise<Map<string, Restored>> {
+  ): Promise<{ restored: Map<string, Restored>; records: number }> {
     const ends = await this.#prepare(stores, partition, engine, inputs)
-    if (lease.isOver) return new Map()
+    if (lease.isOver) return { restored: new Map(), records: 0 }
     const readings = stores.map(spec => newReading(spec, partition, engine, ends.get(spec.changelog) ?? 0))
     const complete = readings.filter(({ position, end }) => position < end!).map(one => this.#begin(one))
     await Promise.race([Promise.all(complete), lease.ended])
     this.#stop(stores, partition)
     const own = readings.filter(({ spec }) => !spec.isSourceTopic)
-    return new Map(
+    const restored = new Map(
       own.map(({ spec, topic, position, outdated }) => [
         spec.name,
         { mark: engine.markOf(topic), end: position, outdated: [...outdated.keys()] },
       ]),
     )
+    return { restored, records: readings.reduce((sum, { records }) => sum + records, 0) }
   }
 
   /** Keeps a standby replica up to date until the lease ends. Calls `onCaughtUp` as soon as it could replace the active task. */
@@ -239,6 +243,7 @@ export class StateReader {
     reading.position = end === null ? records.nextOffset : Math.min(records.nextOffset, end)
     const isFar = !reading.isCaughtUp && (end ?? endOffset) - reading.position > acceptableLag
     this.#commit(reading, changes, isFar)
+    reading.records += changes.size
     const isNear = reading.position >= (end ?? endOffset - acceptableLag)
     if (!isNear || reading.isCaughtUp) return
     reading.isCaughtUp = true
@@ -266,6 +271,7 @@ function newReading(spec: StoreSpec, partition: number, engine: Engine, end: num
     outdated: new Map(),
     caughtUp: Promise.withResolvers(),
     isCaughtUp: false,
+    records: 0,
   }
 }
 

@@ -127,13 +127,14 @@ export class TaskSet {
   async #run(id: string, engine: Engine, lease: Lease): Promise<void> {
     const { cluster, states, servicesFor, onReady, onEvent, isExactlyOnce } = this.#context
     const startedMs = cluster.clock.monotonicMs()
-    const before = states.restoredRecords
+    let records = 0
     const [sub, partition] = [this.#subOf(id), partitionOfTask(id)]
     while (!lease.isOver) {
       lease.isStale = false
       const { committed, queues } = await this.#startOf(id)
       const reached = new Map(queues.map(({ topic, position }) => [topic, position]))
-      const restored = await states.restore(sub.stores, partition, engine, reached, lease)
+      const { restored, records: added } = await states.restore(sub.stores, partition, engine, reached, lease)
+      records += added
       if (lease.isOver || lease.isStale) continue
       const task = new RunningTask(
         { id, sub, partition, engine, queues, restored, isExactlyOnce },
@@ -144,7 +145,7 @@ export class TaskSet {
       lease.hasCaughtUp = true
       onReady(task)
       const ms = Math.round(cluster.clock.monotonicMs() - startedMs)
-      onEvent({ type: 'restored', task: id, records: states.restoredRecords - before, ms })
+      onEvent({ type: 'restored', task: id, records, ms })
       await lease.ended
     }
   }

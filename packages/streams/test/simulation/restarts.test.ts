@@ -59,6 +59,23 @@ for (const [kind, own, keepsDisk] of [
     assert.deepEqual(site.problems, [])
   })
 
+test('each task reports only the records that it has restored itself', async () => {
+  const { world, run, send, results } = await counting(2)
+  const instance = await run(first)
+  const keys = ['tea', 'milk', 'rice']
+  await send(...keys.map((key, i) => ({ topic: words.name, partition: Math.min(i, 1), key, value: '' })))
+  await world.until('all are counted', 30_000, () => results.length === 3)
+  await instance.stop()
+  const restored: Record<string, number> = {}
+  await run(second, {
+    onEvent: event => {
+      if (event.type === 'restored') restored[event.task] = event.records
+    },
+  })
+  await world.until('both are restored', 30_000, () => Object.keys(restored).length === 2)
+  assert.deepEqual(restored, { '0_0': 1, '0_1': 2 })
+})
+
 test('an instance that restarts alone after all have crashed aborts the transactions of the others, too', async () => {
   const { world, run, send, results, recordsOf } = await counting(2)
   const disk = new Disk()
