@@ -41,14 +41,14 @@ const pages: Readonly<Record<string, string>> = {
 
 const sizes = { 'small cluster': { topics: 10, groups: 2 }, ours: { topics: 10_000, groups: 2_000 } }
 const topicsPerRequest = 500
-const patienceMs = 180_000
+const timeoutMs = 180_000
 
 /** Measures each page of the dashboard on a small cluster, lets the cluster grow, and measures again. */
 export async function measure({ rounds }: Options): Promise<Figures> {
   await using stack = new AsyncDisposableStack()
   const { bootstrapServers, origin } = await startCluster(stack)
   const kafka = stack.use(
-    new Cluster({ bootstrapServers, requestTimeoutMs: patienceMs, retryForMs: patienceMs }),
+    new Cluster({ bootstrapServers, requestTimeoutMs: timeoutMs, retryForMs: timeoutMs }),
   )
   const browser = stack.use(
     await chromium.launch({ executablePath: process.env.CHROMIUM ?? '/usr/bin/chromium' }),
@@ -113,6 +113,6 @@ async function timeToShow(browser: Browser, address: string, text: string): Prom
   await page.goto(address, { waitUntil: 'commit' })
   // The page's own clock begins with the navigation.
   const isShown = `document.querySelector('main')?.textContent.includes(${JSON.stringify(text)}) && performance.now()`
-  const shown = await page.waitForFunction(isShown, undefined, { timeout: patienceMs })
+  const shown = await page.waitForFunction(isShown, undefined, { timeout: timeoutMs })
   return (await shown.jsonValue()) as number
 }

@@ -8,7 +8,7 @@ const partitions = 3
 const jobCount = 400_000
 /** A reader that is slower reads fewer of them. */
 const longestMs = 4_000
-const patienceMs = 60_000
+const timeoutMs = 60_000
 
 export const method = `Work of one broker that gives records of 100 bytes to a program with our Kafka client: as jobs of a queue (share group), each
 acknowledged for itself, with 100 workers, and as records of a consumer group. Share groups need Apache Kafka 4.4.0, which runs without
@@ -76,7 +76,7 @@ async function rateOf(
     if (count++ === 0) first.resolve()
     if (count === jobCount) all.resolve()
   })
-  const isLate = delay(patienceMs, true, { ref: false })
+  const isLate = delay(timeoutMs, true, { ref: false })
   if (await Promise.race([first.promise, isLate])) throw new Error(`no record arrives:\n${broker.output}`)
   const startMs = performance.now()
   const cpuBefore = broker.cpuSeconds()

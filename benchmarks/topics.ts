@@ -6,8 +6,8 @@ const longestCreationMs = 180_000
 /** Creates topics with a replica on each of the cluster's `brokers`, and waits until all know the leaders. */
 export async function create(port: number, brokers: number, topics: readonly NewTopic[]): Promise<void> {
   const bootstrapServers = `127.0.0.1:${port}`
-  const patience = { requestTimeoutMs: longestCreationMs, retryForMs: longestCreationMs }
-  await using cluster = new Cluster({ bootstrapServers, ...patience })
+  const timeouts = { requestTimeoutMs: longestCreationMs, retryForMs: longestCreationMs }
+  await using cluster = new Cluster({ bootstrapServers, ...timeouts })
   await until(async () => {
     await cluster.refresh([])
     return cluster.brokers.size === brokers

@@ -277,9 +277,8 @@ const paraphrases: readonly (readonly [RegExp, string])[] = [
 
 test('documents, comments and messages use the field’s terms', () => {
   const quotesThem = ['CONTRIBUTING.md', 'tools/tidy.unit.test.ts']
-  const exempt = /^benchmarks\/(pages|queues|topics)\.ts$/
   const found = [...textOf]
-    .filter(([path]) => !quotesThem.includes(path) && !exempt.test(path))
+    .filter(([path]) => !quotesThem.includes(path))
     .flatMap(([path, text]) =>
       paraphrases.flatMap(([pattern, term]) => {
         const [phrase] = pattern.exec(text) ?? []

@@ -30,12 +30,14 @@ function problemOf(read: () => unknown): string | null {
 
 /**
  * Settings that only one side checks: ours loads no Java classes, has settings of groups from Kafka 4, checks those that Apache's
- * brokers pass on to plugins for tiered storage, and rejects settings that reduce protection.
+ * brokers pass on to plugins for tiered storage, and rejects settings that reduce protection. Apache's parse the rules for Kerberos
+ * principals only later, when a listener with GSSAPI starts.
  */
 const checkedByOne = [
   /class(\.name)?$|^(remote|rsm|rlmm)\.|^(group\.)?share\.|^group\.consumer\..*(assignment\.interval|offload)|^errors\.deadletterqueue\.|^controller\.listener\.names$|^early\.start\.listeners$/,
   /^(leader|follower)\.replication\.throttled\.rate$|^replica\.alter\.log\.dirs\.io|^num\.replica\.alter/,
   /^password\.encoder\.|^zookeeper\.(ssl\.(crl|ocsp)|metadata\.migration)\.enable$/,
+  /^sasl\.kerberos\.principal\.to\.local\.rules$/,
 ]
 
 test('brokers accept the values that Apache’s brokers accept, for each key', { skip }, async () => {

@@ -91,7 +91,7 @@ test('work on a broker is announced to the monitor, and ended', async () => {
   assert.match(stdout, /^Alerts that broker-1 is down are silenced until \d\d:\d\d\.\n$/)
   assert.equal(
     await output('maintenance', 'broker-1', ...server, '--done'),
-    'Alerts about broker-1 are sent again.\n',
+    'Alerts about broker-1 are no longer silenced.\n',
   )
   const written = await output('consume', 'alert-silences', ...server, '--last', '2', '--format', '%k: %s\\n')
   assert.match(

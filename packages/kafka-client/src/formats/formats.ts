@@ -122,7 +122,7 @@ export function json<T>(schema?: Schema<T>): Format<T> {
       const written = value instanceof Promise ? undefined : JSON.stringify(value)
       if (written === undefined)
         throw new TypeError(
-          `${inspect(value)} is not valid JSON; steps give their results at once, and null for none`,
+          `${inspect(value)} is not valid JSON; await a promise first, and use null for no value`,
         )
       if (written.includes('{}')) JSON.stringify(value, refuseHidden)
       return Buffer.from(written, 'utf8')
