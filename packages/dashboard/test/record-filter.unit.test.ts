@@ -3,6 +3,7 @@ import { test } from 'node:test'
 import { contentOf } from '../src/server/content.ts'
 import type { Payload } from '../src/server/records/decoder.ts'
 import { Filter } from '../src/server/records/filter.ts'
+import { LatestOffsets } from '../src/server/records/latest-offsets.ts'
 import { columnsAt, ScannedRecord } from '../src/server/records/record.ts'
 
 const metadata = {
@@ -128,4 +129,10 @@ test('a column is a path into the value, the headers or the metadata', () => {
     ...['7', '{"id":7,"name":"Ada Lovelace"}', 'abc123', '66', null],
   ])
   assert.deepEqual(columnsAt('a.b,value.size')(withValue('{"a.b": 1, "size": "XL"}')), ['1', 'XL'])
+})
+
+test('the limit on the keys of a table holds for all its topics together', () => {
+  const latest = new LatestOffsets(2)
+  for (const topic of ['a', 'b', 'a']) latest.add(order.key, { ...metadata, topic })
+  assert.throws(() => latest.add(order.key, { ...metadata, topic: 'c' }), /more than 2 keys/)
 })

@@ -248,14 +248,19 @@ test('no response of any route contains a masked value, or depends on one', asyn
             const text = await ask(
               `${pathOf(route)}?${new URLSearchParams({ ...query, partition: `${partition}` })}`,
             )
-            // The number of progress reports depends on speed.
-            const lines = text.split('\n').filter(line => !/^{"(progress|notice)"/.test(line))
+            // The number of reports depends on speed, but the last one does not.
+            const all = text.split('\n')
+            const kinds = ['{"progress"', '{"notice"']
+            const lines = [
+              ...all.filter(line => !kinds.some(kind => line.startsWith(kind))),
+              ...kinds.map(kind => all.findLast(line => line.startsWith(kind))),
+            ]
             return lines.join().replace(/"partition":\d|(?<=twins,|dlq,)\d|\],?"?},{"messages":\[/g, '')
           }),
         )
         assert.equal(first, second)
       }),
-      { numRuns: 60 },
+      { numRuns: 60, examples: [['/topics/:name/messages', { search: 'T-A' }]] },
     )
     assert.match(await ask(`/topics/shop-orders/messages?also=${topic}`), /"isMasked":true/)
     const messages = [{ partition: 0, offset: 0 }]
@@ -281,6 +286,12 @@ test('the headers of a dead letter and patterns of topics do not lead a restrict
     'no refusal',
   )
   await refusal(send('ben', 'GET', '/topics/shop-dlq/export?also=customers'))
+  // "Find this key in other topics" searches all that are open to the user.
+  await producer.send(['shop-copies', 'failures'].map(topic => ({ topic, key: 'trail', value: 'x' })))
+  for (const route of ['messages', 'export']) {
+    const found = await (await send('ben', 'GET', `/topics/shop-dlq/${route}?also=*&search=trail`)).text()
+    assert.deepEqual(found.match(/"topic":"[^"]*"/g), ['"topic":"shop-copies"'], found)
+  }
   await refusal(send('ben', 'POST', '/groups/shop-x/skip', { topic: 'customers', partition: 0, offset: 0 }))
   await send('anna', 'GET', '/topics/shop-dlq/messages')
   await until(async () => (await send('anna', 'GET', '/topics/dashboard-audit')).ok, 'no audit topic')
@@ -331,6 +342,25 @@ test('a proxy can log users in', async () => {
   assert.equal((await ask('somebody')).status, 200)
   assert.match(await refusal(ask('somebody', 'DELETE')), /^somebody may not delete topic shop-orders/)
   assert.match(await refusal(ask('eve', 'DELETE')), /needs the role administer/)
+})
+
+test('the audit log quotes no rejected record, and only real previews are left out of it', async () => {
+  await fetch(`${origin}/api/topics/customers/import`, {
+    method: 'POST',
+    headers: login('dora'),
+    body: '{"email": S3CR3T}',
+  })
+  await createTopics(client, [{ name: 'doomed', partitions: 1 }])
+  await send('anna', 'POST', '/groups/previewed/offsets', {
+    topic: 'doomed',
+    to: 'earliest',
+    isPreview: true,
+  })
+  await send('anna', 'DELETE', '/topics/doomed', { isPreview: true })
+  const log = () => readFile(join(folder, 'audit.jsonl'), 'utf8')
+  await until(async () => (await log()).includes('delete topic doomed'), 'the deletion is not in the log')
+  assert.match(await log(), /"import records to customers","result":"failed"/)
+  assert.doesNotMatch(await log(), /S3CR3T|previewed/)
 })
 
 test('the audit log says who did what, in a file and on the page', async () => {

@@ -42,8 +42,8 @@ const maxCachedMasks = 1_000
 
 /** Decodes and masks the records of one topic. Every record that a response contains passes through here. */
 export class Decoder {
-  /** Whether a mask applies to all records of the topic. */
-  readonly isMasked: boolean
+  /** The mask of all records of the topic. */
+  readonly #mask: Mask | null
   readonly #topic: string
   readonly #schemas: Schemas | null
   readonly #subjects: Record<Part, string>
@@ -58,7 +58,7 @@ export class Decoder {
     this.#schemas = schemas
     this.#subjects = subjectsOf(topic)
     this.#rules = masks
-    this.isMasked = maskFor(masks, topic) !== null
+    this.#mask = maskFor(masks, topic)
     this.#configured = { key: formats.of(topic, 'key'), value: formats.of(topic, 'value') }
     this.#chosen = {
       key: keyFormat === '' ? this.#configured.key : formats.named(keyFormat),
@@ -66,9 +66,13 @@ export class Decoder {
     }
   }
 
+  isMasked(record: Pick<Payload, 'headers'>): boolean {
+    return this.#maskOf(record) !== null
+  }
+
   /** Whether a record whose key and value begin with these bytes may contain words that its stored bytes do not. */
   mayTransform(firstOfKey: number | undefined, firstOfValue: number | undefined): boolean {
-    if (this.isMasked || this.#chosen.key !== null || this.#chosen.value !== null) return true
+    if (this.#chosen.key !== null || this.#chosen.value !== null) return true
     return this.#schemas !== null && (firstOfKey === 0 || firstOfValue === 0)
   }
 
@@ -110,9 +114,10 @@ export class Decoder {
   }
 
   /** A dead letter is masked like the topic that it came from, too. */
-  #maskOf({ headers }: Payload): Mask | null {
+  #maskOf(record: Pick<Payload, 'headers'>): Mask | null {
     if (this.#rules.length === 0) return null
-    const origins = originTopicsIn(headers)
+    const origins = originTopicsIn(record.headers)
+    if (origins.length === 0) return this.#mask
     const id = JSON.stringify(origins)
     if (this.#masks.size >= maxCachedMasks) this.#masks.clear()
     if (!this.#masks.has(id)) this.#masks.set(id, maskFor(this.#rules, this.#topic, ...origins))

@@ -3,32 +3,41 @@ import { RequestError } from '../http.ts'
 import type { Metadata } from './record.ts'
 
 /** Bounds the index to about 200 MB. */
-const maxKeys = 1_000_000
+const defaultMaxKeys = 1_000_000
 /** Longer keys are represented by their hash. */
 const maxKeyBytes = 40
 
-/** Remembers where the latest record of each key of one topic is, as the log cleaner does. */
+/** Remembers where the latest record of each key is, as the log cleaner does. */
 export class LatestOffsets {
-  readonly #byKey = new Map<string, Pick<Metadata, 'partition' | 'offset' | 'ts'>>()
+  readonly #topics = new Map<string, Map<string, Pick<Metadata, 'partition' | 'offset' | 'ts'>>>()
+  readonly #maxKeys: number
+  #keys = 0
+
+  /** `maxKeys` counts the keys of all topics together. */
+  constructor(maxKeys: number = defaultMaxKeys) {
+    this.#maxKeys = maxKeys
+  }
 
   /** The records of a partition must come in order. If a key occurs in several partitions, the timestamps decide. */
   add(key: Buffer, { topic, partition, offset, ts }: Metadata): void {
+    if (!this.#topics.has(topic)) this.#topics.set(topic, new Map())
+    const byKey = this.#topics.get(topic)!
     const id = idOf(key)
-    const known = this.#byKey.get(id)
-    if (known === undefined && this.#byKey.size >= maxKeys) {
-      const fix = 'Choose a partition or a time range'
-      throw new RequestError(400, `${topic} has more than ${maxKeys.toLocaleString('en')} keys. ${fix}`)
+    const known = byKey.get(id)
+    if (known === undefined && ++this.#keys > this.#maxKeys) {
+      const fix = 'Choose a partition, a time range or fewer topics'
+      throw new RequestError(400, `There are more than ${this.#maxKeys.toLocaleString('en')} keys. ${fix}`)
     }
     if (
       known === undefined ||
       known.partition === partition ||
       (ts - known.ts || partition - known.partition) > 0
     )
-      this.#byKey.set(id, { partition, offset, ts })
+      byKey.set(id, { partition, offset, ts })
   }
 
-  has(key: Buffer, { partition, offset }: Metadata): boolean {
-    const latest = this.#byKey.get(idOf(key))
+  has(key: Buffer, { topic, partition, offset }: Metadata): boolean {
+    const latest = this.#topics.get(topic)?.get(idOf(key))
     return latest?.offset === offset && latest.partition === partition
   }
 }

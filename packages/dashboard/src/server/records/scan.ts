@@ -40,7 +40,7 @@ export class Scan {
   readonly #only: ReadonlySet<string> | null
   readonly #startMs: number
   readonly #endMs: number
-  #latest: ReadonlyMap<string, LatestOffsets> | null = null
+  #latest: LatestOffsets | null = null
 
   constructor(
     cluster: Cluster,
@@ -87,10 +87,9 @@ export class Scan {
   }
 
   async *#findLatest(signal: AbortSignal): AsyncGenerator<Chunk> {
-    const latest = new Map([...this.#decoders.keys()].map(topic => [topic, new LatestOffsets()]))
+    const latest = new LatestOffsets()
     yield* this.#visit(this.ranges.stretches, signal, ({ key }, metadata) => {
-      if (key !== null && isCommitted(metadata) && this.#isInTime(metadata))
-        latest.get(metadata.topic)!.add(key, metadata)
+      if (key !== null && isCommitted(metadata) && this.#isInTime(metadata)) latest.add(key, metadata)
       return null
     })
     this.#latest = latest
@@ -104,10 +103,12 @@ export class Scan {
   #match(cursor: RecordCursor, metadata: Metadata): ScannedRecord | null | Promise<ScannedRecord | null> {
     const { buffer, keyStart, valueStart, valueEnd } = cursor
     const decoder = this.#decoders.get(metadata.topic)!
+    // The stored bytes of a masked record must not decide anything, or the progress would tell whether they contain a word.
+    const isMasked = decoder.isMasked(cursor)
     const mayMatch =
-      this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])
+      isMasked || this.#finder.mayMatch(cursor) || decoder.mayTransform(buffer[keyStart], buffer[valueStart])
     if (!mayMatch || !this.#isSelected(cursor, metadata)) {
-      if (valueStart >= 0 && !decoder.isMasked) this.progress.bytes += valueEnd - valueStart
+      if (valueStart >= 0 && !isMasked) this.progress.bytes += valueEnd - valueStart
       return null
     }
     const stored = { key: cursor.key, value: cursor.value, headers: cursor.headers }
@@ -126,7 +127,7 @@ export class Scan {
     if (this.#only !== null && !this.#only.has(`${metadata.partition}:${metadata.offset}`)) return false
     if (this.#latest === null) return true
     const { key, valueStart } = cursor
-    return key !== null && valueStart >= 0 && this.#latest.get(metadata.topic)!.has(key, metadata)
+    return key !== null && valueStart >= 0 && this.#latest.has(key, metadata)
   }
 
   async *#visit(

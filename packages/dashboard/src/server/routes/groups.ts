@@ -14,7 +14,9 @@ export function groupRoutes(groups: Groups) {
     )
     .post(
       '/:id/offsets',
-      may('write', 'reset the offsets of group {group:id} in {topic:topic} {partition=} {to=} {at=}'),
+      may('write', 'reset the offsets of group {group:id} in {topic:topic} {partition=} {to=} {at=}', {
+        hasPreview: true,
+      }),
       body(offsetReset),
       async c => c.json(await groups.reset(c.req.param('id'), c.req.valid('json'))),
     )

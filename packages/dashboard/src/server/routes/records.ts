@@ -10,7 +10,7 @@ export function recordRoutes(records: Records, transfers: Transfers) {
   return new Hono()
     .get(
       '/:name/messages',
-      may('read', 'read records of {topic:name} {topic:also}', { isNoted: true }),
+      may('read', 'read records of {topic:name} {topics:also}', { isNoted: true }),
       query(recordQuery),
       async c => {
         const name = c.req.param('name')
@@ -41,10 +41,15 @@ export function recordRoutes(records: Records, transfers: Transfers) {
         return c.json(await records.one(position, requesterOf(c), c.req.valid('query')))
       },
     )
-    .post('/:name/messages', may('write', 'produce a record to {topic:name}'), body(newRecord), async c => {
-      await records.produce(c.req.param('name'), c.req.valid('json'))
-      return c.json({ done: true } as const, 201)
-    })
+    .post(
+      '/:name/messages',
+      may('write', 'produce a record to {topic:name}', { quotesRecords: true }),
+      body(newRecord),
+      async c => {
+        await records.produce(c.req.param('name'), c.req.valid('json'))
+        return c.json({ done: true } as const, 201)
+      },
+    )
     .get('/:name/schemas', may('read', 'see the schemas of {topic:name}'), async c =>
       c.json(await records.schemasOf(c.req.param('name'))),
     )

@@ -11,7 +11,7 @@ export function transferRoutes(transfers: Transfers) {
   return new Hono()
     .get(
       '/:name/export',
-      may('read', 'export records of {topic:name} {topic:also} {isPreview=}', { isNoted: true }),
+      may('read', 'export records of {topic:name} {topics:also} {isPreview=}', { isNoted: true }),
       query(exportQuery),
       async c => {
         const wanted = c.req.valid('query')
@@ -24,7 +24,7 @@ export function transferRoutes(transfers: Transfers) {
     )
     .post(
       '/:name/import',
-      may('write', 'import records to {topic:name} {isPreview=}'),
+      may('write', 'import records to {topic:name} {isPreview=}', { quotesRecords: true }),
       query(importQuery),
       async c => {
         const file = c.req.raw.body

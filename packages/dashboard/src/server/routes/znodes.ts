@@ -58,7 +58,7 @@ export function znodeRoutes(znodes: Znodes, audit: ZnodeAudit) {
           await out.write(`${JSON.stringify(copy)}\n`)
       })
     })
-    .post('/import', may('administer', 'import znodes'), body(znodeImport), async c => {
+    .post('/import', may('administer', 'import znodes', { hasPreview: true }), body(znodeImport), async c => {
       const { znodes: list, ...options } = c.req.valid('json')
       return c.json(await znodes.import(list, options))
     })

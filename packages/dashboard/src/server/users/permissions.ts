@@ -56,17 +56,19 @@ export type Declaration = MiddlewareHandler & { readonly role: Role }
  * Declares who may use a route, and what it does. The action names values of the path, the body or the query:
  *
  * - `{to}` is replaced by the value, `{to=}` by `to=` and the value; missing values are left out,
- * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this name.
+ * - `{topic:name}`, `{group:id}` and `{subject:subject}` also demand that the user may use what has this name,
+ * - `{topics:also}` does so for a list of topics. It may have patterns, which the handler must match with open topics only.
  *
  * A change that names no topic, group or subject affects the whole cluster, so restricted users may not make it, unless the handler
  * `checksScope` itself.
  *
- * The audit log has all actions that need more than the role `read`, and those with `isNoted`.
+ * The audit log has all actions that need more than the role `read`, and those with `isNoted`. It leaves out a preview if the route
+ * `hasPreview`, and the text of an error if that `quotesRecords`.
  */
 export function may(
   role: Role,
   action: string,
-  { isNoted = role !== 'read', checksScope = false } = {},
+  { isNoted = role !== 'read', checksScope = false, hasPreview = false, quotesRecords = false } = {},
 ): Declaration {
   const isClusterWide = role !== 'read' && !checksScope && !/\{(topic|group|subject):/.test(action)
   const handler: MiddlewareHandler = async (c, next) => {
@@ -83,8 +85,8 @@ export function may(
       throw new RequestError(403, `${user.name} may not ${described}: ${problem}`)
     }
     await next()
-    if (!isNoted || values.isPreview === true) return
-    const reason = c.error?.message ?? `status ${c.res.status}`
+    if (!isNoted || (hasPreview && values.isPreview === true)) return
+    const reason = (quotesRecords ? null : c.error?.message) ?? `status ${c.res.status}`
     if (c.res.ok) note({ action: described, result: 'done' })
     else note({ action: described, result: c.res.status === 403 ? 'refused' : 'failed', reason })
   }
@@ -101,7 +103,7 @@ export function demandDeclarations(
     assert(declared.has(nameOf(route)), `${nameOf(route)} declares a role, with may(…)`)
 }
 
-const placeholders = / ?\{(?:(topic|group|subject):)?(\w+)(=?)\}/g
+const placeholders = / ?\{(?:(topics?|group|subject):)?(\w+)(=?)\}/g
 
 /** The path decides before the body, and the body before the query, as in the handlers. */
 async function valuesIn(c: Context): Promise<Record<string, unknown>> {
@@ -131,13 +133,15 @@ function shown(value: unknown): string {
 
 /** The reason why a user may not use one of the names in an action; null if they may use all. */
 function hiddenFrom(user: User, action: string, values: Readonly<Record<string, unknown>>): string | null {
-  for (const [, kind, field] of action.matchAll(placeholders)) {
-    if (kind === undefined) continue
+  for (const [, declared, field] of action.matchAll(placeholders)) {
+    if (declared === undefined) continue
+    const kind = declared === 'topics' ? 'topic' : (declared as Kind)
+    const isName = (text: string) => text !== '' && !(declared === 'topics' && text.includes('*'))
     // Names of topics contain no commas; some requests take several.
     for (const name of shown(values[field!])
       .split(',')
       .map(one => one.trim()))
-      if (name !== '' && !mayUse(user, kind as Kind, name)) return `the ${kind} ${name} is not open to them`
+      if (isName(name) && !mayUse(user, kind, name)) return `the ${kind} ${name} is not open to them`
   }
   return null
 }
