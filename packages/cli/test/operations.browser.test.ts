@@ -161,6 +161,8 @@ job('a broker has charts of its own', '/brokers', async page => {
 job('unused and skewed topics are pointed out, and the hot key is found', '/topics', async page => {
   await link(page, /^1 skewed topic, \d unused topics?$/).click()
   await shows(page.getByRole('row', { name: 'forgotten' }), 'it is empty')
+  // A short name stays on one line.
+  assert.equal(await page.evaluate(`document.querySelector('tbody a').getClientRects().length`), 1)
   await inspect(page, 'remarks')
   await link(page, 'orders').click()
   await shows(page, /partition \d has 9\d% of the records/)

@@ -48,7 +48,7 @@ export function AllRemarks() {
         <section key={kind}>
           <h2>{kinds[kind].title}</h2>
           <p class="soft">{kinds[kind].advice}</p>
-          <table class="wrapping">
+          <table class="wrapping remarks">
             <tbody>
               {remarks.map(remark => (
                 <tr key={remark.topic}>
