@@ -167,6 +167,8 @@ test('all matches are exported as CSV, and the file is imported', { skip }, asyn
     dialog().getByLabel('File').setInputFiles({ name, mimeType: 'text/plain', buffer: content })
   await choose('bad.jsonl', Buffer.from(`{"value": 1}\nnonsense\n${'x'.repeat(8e6)}`))
   await shows(dialog(), 'line 2: not valid JSON')
+  await choose('readings.csv', Buffer.from('sensor,value\na,21'))
+  await shows(dialog(), 'Left out: "sensor"')
   await choose('orders.csv', buffer)
   await shows(dialog(), '250 records will be produced.')
   await check('import')
@@ -200,6 +202,45 @@ test('chosen dead letters are replayed, and then all that match', { skip }, asyn
   await shows(page, 'Copied 148 records to baskets.')
   await check('replayed')
   assert.equal(new Set(await stored('baskets')).size, 150)
+})
+
+test('a failed replay can still be resumed after an attempt was refused', { skip }, async () => {
+  await topicWith('parcels-dlq', [{ value: 'lost', headers: [['__dlq.errors.topic', 'parcels']] }])
+  await open('/topics/parcels-dlq', 1280)
+  await button('Replay …').click()
+  await press('Replay')
+  await shows(page, 'Copying failed')
+  await page.route('**/replays', route => route.fulfill({ status: 503, json: { error: 'Too busy' } }), {
+    times: 1,
+  })
+  await button('Resume').click()
+  await shows(page, 'Too busy')
+  await topicWith('parcels')
+  await page.reload()
+  await button('Resume').click()
+  await shows(page, 'Copied 1 record to parcels.')
+})
+
+test('a znode lists who has changed it', { skip }, async () => {
+  const events = [
+    { operation: 'create', result: 'success', user: '10.0.0.7,anna' },
+    {
+      operation: 'setAcl',
+      result: 'success',
+      user: 'CN=deployment.production.example.com,OU=Platform,O=Shop',
+    },
+    { operation: 'setData', result: 'failure', user: '10.0.0.8' },
+  ]
+  await topicWith(
+    'zookeeper-audit',
+    events.map((event, n) => {
+      const origin = { ts: firstOrderMs + n * 60_000, server: 'server-1', session: '0x1', ip: '10.0.0.7' }
+      return { value: JSON.stringify({ ...origin, ...event, znode: '/controller' }) }
+    }),
+  )
+  await open('/zookeeper/tree?path=/controller', 400)
+  await shows(page.getByRole('list', { name: 'Audit log' }).getByRole('listitem').first(), 'setData refused')
+  await check('znode-audit')
 })
 
 test('the latest value of each key is shown, a key is deleted, and a tombstone stays one', {

@@ -30,9 +30,11 @@ test('a spreadsheet neither runs nor changes a cell', () => {
     '1-2',
     '1e5',
     '1.50',
+    ...['SEPT2', 'Mar-1', '1 dec', '5 PM', '(12)', '$5', '5 €', '#N/A'],
   ])
     assert.equal(csvCell(text), `'${text}`)
-  for (const text of ['ada', '290', '-5', '12.5', '']) assert.equal(csvCell(text), text)
+  for (const text of ['ada', '290', '-5', '12.5', '', 'May', 'order-17', 'marker 1'])
+    assert.equal(csvCell(text), text)
   assert.equal(csvCell('a "b",\nc'), '"a ""b"",\nc"')
 })
 
@@ -60,6 +62,27 @@ test('files are read as editors and spreadsheets save them', async () => {
   await assert.rejects(parse(Buffer.from('value\nä\n', 'latin1'), 'csv'), /not valid UTF-8/)
 })
 
+test('blank rows, line ends and the byte order of UTF-16 do not change the records', async () => {
+  const table = await parse('key,value\na,1\nb,2\n', 'csv')
+  for (const file of [
+    '\r\n\r\nkey;value\r\na;1\r\nb;2',
+    ',\nkey,value\na,1\n,\n  \nb,2\n,\n',
+    'sep=;\r\nkey;value\r\na;1\r\nb;2\r\n',
+    'key,value\na,1\r\nb,2\r',
+    Buffer.from('\ufeffkey\tvalue\r\na\t1\r\nb\t2', 'utf16le').swap16(),
+  ])
+    assert.deepEqual(await parse(file, 'csv'), table, JSON.stringify(`${file}`))
+  assert.deepEqual(await parse('sku,,\nx,,\n', 'csv'), await parse('sku\nx\n', 'csv'))
+  assert.deepEqual(await parse('a\rb\r', 'lines'), await parse('a\nb', 'lines'))
+  await assert.rejects(parse('{"value": 1}  \r\n\r\n{', 'jsonl'), /line 3: /)
+})
+
+test('a file that would lose data is refused with the cause', async () => {
+  await assert.rejects(parse(Buffer.from('a\nb', 'utf16le'), 'lines'), /UTF-16 without a byte order mark/)
+  await assert.rejects(parse('sku,sku\nx,y\n', 'csv'), /line 1: two columns are named "sku"/)
+  await assert.rejects(parse('Orders,,\nsku,count,\nx,2,\n', 'csv'), /line 2: column 2 has no name/)
+})
+
 test('values may be plain JSON, and rows without a column value become JSON', async () => {
   assert.deepEqual(await parse('{"value": {"id": 12345678901234567890}, "headers": {"a": null}}', 'jsonl'), [
     { key: null, value: { text: '{"id":12345678901234567890}' }, headers: [['a', null]] },
@@ -71,7 +94,10 @@ test('a bad file is refused with its line', async () => {
   await assert.rejects(parse('{"value": 1}\n{"value"', 'jsonl'), /line 2: not valid JSON/)
   await assert.rejects(parse('{"id": 1}', 'jsonl'), /line 1: expected an object with "value"/)
   await assert.rejects(parse('{"value": "***", "isMasked": true}', 'jsonl'), /line 1: .*masked/)
-  await assert.rejects(parse('key,value\na,b\nc\n', 'csv'), /not valid CSV.*line 3/)
+  await assert.rejects(
+    parse('key,value\na,b\nc\n', 'csv'),
+    /line 3: expected 2 cells, as in the header row, but found 1/,
+  )
 })
 
 test('the built-in formats read what the serializers of Apache Kafka and MessagePack write', () => {

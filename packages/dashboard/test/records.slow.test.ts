@@ -19,7 +19,9 @@ import { startCluster, type TestCluster } from '@vivarium/testing'
 import { until } from '../../test-support/src/until.ts'
 import type { RecordEvent, RecordView, TransferView } from '../src/api/records.ts'
 import { sources } from '../src/server/monitor-topics.ts'
+import { Copier } from '../src/server/records/copier.ts'
 import { loadFormats } from '../src/server/records/formats.ts'
+import { Records } from '../src/server/records/records.ts'
 
 // Browsing, export, import and replay, through the HTTP API.
 
@@ -310,6 +312,23 @@ test('an export is imported byte for byte, as JSON Lines and as CSV', async () =
   assert.match(refused.error, /^line 1: not valid JSON/)
 })
 
+test('an import names the fields that it leaves out, and does not guess at a date', async () => {
+  await topicWith('readings')
+  const path = '/topics/readings/import?isPreview=true'
+  const noticesOf = async (query: string, file: string) =>
+    (await post<TransferView>(path + query, file)).notices.join()
+  assert.match(await noticesOf('&as=csv', 'sensor,value,unit\na,21,C\n'), /^Left out: "sensor", "unit"/)
+  assert.match(await noticesOf('', '{"sensor": "a", "value": 21}'), /^Left out: "sensor"/)
+  await producer.send([{ topic: 'readings', value: '{"unit":"C"}' }])
+  for (const as of ['jsonl', 'csv'])
+    assert.equal(await noticesOf(`&as=${as}`, await get(`/topics/readings/export?as=${as}&columns=unit`)), '')
+  for (const time of ['01/02/2026', '2026-01-02 10:00']) {
+    const file = `timestamp,value\n${time},x`
+    const { error } = await post<{ error: string }>(`${path}&as=csv&keepsTimestamps=true`, file, 400)
+    assert.match(error, /^line 2: the timestamp .* ISO 8601/)
+  }
+})
+
 test('decoded records are imported with their stored bytes, and an edit is not lost silently', async () => {
   const schema = JSON.stringify({
     type: 'record',
@@ -381,6 +400,60 @@ test('dead letters return to the partitions in which they failed, without their 
   const chosen = await replay('dead', { to: 'mails', where: { only: '0:0,0:77' } })
   assert.deepEqual([chosen.written, chosen.skipped], [1, { deleted: 1 }])
   assert.match((await replay('mails', {})).error!, /does not name the topic it failed in/)
+})
+
+const referenceTo = (topic: string, offset: number) => ({
+  value: null,
+  headers: Object.entries({ topic, partition: 0, offset }).map(
+    ([name, fact]) => [`__dlq.errors.${name}`, `${fact}`] as const,
+  ),
+})
+
+test('a dead letter that points to an aborted record does not make it real', async () => {
+  await topicWith('refunds')
+  await using own = await transactionalProducer('refunds')
+  await own.send([{ topic: 'refunds', value: 'aborted' }])
+  await own.abort()
+  await untilEndIs('refunds', 2)
+  await topicWith('refunds-dlq', [referenceTo('refunds', 0)])
+  const { written, skipped } = await replay('refunds-dlq', { withoutErrors: true })
+  assert.deepEqual({ written, skipped }, { written: 0, skipped: { aborted: 1 } })
+})
+
+test('a dead letter that points to its record is not replayed as a tombstone when it keeps its error headers', async () => {
+  await topicWith('letters', [{ key: 'k', value: 'original', headers: [['trace', 't']] }])
+  await topicWith('letters-dlq', [referenceTo('letters', 0)])
+  await replay('letters-dlq', {})
+  const { key, value, headers } = (await stored('letters'))[1]!
+  assert.deepEqual([`${key}`, `${value}`, headers.length], ['k', 'original', 4])
+})
+
+test('the large records to which dead letters point are replayed a few at a time', async () => {
+  const count = 24
+  await topicWith(
+    'scans',
+    times(count, n => ({ key: `${n}`, value: Buffer.alloc(900_000) })),
+  )
+  await topicWith(
+    'scans-dlq',
+    times(count, n => referenceTo('scans', n)),
+  )
+  const records = new Records(client)
+  const viewer = { masks: [], isOpen: () => true }
+  const letters = await records.at(
+    'scans-dlq',
+    times(count, offset => ({ partition: 0, offset })),
+    viewer,
+  )
+  const copier = new Copier(client, {
+    ...{ withoutErrors: true, withUncommitted: false, isOpen: viewer.isOpen, onSkip: assert.fail },
+    read: (topic, positions) => records.readAt(topic, positions, viewer),
+  })
+  const batches: string[][] = []
+  for await (const { copies } of copier.batchesOf(letters)) batches.push(copies.map(({ key }) => `${key}`))
+  records.close()
+  assert.deepEqual(batches.flat(), times(count, String))
+  assert.ok(batches.every(({ length }) => length < count))
 })
 
 test('a replay that is cancelled and resumed copies each record once', async () => {

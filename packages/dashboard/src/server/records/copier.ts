@@ -4,13 +4,19 @@ import type { ReplayRequest, SkipReason } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
 import type { Payload } from './decoder.ts'
 import { nameOf } from './ranges.ts'
-import type { ScannedRecord } from './record.ts'
+import type { Metadata, ScannedRecord } from './record.ts'
+
+/** Dead letters that only point to their records are tiny, so thousands of them may stand for gigabytes. */
+const maxOriginalBytes = 16 * 1024 * 1024
+
+/** The record to which a dead letter points. */
+type Original = Payload & Pick<Metadata, 'transaction'>
 
 export interface CopierOptions extends Pick<ReplayRequest, 'to' | 'withoutErrors' | 'withUncommitted'> {
   /** Whether the user may use a topic. */
   isOpen(topic: string): boolean
   /** Reads some records of a topic as the user; those that no longer exist are left out. */
-  read(topic: string, positions: readonly PartitionOffset[]): Promise<ScannedRecord[]>
+  read(topic: string, positions: readonly PartitionOffset[]): AsyncIterable<ScannedRecord>
   onSkip(reason: SkipReason): void
 }
 
@@ -26,22 +32,39 @@ export class Copier {
     this.#options = options
   }
 
-  async copiesOf(records: readonly ScannedRecord[]): Promise<OutgoingRecord[]> {
-    const { to, withoutErrors, withUncommitted, onSkip } = this.#options
-    const originals = withoutErrors ? await this.#originalsOf(records) : new Map()
-    const copies: OutgoingRecord[] = []
-    for (const record of records) {
-      const { transaction } = record.metadata
-      if (!withUncommitted && (transaction === 'aborted' || transaction === 'open')) {
-        onSkip(transaction)
+  /** Yields the copies in order, in batches of bounded size. `last` is the last of `records` that a batch covers. */
+  async *batchesOf(
+    records: readonly ScannedRecord[],
+  ): AsyncGenerator<{ copies: OutgoingRecord[]; last: Metadata }> {
+    for (let at = 0, length = records.length; at < records.length; ) {
+      const part = records.slice(at, at + length)
+      const originals = await this.#originalsOf(part)
+      if (originals === null) {
+        length = Math.ceil(part.length / 2)
         continue
       }
+      yield { copies: await this.#copiesOf(part, originals), last: part.at(-1)!.metadata }
+      at += part.length
+    }
+  }
+
+  async #copiesOf(
+    records: readonly ScannedRecord[],
+    originals: ReadonlyMap<string, Original>,
+  ): Promise<OutgoingRecord[]> {
+    const { to, withoutErrors, onSkip } = this.#options
+    const copies: OutgoingRecord[] = []
+    for (const record of records) {
+      if (this.#skips(record.metadata)) continue
       const stored = storedIn(record)
       const origin = originOf(stored.headers)
-      const content = withoutErrors && isReference(stored, origin) ? originals.get(idOf(origin)) : stored
-      if (content === undefined) {
-        onSkip('deleted')
-        continue
+      let content = stored
+      if (this.#followsReferences && isReference(stored, origin)) {
+        const original = originals.get(idOf(origin))
+        if (original === undefined) onSkip('deleted')
+        if (original === undefined || this.#skips(original)) continue
+        const errors = stored.headers.filter(([name]) => isErrorHeader(name))
+        content = { ...original, headers: [...original.headers, ...errors] }
       }
       const topic = to ?? origin.topic
       if (topic === undefined)
@@ -50,7 +73,7 @@ export class Copier {
           `${describe(record)} does not name the topic it failed in. Choose a target topic`,
         )
       const partitions = this.targets.get(topic) ?? (await this.#addTarget(topic))
-      const { key, value, headers }: Payload = content
+      const { key, value, headers } = content
       copies.push({
         ...{ topic, key, value },
         headers: withoutErrors ? headers.filter(([name]) => !isErrorHeader(name)) : headers,
@@ -59,6 +82,18 @@ export class Copier {
       })
     }
     return copies
+  }
+
+  /** Only a plain copy to a chosen topic takes a dead letter as it is. */
+  get #followsReferences(): boolean {
+    return this.#options.withoutErrors || this.#options.to === undefined
+  }
+
+  /** Whether a record is left out because of its transaction. Counts it if so. */
+  #skips({ transaction }: Pick<Metadata, 'transaction'>): boolean {
+    if (this.#options.withUncommitted || (transaction !== 'aborted' && transaction !== 'open')) return false
+    this.#options.onSkip(transaction)
+    return true
   }
 
   async #addTarget(topic: string): Promise<number> {
@@ -73,16 +108,30 @@ export class Copier {
     if (!this.#options.isOpen(topic)) throw new RequestError(403, `The topic ${topic} is not open to you`)
   }
 
-  async #originalsOf(records: readonly ScannedRecord[]): Promise<Map<string, Payload>> {
+  /** Null if the originals of several records are too large to be held together. */
+  async #originalsOf(records: readonly ScannedRecord[]): Promise<Map<string, Original> | null> {
+    const originals = new Map<string, Original>()
+    if (!this.#followsReferences) return originals
     const wanted = records.map(storedIn).flatMap(stored => {
       const origin = stored.value === null ? originOf(stored.headers) : {}
       return isReference(stored, origin) ? origin : []
     })
-    const originals = new Map<string, Payload>()
+    let totalBytes = 0
+    // A view would keep the whole fetch response in memory.
+    const own = (bytes: Buffer | null) => {
+      totalBytes += bytes?.length ?? 0
+      return bytes && Buffer.from(bytes)
+    }
     for (const [topic, positions] of Map.groupBy(wanted, one => one.topic)) {
       this.#demandOpen(topic)
-      for (const record of await this.#options.read(topic, positions))
-        originals.set(idOf(record.metadata), storedIn(record))
+      for await (const record of this.#options.read(topic, positions)) {
+        const { key, value, headers } = storedIn(record)
+        originals.set(idOf(record.metadata), {
+          ...{ key: own(key), value: own(value), transaction: record.metadata.transaction },
+          headers: headers.map(([name, bytes]) => [name, own(bytes)]),
+        })
+        if (totalBytes > maxOriginalBytes && records.length > 1) return null
+      }
     }
     return originals
   }

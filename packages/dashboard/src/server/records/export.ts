@@ -1,13 +1,9 @@
 import type { Content, ExportQuery, RecordView } from '../../api/records.ts'
-import { csvCell } from './csv.ts'
+import { csvCell, csvColumns } from './csv.ts'
 import { columnsAt, namesIn, type ScannedRecord } from './record.ts'
 import type { Scan } from './scan.ts'
 import type { Transfer } from './transfer.ts'
 
-const csvColumns = [
-  ...['topic', 'partition', 'offset', 'timestamp', 'transaction'],
-  ...['key', 'value', 'headers', 'keyEncoding', 'valueEncoding'],
-]
 /** Without it, Excel does not read the file as UTF-8. */
 const byteOrderMark = '\ufeff'
 const whole = Number.POSITIVE_INFINITY

@@ -1,9 +1,7 @@
-import { pipeline, Readable } from 'node:stream'
-import { CsvError, parse as parseCsv } from 'csv-parse'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { parseLosslessly } from '../exact-json.ts'
 import { RequestError } from '../http.ts'
-import { textOfCell } from './csv.ts'
+import { csvColumns, csvRows } from './csv.ts'
 
 /** A record in a file. Numbers are not validated yet. */
 export interface FileRecord {
@@ -14,10 +12,17 @@ export interface FileRecord {
   partition?: unknown
   ts?: unknown
   transaction?: unknown
+  /** Fields or columns that are no part of the record. */
+  ignored?: readonly string[]
 }
 
 const maxLineLength = 32 * 1024 * 1024
 const contentKeys = new Set(['text', 'base64', 'cut', 'schema', 'format', 'raw'])
+/** The fields of an exported record. */
+const jsonFields = new Set([
+  ...['topic', 'partition', 'offset', 'ts', 'size', 'key', 'value', 'headers'],
+  ...['transaction', 'producerId', 'fields', 'isMasked'],
+])
 const maskedProblem = 'the record was exported with masked fields, so its content is lost'
 
 /** Parses a file as it arrives. Throws a RequestError that names the first bad line. */
@@ -48,28 +53,42 @@ export function atLine<T>(line: number, step: () => T): T {
 
 /** Reads UTF-8, or the UTF-16 that PowerShell and Excel write, and drops the byte order mark. */
 async function* decoded(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<string> {
+  let start: Uint8Array = Buffer.alloc(0)
   let decoder: InstanceType<typeof TextDecoder> | undefined
-  const decode = (chunk?: Uint8Array) => {
-    decoder ??= new TextDecoder(chunk?.[0] === 0xff ? 'utf-16le' : 'utf-8', { fatal: true })
+  const decode = (chunk: Uint8Array | undefined, stream: boolean) => {
+    decoder ??= new TextDecoder(encodingOf(start), { fatal: true })
     try {
-      return decoder.decode(chunk, { stream: chunk !== undefined })
+      return decoder.decode(chunk, { stream })
     } catch {
       throw new RequestError(400, 'The file is not valid UTF-8. Save it with that encoding')
     }
   }
-  for await (const chunk of bytes) if (chunk.length > 0) yield decode(chunk)
-  yield decode()
+  for await (const chunk of bytes) {
+    if (decoder === undefined) start = Buffer.concat([start, chunk])
+    if (start.length >= 2) yield decode(decoder === undefined ? start : chunk, true)
+  }
+  yield decode(decoder === undefined ? start : undefined, false)
+}
+
+function encodingOf([first, second]: Uint8Array): string {
+  if (first === 0xff && second === 0xfe) return 'utf-16le'
+  if (first === 0xfe && second === 0xff) return 'utf-16be'
+  if (first !== 0 && second !== 0) return 'utf-8'
+  throw new RequestError(400, 'The file is binary, or UTF-16 without a byte order mark. Save it as UTF-8')
 }
 
 async function* linesIn(texts: AsyncIterable<string>): AsyncGenerator<string[]> {
   let rest = ''
+  let isAfterReturn = false
   for await (const text of texts) {
-    const lines = text.split('\n')
+    if (text === '') continue
+    const lines = text.slice(isAfterReturn && text.startsWith('\n') ? 1 : 0).split(/\r\n?|\n/)
+    isAfterReturn = text.endsWith('\r')
     lines[0] = rest + lines[0]
     rest = lines.pop()!
     if (rest.length > maxLineLength)
       throw new RequestError(400, `A line is longer than ${maxLineLength} characters`)
-    yield lines.map(line => (line.endsWith('\r') ? line.slice(0, -1) : line))
+    yield lines
   }
   yield [rest]
 }
@@ -90,6 +109,7 @@ function jsonRecord(line: number, text: string): FileRecord {
     partition,
     ts,
     transaction,
+    ignored: Object.keys(record).filter(name => !jsonFields.has(name)),
   }
 }
 
@@ -126,53 +146,57 @@ function headersIn(headers: unknown): FileRecord['headers'] {
 }
 
 async function* csvRecords(texts: AsyncGenerator<string>): AsyncGenerator<FileRecord> {
-  let start = ''
-  for (let next = await texts.next(); !next.done; next = await texts.next()) {
-    start += next.value
-    if (next.value.includes('\n') || start.length > maxLineLength) break
-  }
-  // In much of Europe, spreadsheets separate cells with semicolons.
-  const delimiter = /^(?:"[^"]*"|[^",;\t\n])*([,;\t])/.exec(start.slice(0, 10_000))?.[1] ?? ','
-  const rows = parseCsv({ delimiter, info: true, skip_empty_lines: true, max_record_size: maxLineLength })
-  rows.write(start)
-  // An error of the source also ends the loop below.
-  pipeline(Readable.from(texts), rows, () => {})
-  let names: string[] | undefined
-  try {
-    for await (const { record: cells, info } of rows as AsyncIterable<{
-      record: string[]
-      info: { lines: number }
-    }>) {
-      if (names === undefined) names = cells.map(name => textOfCell(name.trim()))
-      else yield atLine(info.lines, () => csvRecord(info.lines, names!, cells.map(textOfCell)))
-    }
-  } catch (error) {
-    throw error instanceof CsvError
-      ? new RequestError(400, `The file is not valid CSV: ${error.message}`)
-      : error
-  }
+  let convert: ReturnType<typeof converterFor> | undefined
+  for await (const { line, cells } of csvRows(texts))
+    if (convert === undefined) convert = atLine(line, () => converterFor(cells.map(name => name.trim())))
+    else yield atLine(line, () => convert!(line, cells))
 }
 
 /** Without a column `value`, the value is a JSON object of all cells. */
-function csvRecord(line: number, names: readonly string[], cells: readonly string[]): FileRecord {
-  const cell = (wanted: string) => cells[names.findIndex(name => name.toLowerCase() === wanted)]
-  const keyText = cell('key') ?? ''
-  const key = csvContent(keyText, cell('keyencoding') || (keyText === '' ? 'null' : 'text'))
-  const value = cell('value')
-  if (value === undefined) {
-    const text = JSON.stringify(Object.fromEntries(names.map((name, index) => [name, cells[index]])))
-    return { line, key, value: { text }, headers: [] }
+function converterFor(names: readonly string[]): (line: number, cells: readonly string[]) => FileRecord {
+  const lowerNames = names.map(name => name.toLowerCase())
+  // The further columns of an export only repeat fields of its values.
+  const isExport = lowerNames.includes('valueencoding')
+  const ignored = isExport
+    ? []
+    : names.filter(
+        name => name !== '' && !csvColumns.some(known => known.toLowerCase() === name.toLowerCase()),
+      )
+  const repeated = names.find((name, index) => name !== '' && names.indexOf(name) < index)
+  if (repeated !== undefined && !isExport)
+    throw new Error(`two columns are named ${JSON.stringify(repeated)}`)
+  return (line, cells) => {
+    if (cells.length !== names.length)
+      throw new Error(`expected ${names.length} cells, as in the header row, but found ${cells.length}`)
+    const nameless = names.findIndex((name, index) => name === '' && cells[index] !== '')
+    if (nameless >= 0)
+      throw new Error(`column ${nameless + 1} has no name. The first row must name the columns`)
+    const cell = (wanted: string) => cells[lowerNames.indexOf(wanted)]
+    const keyText = cell('key') ?? ''
+    const key = csvContent(keyText, cell('keyencoding') || (keyText === '' ? 'null' : 'text'))
+    const value = cell('value')
+    if (value === undefined) {
+      const fields = names.map((name, index) => [name, cells[index]]).filter(([name]) => name !== '')
+      return { line, key, value: { text: JSON.stringify(Object.fromEntries(fields)) }, headers: [] }
+    }
+    const [headers, partition, time] = ['headers', 'partition', 'timestamp'].map(cell)
+    return {
+      line,
+      key,
+      value: csvContent(value, cell('valueencoding') || 'text'),
+      headers: headers ? headersIn(parseJson(headers)) : [],
+      partition: partition ? Number(partition) : undefined,
+      ts: time ? timestampIn(time) : undefined,
+      transaction: cell('transaction'),
+      ignored,
+    }
   }
-  const [headers, partition, time] = ['headers', 'partition', 'timestamp'].map(cell)
-  return {
-    line,
-    key,
-    value: csvContent(value, cell('valueencoding') || 'text'),
-    headers: headers ? headersIn(parseJson(headers)) : [],
-    partition: partition ? Number(partition) : undefined,
-    ts: time ? (/^\d+$/.test(time) ? Number(time) : Date.parse(time)) : undefined,
-    transaction: cell('transaction'),
-  }
+}
+
+/** NaN for other forms, whose order of day and month or whose time zone would have to be guessed. */
+function timestampIn(text: string): number {
+  if (/^\d+$/.test(text)) return Number(text)
+  return /^\d{4}-\d\d-\d\d[T ][\d:.]+(Z|[+-]\d\d:\d\d)$/.test(text) ? Date.parse(text) : Number.NaN
 }
 
 function csvContent(text: string, encoding: string): Content | null {

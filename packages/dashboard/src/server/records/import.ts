@@ -8,6 +8,7 @@ import type { Transfer } from './transfer.ts'
 
 const maxBatchRecords = 2_000
 const maxBatchBytes = 4 * 1024 * 1024
+const maxNamedFields = 10
 
 type Part = 'key' | 'value'
 
@@ -41,7 +42,11 @@ export class Import {
       batch = []
       bytes = 0
     }
+    const ignored = new Set<string>()
     for await (const record of file) {
+      for (const name of record.ignored ?? [])
+        if (ignored.size < maxNamedFields && !ignored.has(name))
+          transfer.view.notices = [noticeAbout(ignored.add(name), this.#query.as)]
       if (record.transaction === 'aborted' || record.transaction === 'open') {
         transfer.skip(record.transaction)
         continue
@@ -90,7 +95,9 @@ export class Import {
     }
     if (this.#query.keepsTimestamps === 'true' && ts !== undefined) {
       if (!isNatural(ts))
-        throw new Error('the timestamp is neither a date nor milliseconds since the Unix epoch')
+        throw new Error(
+          'the timestamp must be milliseconds since the Unix epoch, or in CSV ISO 8601 with a time zone',
+        )
       record.timestampMs = ts
     }
     return record
@@ -120,6 +127,12 @@ export class Import {
       return this.#schemas?.read(bytes, subjectsOf(this.#topic.name)[part])?.bytes.toString()
     return this.#formats.names.includes(format) ? this.#formats.named(format).decode?.(bytes) : undefined
   }
+}
+
+function noticeAbout(ignored: ReadonlySet<string>, as: ImportQuery['as']): string {
+  const names = [...ignored].map(name => JSON.stringify(name.slice(0, 100))).join(', ')
+  const fix = as === 'csv' ? 'rename the column "value"' : 'import the file as plain lines'
+  return `Left out: ${names}, because only "value" becomes the value. To keep everything, ${fix}.`
 }
 
 function plainBytes(content: Content): Buffer {

@@ -70,23 +70,31 @@ export class Records {
     }
   }
 
-  /** Reads the records at some positions, without those that do not exist. Rejects if one may exist but cannot be read. */
-  async at(
+  /** Reads the records at some positions, without those that do not exist. Throws if one may exist but cannot be read. */
+  async *readAt(
     topic: string,
     positions: readonly Position[],
     viewer: Viewer,
-    formats: FormatChoice = {},
-  ): Promise<ScannedRecord[]> {
+    {
+      formats = {},
+      signal = new AbortController().signal,
+    }: { formats?: FormatChoice; signal?: AbortSignal } = {},
+  ): AsyncGenerator<ScannedRecord> {
     const only = positions.map(({ partition, offset }) => `${partition}:${offset}`).join()
     const partitions = new Set(positions.map(({ partition }) => partition))
     const partition = partitions.size === 1 ? positions[0]!.partition : undefined
     const scan = await this.scan(topic, { ...recordSelection.parse(formats), only, partition }, viewer)
     if (scan.ranges.problem !== null) throw new RequestError(503, scan.ranges.problem)
-    const found: ScannedRecord[] = []
-    for await (const { records, damage } of scan.read(new AbortController().signal)) {
+    for await (const { records, damage } of scan.read(signal)) {
       if (damage !== undefined) throw new RequestError(502, damage)
-      found.push(...records)
+      yield* records
     }
+  }
+
+  /** The same, as a list. */
+  async at(...wanted: Parameters<Records['readAt']>): Promise<ScannedRecord[]> {
+    const found: ScannedRecord[] = []
+    for await (const record of this.readAt(...wanted)) found.push(record)
     return found
   }
 
@@ -95,7 +103,7 @@ export class Records {
     viewer: Viewer,
     formats: FormatChoice,
   ): Promise<RecordView> {
-    const [record] = await this.at(topic, [{ partition, offset }], viewer, formats)
+    const [record] = await this.at(topic, [{ partition, offset }], viewer, { formats })
     if (record === undefined) throw noRecord({ topic, partition, offset })
     return record.view(maxShownBytes, { requestedTopic: topic })
   }

@@ -111,15 +111,17 @@ export class Transfers {
       transfer.signal.throwIfAborted()
       if (damage !== undefined) throw new Error(damage)
       transfer.follow(scan)
-      if (records.length === 0) continue
-      const copies = await copier.copiesOf(records)
-      await send(copies)
+      for await (const { copies, last } of copier.batchesOf(records)) {
+        await send(copies)
+        next.set(last.partition, last.offset + 1)
+        const resumeAt = [...next].map(([partition, offset]) => ({ partition, offset }))
+        Object.assign(transfer.view, {
+          targets: [...copier.targets.keys()],
+          resume: { ...request, resumeAt },
+        })
+        transfer.view.written += copies.length
+      }
       found += records.length
-      const { partition, offset } = records.at(-1)!.metadata
-      next.set(partition, offset + 1)
-      const resumeAt = [...next].map(([index, at]) => ({ partition: index, offset: at }))
-      Object.assign(transfer.view, { targets: [...copier.targets.keys()], resume: { ...request, resumeAt } })
-      transfer.view.written += copies.length
     }
     if (request.where.search === '') transfer.skip('deleted', named.length - found)
   }
@@ -139,9 +141,13 @@ export class Transfers {
       return record
     })
     const transfer = new Transfer('replay')
-    const copies = await this.#copier(requester, request, transfer).copiesOf(records)
-    await this.#producing(send => send(copies))
-    return { written: copies.length, skipped: transfer.view.skipped }
+    await this.#producing(async send => {
+      for await (const { copies } of this.#copier(requester, request, transfer).batchesOf(records)) {
+        await send(copies)
+        transfer.view.written += copies.length
+      }
+    })
+    return { written: transfer.view.written, skipped: transfer.view.skipped }
   }
 
   close(): void {
@@ -165,7 +171,7 @@ export class Transfers {
     return new Copier(this.#records.cluster, {
       ...options,
       isOpen: viewer.isOpen,
-      read: (topic, positions) => this.#records.at(topic, positions, viewer),
+      read: (topic, positions) => this.#records.readAt(topic, positions, viewer, { signal: transfer.signal }),
       onSkip: reason => transfer.skip(reason),
     })
   }

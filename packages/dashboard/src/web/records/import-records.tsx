@@ -68,9 +68,11 @@ export function ImportRecords({ topic }: { topic: string }) {
       <Problem text={preview instanceof Error ? preview.message : null} />
       <p role="status">
         {checked !== null
-          ? [`${counted(checked.written, 'record')} will be produced.`, ...skippedIn(checked.skipped)].join(
-              ' ',
-            )
+          ? [
+              `${counted(checked.written, 'record')} will be produced.`,
+              ...skippedIn(checked.skipped),
+              ...checked.notices,
+            ].join(' ')
           : file !== null && preview === null
             ? 'Checking the file …'
             : ''}

@@ -28,6 +28,7 @@ const marks = { running: 'unknown', done: 'good', cancelled: 'warn', failed: 'ba
 export function Transfers({ topic }: { topic: string }) {
   const [transfers, setTransfers] = useState<readonly TransferView[]>([])
   const [error, setError] = useState<string | null>(null)
+  const [resumed] = useState(() => new Set<string>())
   const route = api.topics[':name']
   const isRunning = transfers.some(({ state }) => state === 'running')
   const load = async (stopping?: AbortSignal) => {
@@ -43,9 +44,17 @@ export function Transfers({ topic }: { topic: string }) {
   useEffect(() => repeat(intervalMs, load), [topic, intervalMs])
   const remove = (id: string) => ask(route.transfers[':id'].$delete({ param: { name: topic, id } }))
   const resume = async ({ id, resume: json }: TransferView) => {
-    // Removed first, so that a second click cannot start a second replay.
+    // A second click must not start a second replay.
+    if (resumed.has(id)) return
+    resumed.add(id)
+    try {
+      await ask(route.replays.$post({ param: { name: topic }, json: json! }))
+    } catch (problem) {
+      resumed.delete(id)
+      throw problem
+    }
+    // Removed last, because nothing else knows where the replay stopped.
     await remove(id)
-    await ask(route.replays.$post({ param: { name: topic }, json: json! }))
   }
   const button = (text: string, act: () => Promise<unknown>) => (
     <button
