@@ -51,7 +51,9 @@ async function packCopy({ folder, manifest, entries }: Published, into: string):
       libraries.map(([, file]) => file),
     )
     const { exports, typesVersions } = dualManifest(libraries)
-    const packed = { ...manifest, exports: { ...manifest.exports, ...exports }, typesVersions } as Manifest
+    // Bundlers must keep every module: `platform`, for one, checks the version of Node when it is loaded.
+    const added = { exports: { ...manifest.exports, ...exports }, typesVersions, sideEffects: true }
+    const packed = { ...manifest, ...added } as Manifest
     return pack(copy, packed, join('packages', folder, 'README.md'), into)
   } finally {
     rmSync(copy, { recursive: true })

@@ -268,6 +268,8 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
       ).resources
       return {
         ...found,
+        // Apache Kafka 3.9 sends an empty message with a success, and kafkajs passes it on.
+        errorMessage: found!.errorMessage || null,
         configEntries: found!.configEntries.toSorted((a, b) => a.configName.localeCompare(b.configName)),
       }
     }
