@@ -201,6 +201,8 @@ export abstract class SessionClient implements AsyncDisposable {
     return new Promise((resolve, reject) => {
       const settle = (state: State): boolean => {
         if (state === 'connecting' || (state === 'expired' && this.state === 'connecting')) return false
+        // A closing session refuses requests at once. A caller that retried them would never let the server's confirmation in.
+        if (state === 'connected' && this.#isClosed) return false
         stop()
         timer?.cancel()
         if (state === 'connected') resolve()

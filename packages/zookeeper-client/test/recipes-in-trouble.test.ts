@@ -11,6 +11,7 @@ import {
   enterDoubleBarrier,
   joinGroup,
   leadershipOf,
+  SharedConfig,
 } from '../src/recipes/index.ts'
 
 test('recipes time out and release while no server is reachable, and clean up afterwards', async () => {
@@ -57,4 +58,31 @@ test('unknown options are named, ssl without tls is refused, and tls: false leav
   const warned = once(process, 'warning')
   await using _ = await ZooKeeper.connect(cluster.zookeeperConnect, { tls: false, ...{ sessionTimeout: 5 } })
   assert.match(`${await warned}`, /no option sessionTimeout and ignores it; did you mean sessionTimeoutMs/)
+})
+
+test('recipes that need the server while their client is closing end with it, instead of retrying', async () => {
+  await using cluster = await startCluster({ brokers: 0 })
+  const zk = await ZooKeeper.connect(cluster.zookeeperConnect)
+  const [kept, released] = [await acquireLock(zk, '/kept'), await acquireLock(zk, '/released')]
+  const closed = zk.close()
+  const expired = { message: /SESSIONEXPIRED/ }
+  await Promise.all([
+    assert.rejects(zk.connected(), expired),
+    assert.rejects(awaitBarrier(zk, '/kept'), expired),
+    assert.rejects(joinGroup(zk, '/group', 'a'), expired),
+    assert.rejects(SharedConfig.open(zk, '/config', { limit: 1 }), expired),
+    released.release(),
+    closed,
+  ])
+  assert.ok(kept.signal.aborted)
+})
+
+test('a client that is closed while it waits at a barrier does not pass it', async () => {
+  await using cluster = await startCluster({ brokers: 0 })
+  const zk = await ZooKeeper.connect(cluster.zookeeperConnect)
+  await zk.create('/barrier')
+  const waits = [awaitBarrier(zk, '/barrier'), enterDoubleBarrier(zk, '/start', 'a', 2)]
+  const rejected = waits.map(wait => assert.rejects(wait, { message: /SESSIONEXPIRED/ }))
+  await until(() => zk.exists('/start/a'))
+  await Promise.all([...rejected, zk.close()])
 })

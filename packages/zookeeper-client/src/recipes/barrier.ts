@@ -1,4 +1,4 @@
-import { errorCode } from '@vivarium/zookeeper-protocol'
+import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { abortable } from '../abortable.ts'
 import { persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
@@ -22,7 +22,7 @@ export function removeBarrier(zk: ZooKeeper, path: string): Promise<void> {
 }
 
 /**
- * Returns when there is no barrier.
+ * Returns when there is no barrier. Rejects if the client is closed first.
  *
  *     await awaitBarrier(zk, '/barriers/migration')
  */
@@ -32,7 +32,7 @@ export async function awaitBarrier(
   options: { signal?: AbortSignal } = {},
 ): Promise<void> {
   for await (const barrier of zk.followData(path, options)) if (barrier === null) return
-  options.signal?.throwIfAborted()
+  throw interruption(path, options.signal)
 }
 
 /**
@@ -69,5 +69,10 @@ async function enter(
       async () => void (await zk.create(`${path}/ready`, null, { mode: 'ephemeral' })),
     ).catch(isThere)
   for await (const ready of zk.followData(`${path}/ready`, options)) if (ready !== null) return
-  options.signal?.throwIfAborted()
+  throw interruption(path, options.signal)
+}
+
+/** Why a wait has ended although the barrier is still there. */
+function interruption(path: string, signal: AbortSignal | undefined): unknown {
+  return signal?.aborted ? signal.reason : new ZooKeeperError(errorCode.SESSIONEXPIRED, path)
 }

@@ -1,3 +1,4 @@
+import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { follow } from '../follow.ts'
 import { persist } from '../persist.ts'
 import { guarded } from '../session-client.ts'
@@ -52,7 +53,7 @@ export class SharedConfig<D extends Record<string, Setting>> implements AsyncDis
     const config = new SharedConfig(zk, path, defaults)
     await new Promise<void>((resolve, reject) => {
       config.#following = config.#follow(resolve)
-      config.#following.catch(reject)
+      config.#following.then(() => reject(new ZooKeeperError(errorCode.SESSIONEXPIRED, path)), reject)
     })
     return config
   }
