@@ -33,7 +33,8 @@ export function runProgram(
         resolve({ exitCode, stdout, stderr })
       },
     )
-    child.stdin?.end(input)
+    // A program may exit without reading its input (EPIPE). Its exit code is the result.
+    child.stdin?.on('error', () => {}).end(input)
   })
 }
 

@@ -11,12 +11,17 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
   const outputs = new Map<string, string>()
   const failures: { file: string; text: string }[] = []
   const skipped: string[] = []
+  const lateErrors: string[] = []
   for await (const event of events) {
     const file = event.data && 'file' in event.data && event.data.file ? relative('.', event.data.file) : ''
     switch (event.type) {
       case 'test:stdout':
       case 'test:stderr':
         outputs.set(file, `${outputs.get(file) ?? ''}${event.data.message}`.slice(-keptOutput))
+        break
+      case 'test:diagnostic':
+        // An uncaught error after the end of its test fails the file, and is reported only this way.
+        if (event.data.message.startsWith('Error: ')) lateErrors.push(`\n✖ ${event.data.message}\n`)
         break
       case 'test:pass':
       case 'test:fail': {
@@ -44,6 +49,7 @@ export default async function* report(events: AsyncIterable<TestEvent>): AsyncGe
         const slowest = [...durations].sort(([, a], [, b]) => b - a).slice(0, slowestShown)
         yield `\nSlowest files:\n${slowest.map(([name, took]) => `  ${seconds(took)}  ${name}\n`).join('')}\n`
         yield* skipped
+        yield* lateErrors
         for (const [name, all] of Map.groupBy(failures, failure => failure.file)) {
           yield* all.map(({ text }) => `\n${text}`)
           if (outputs.has(name)) yield `\nOutput of ${name}:\n${outputs.get(name)}\n`

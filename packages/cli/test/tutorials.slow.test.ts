@@ -37,7 +37,8 @@ async function readerOf(t: TestContext, commands: string[][]) {
       env: { ...process.env, VIVARIUM_CLUSTERS: profiles },
     })
     t.after(() => child.kill('SIGKILL'))
-    child.stdin.end(input.map(typed => `${typed}\n`).join(''))
+    for (const typed of input) child.stdin.write(`${typed}\n`)
+    child.stdin.end()
     const terminal = { output: '', errors: '', closed: once(child, 'close') }
     child.stdout.on('data', text => (terminal.output += text))
     child.stderr.on('data', text => (terminal.errors += text))
