@@ -176,7 +176,8 @@ test('brokers survive restarts and kills during uploads, and the bucket restores
   let uploaded: number[] = []
   await brokers.until(async () => {
     uploaded = (await admin.listOffsets(partitions, latestTiered)).map(({ offset }) => offset + 1)
-    return uploaded.every(end => end > 0 && end > written - 2_300)
+    // Partitions without an uploaded segment are missing from the result.
+    return uploaded.length === partitions.length && uploaded.every(end => end > written - 2_300)
   }, 'the uploads do not catch up')
   await producer.close()
 
