@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { join } from 'node:path'
 import { type Browser, type BrowserContextOptions, chromium, type Locator, type Page } from 'playwright-core'
+import { until } from '../../test-support/src/until.ts'
 
 // The system's Chromium for tests. Set SCREENSHOTS to a folder to save screenshots there.
 // Do not give `waitForFunction` a string: the page's Content Security Policy refuses it unless the first attempt succeeds.
@@ -39,6 +40,16 @@ export function shows(
   options?: { exact: boolean },
 ): Promise<void> {
   return place.getByText(text, options).filter({ visible: true }).first().waitFor(patient)
+}
+
+/** Fails if the page stays wider than its window. After a resize, charts take a frame to follow. */
+export async function assertFits(page: Page): Promise<void> {
+  let excess = 0
+  const fits = async () => {
+    excess = (await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number
+    return excess <= 0
+  }
+  await until(fits, () => `${page.url()} is ${excess} px wider than the window`)
 }
 
 export async function keepPicture(page: Page, name: string): Promise<void> {

@@ -5,6 +5,7 @@ import { app, type Running, text, topic } from '@vivarium/streams'
 import type { Browser, Page } from 'playwright-core'
 import { registryWith } from '../../test-support/src/schema-registry.ts'
 import {
+  assertFits,
   barriers,
   keepPicture,
   launchBrowser,
@@ -142,11 +143,6 @@ test('every page has its data, fits wide and narrow windows, is accessible, and 
   }
   await page.close()
 })
-
-async function assertFits(page: Page): Promise<void> {
-  const tooWide = await page.evaluate('document.documentElement.scrollWidth - innerWidth')
-  assert.ok((tooWide as number) <= 0, `${tooWide} px wider than the window`)
-}
 
 test('the colour switch overrides the system’s setting, and is remembered', { skip }, async () => {
   const { page } = await open('overview')

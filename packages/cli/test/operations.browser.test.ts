@@ -7,7 +7,15 @@ import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { app, text, topic } from '@vivarium/streams'
 import type { Browser, Page } from 'playwright-core'
 import { until } from '../../test-support/src/until.ts'
-import { barriers, keepPicture, launchBrowser, openPage, shows, withoutBrowser as skip } from './browser.ts'
+import {
+  assertFits,
+  barriers,
+  keepPicture,
+  launchBrowser,
+  openPage,
+  shows,
+  withoutBrowser as skip,
+} from './browser.ts'
 import { RunningCluster } from './running-cluster.ts'
 
 // Tests an operator's jobs in a browser, on a cluster with traffic: checkout → orders → pricing → invoices → accounting.
@@ -84,7 +92,7 @@ const button = (page: Page, name: string) => page.getByRole('button', { name, ex
 async function inspect(page: Page, name: string): Promise<void> {
   await keepPicture(page, `${name}-${page.viewportSize()!.width}`)
   assert.deepEqual(await barriers(page), [])
-  assert.equal(await page.evaluate('document.documentElement.scrollWidth > innerWidth'), false)
+  await assertFits(page)
 }
 
 /** Waits until each chart's first line has a value above zero. */

@@ -16,6 +16,7 @@ import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { Browser, Page } from 'playwright-core'
 import { until } from '../../test-support/src/until.ts'
 import {
+  assertFits,
   barriers,
   keepPicture,
   launchBrowser,
@@ -454,7 +455,7 @@ test('a client gets its ACLs, and the dashboard says who may do what', { skip },
   await shows(page, 'user anna: writes 2.0 MB/s at most')
   for (const width of [1280, 400]) {
     await page.setViewportSize({ width, height: 800 })
-    assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
+    await assertFits(page)
     assert.deepEqual(await barriers(page), [])
     await keepPicture(page, `access-${width}`)
   }
@@ -510,7 +511,7 @@ test('the page of a group says why records wait', { skip }, async t => {
       await page
         .getByRole('img', { name: /^Records produced and consumed, last: produced 100\/s/ })
         .waitFor(patient)
-      assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
+      await assertFits(page)
       assert.deepEqual(await barriers(page), [])
       await keepPicture(page, `group-${width}`)
       await page.close()
@@ -544,7 +545,7 @@ test('the page of a queue shows its jobs by attempt, and where those go that alw
         rows.slice(1).map(text => text.split(/\s+/).join(' ')),
         ['1 12 40', '2 0 3', '5 the last 1 0'],
       )
-      assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
+      await assertFits(page)
       assert.deepEqual(await barriers(page), [])
       await keepPicture(page, `queue-${width}`)
       const letters = page.getByRole('paragraph').filter({ hasText: '2 dead letters' })
@@ -578,7 +579,7 @@ test('before a broker leaves, its partitions move to others, after a look at the
   for (const width of [400, 1280])
     await t.test(`the pages fit ${width} px`, async () => {
       await page.setViewportSize({ width, height: 800 })
-      assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
+      await assertFits(page)
       await keepPicture(page, `broker-${width}`)
       assert.deepEqual(await barriers(page), [])
     })

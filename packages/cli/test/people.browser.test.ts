@@ -9,7 +9,15 @@ import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { Browser, Page } from 'playwright-core'
-import { barriers, keepPicture, launchBrowser, patient, shows, withoutBrowser as skip } from './browser.ts'
+import {
+  assertFits,
+  barriers,
+  keepPicture,
+  launchBrowser,
+  patient,
+  shows,
+  withoutBrowser as skip,
+} from './browser.ts'
 import { runCommand } from './run-command.ts'
 
 // People log in to the page with their names, and see what their role allows.
@@ -103,7 +111,7 @@ test('administrators see who did what', { skip }, async t => {
     await t.test(`${width} px`, async () => {
       await page.setViewportSize({ width, height: 800 })
       await page.getByRole('row', { name: /anna create topic baskets/ }).waitFor(patient)
-      assert.ok(((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0)
+      await assertFits(page)
       assert.deepEqual(await barriers(page), [])
       await keepPicture(page, `audit-${width}`)
     })

@@ -16,7 +16,15 @@ import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { Browser, Page } from 'playwright-core'
 import { until } from '../../test-support/src/until.ts'
-import { barriers, keepPicture, launchBrowser, openPage, shows, withoutBrowser as skip } from './browser.ts'
+import {
+  assertFits,
+  barriers,
+  keepPicture,
+  launchBrowser,
+  openPage,
+  shows,
+  withoutBrowser as skip,
+} from './browser.ts'
 
 // The jobs that users do with records. Each view is checked on a desktop and on a phone.
 
@@ -95,10 +103,7 @@ async function check(name: string): Promise<void> {
   for (const width of own.width === 400 ? [1280, 400] : [400, 1280]) {
     await page.setViewportSize({ ...own, width })
     await keepPicture(page, `records-${name}-${width}`)
-    assert.ok(
-      ((await page.evaluate('document.documentElement.scrollWidth - innerWidth')) as number) <= 0,
-      name,
-    )
+    await assertFits(page)
     assert.deepEqual(await barriers(page), [], `${name} at ${width} px`)
   }
 }
