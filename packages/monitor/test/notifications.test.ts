@@ -32,6 +32,8 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
       text += chunk
     })
     request.on('end', () => {
+      // The last post of an outbox may arrive after it has been closed.
+      if (request.url !== `/${outboxes.length}`) return
       if (!isUnreachable) posts.push({ headers: request.headers, text, body: JSON.parse(text) })
       response.writeHead(isUnreachable ? 503 : 200).end()
       wake()
@@ -53,7 +55,7 @@ async function setUp(t: TestContext, receiver: Partial<Receiver> = {}) {
   const newOutbox = () => {
     const { port } = server.address() as AddressInfo
     const to: Receiver = {
-      url: `http://127.0.0.1:${port}/`,
+      url: `http://127.0.0.1:${port}/${outboxes.length + 1}`,
       form: 'alertmanager',
       minimum: 'info',
       ...receiver,
@@ -126,10 +128,11 @@ test('an alert that a receiver does not accept stays queued, even across a resta
   setAway(false)
   post = asked()
   const next = newOutbox()
-  await next.open(() => [alert({})], '')
-  await next.add([alert({})])
+  const reportAgain = () => void next.add([alert({})])
+  await next.open(() => [alert({})], '', reportAgain)
   await post
   assert.equal(posts.length, 1)
+  assert.equal((posts[0]!.body.alerts as unknown as unknown[]).length, 1)
 })
 
 test('an alert that resolves during its silence is never sent; one that outlasts the silence is', async t => {
