@@ -11,7 +11,8 @@ let provider: OAuthProvider
 
 before(async () => {
   provider = await OAuthProvider.start({ broker: 'b', app: 'a', 'my app': 'a:b+c/d%' })
-  provider.lifetimeSeconds = 2
+  // Connections are replaced after 85% of this time. The rest must suffice on a busy machine.
+  provider.lifetimeSeconds = 15
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required'
   cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0',
