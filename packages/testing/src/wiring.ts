@@ -21,8 +21,11 @@ export interface Endpoint {
 export class Wiring {
   readonly #network: Network
   readonly #ports = new Map<number, Port>()
-  /** Local port of a connection → name of the member that opened it. Distinguishes members from clients. */
-  readonly #dialled = new Map<number, string>()
+  /**
+   * Source and destination port of a connection → name of the member that opened it. Distinguishes members from clients. The system
+   * gives the same source port to connections with different destinations.
+   */
+  readonly #dialled = new Map<string, string>()
   readonly #wires = new Set<Wire>()
   readonly #cutOff = new Set<string>()
 
@@ -46,7 +49,7 @@ export class Wiring {
           throw new Error(`port ${address.port} is not reserved for ${owner.name}`)
         life.onEnd(() => port.close())
         await port.open(connection => {
-          const peer = () => this.#dialled.get(connection.remote.port) ?? null
+          const peer = () => this.#dialled.get(`${connection.remote.port} ${address.port}`) ?? null
           onConnection(this.#add({ owner, life, connection, isIncoming: true, peer }))
         }, options)
         return {
@@ -59,7 +62,7 @@ export class Wiring {
         const peer = this.#ports.get(address.port)?.owner ?? null
         if (this.#isCut(owner.name, peer)) await timeout(clock, options.timeoutMs)
         const connection = await this.#network.connect(address, options)
-        if (peer !== null) this.#dialled.set(connection.local.port, owner.name)
+        if (peer !== null) this.#dialled.set(`${connection.local.port} ${address.port}`, owner.name)
         return this.#add({ owner, life, connection, isIncoming: false, peer: () => peer })
       },
     }
@@ -71,16 +74,19 @@ export class Wiring {
     this.#wires.add(wire)
     wire.onEnd = () => {
       this.#wires.delete(wire)
-      this.#forget(connection.local.port)
-      this.#forget(connection.remote.port)
+      const { local, remote } = connection
+      if (options.isIncoming) this.#forget(remote.port, local.port)
+      else this.#forget(local.port, remote.port)
     }
     return wire
   }
 
-  /** Removes a port from the list after both ends have closed, because the last bytes may still have to be read. */
-  #forget(port: number): void {
-    for (const { local, remote } of this.#wires) if (local.port === port || remote.port === port) return
-    this.#dialled.delete(port)
+  /** Removes a connection from the list after both ends have closed, because the last bytes may still have to be read. */
+  #forget(source: number, destination: number): void {
+    const key = `${source} ${destination}`
+    for (const { local, remote } of this.#wires)
+      if (key === `${local.port} ${remote.port}` || key === `${remote.port} ${local.port}`) return
+    this.#dialled.delete(key)
   }
 
   #isCut(a: string, b: string | null): boolean {
