@@ -40,6 +40,8 @@ export class ZooKeeperState {
       found[at] = data?.toString() ?? ''
       await Promise.all(children.map(name => visit(below(at, name)).catch(ignoreMissing)))
     }
+    // The server may be a follower that has not applied another client's write yet.
+    await this.#client.sync()
     await visit(path)
     return Object.fromEntries(Object.entries(found).sort(([a], [b]) => (a < b ? -1 : 1)))
   }

@@ -102,6 +102,22 @@ test('ZooKeeper runs without brokers, and a broker runs with another ensemble', 
   assert.ok('/kafka/brokers/topics/orders' in (await ensemble.znodes()))
 })
 
+test('znodes include a write that their server has not applied yet', async () => {
+  await using ensemble = await startCluster({ brokers: 0, servers: 3 })
+  const follower = ensemble.servers.find(({ role }) => role === 'follower')!
+  await using cluster = await startCluster({ brokers: 0, zookeeper: follower.address })
+  await using writer = await ZooKeeper.connect(ensemble.leader.address)
+  await using reader = await ZooKeeper.connect(follower.address)
+  await cluster.znodes()
+
+  follower.disconnect()
+  await writer.create('/late', '')
+  const znodes = cluster.znodes()
+  assert.equal(await reader.exists('/late'), null)
+  follower.reconnect()
+  assert.ok('/late' in (await znodes))
+})
+
 test('a reset removes all traces of the previous test', async () => {
   await using cluster = await startCluster({ brokers: 2 })
   await cluster.createTopic('orders')
