@@ -48,6 +48,7 @@ async function logIn(value: string): Promise<string> {
     brokers: [`${host}:${port}`],
     logLevel: logLevel.NOTHING,
     retry: { retries: 0 },
+    connectionTimeout: 60_000,
     sasl: { mechanism: 'oauthbearer', oauthBearerProvider },
   })
   const admin = kafka.admin()

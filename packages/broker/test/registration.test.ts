@@ -26,7 +26,8 @@ class BrokerProcess implements AsyncDisposable {
         this.#lines.push(line)
         if (line.includes('] started (kafka.server.KafkaServer)')) resolve('started')
       })
-      this.#child.once('exit', () => resolve('ended'))
+      // At 'exit', the last lines may not have been read yet.
+      this.#child.once('close', () => resolve('ended'))
     })
   }
 
@@ -69,18 +70,19 @@ test('a killed broker can register again immediately, even if its old session wo
 
 test('a broker started on a copy of another’s log directory does not end the other’s session', async () => {
   await using cluster = await InspectableCluster.start(0)
-  const start = async (logDirectory: string) =>
+  const start = async (logDirectory: string, sessionTimeoutMs: number) =>
     new BrokerProcess(
       await cluster.writeSettings(7, [
         `listeners=PLAINTEXT://127.0.0.1:${await freePort()}`,
         `log.dirs=${join(cluster.folder, logDirectory)}`,
-        'zookeeper.session.timeout.ms=2000',
+        `zookeeper.session.timeout.ms=${sessionTimeoutMs}`,
       ]),
     )
-  await using original = await start('original')
+  await using original = await start('original', 60_000)
   await original.started()
   await cp(join(cluster.folder, 'original'), join(cluster.folder, 'copy'), { recursive: true })
-  await using copy = await start('copy')
+  // The copy waits for its own session timeout before it gives up.
+  await using copy = await start('copy', 2_000)
   await copy.ended()
   assert.match(copy.log, /broker\.id=7 .*is taken: another broker with this id is running/)
   assert.doesNotMatch(original.log, /expired/)

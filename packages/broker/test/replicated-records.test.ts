@@ -168,15 +168,16 @@ test('a broker shuts down gracefully while the ensemble is down, and has its rec
   await Promise.all([0, 1].map(id => cluster.stopBroker(id)))
   await cluster.startZooKeeper()
   await Promise.all([0, 1].map(id => cluster.startBroker(id)))
-  await until(
+  // A new leader may learn the high watermark only from its follower's first fetch.
+  const { id } = await until(
     () =>
-      [...cluster.brokers.values()].every(
-        broker =>
-          broker.metadata.liveBrokers().length === 2 && [0, 1].includes(leaderOf(broker, 'kept') ?? -1),
-      ),
-    () => `no leader:\n${cluster.log()}`,
+      [...cluster.brokers.values()].find(({ replicas }) => {
+        const partition = replicas.partition('kept', 0)
+        return partition?.isLeader === true && partition.highWatermark === 1
+      }),
+    () => `no leader has the record:\n${cluster.log()}`,
   )
-  assert.deepEqual(await readAll(cluster, leaderOf(cluster.brokers.get(0)!, 'kept')!, 'kept'), ['x'])
+  assert.deepEqual(await readAll(cluster, id, 'kept'), ['x'])
 })
 
 test('a restarted broker has its records at the same offsets', async () => {

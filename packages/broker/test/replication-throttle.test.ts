@@ -9,7 +9,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
-import { metricOf } from './measured.ts'
+import { measured as metricLines, metricOf } from './measured.ts'
 
 const timeoutMs = 15_000
 const [topicType, brokerType] = [2, 4]
@@ -65,11 +65,9 @@ for (const side of ['leader', 'follower'] as const) {
     await isCopied('fast')
     assert.ok(copied('slow') < 10, `${copied('slow')} records were copied at 1 byte a second`)
     const measured = (name: string) => metricOf(cluster.brokers.get(leader)!, `kafka_server_${name}`)
-    const lag = metricOf(
-      cluster.brokers.get(follower)!,
-      'kafka_server_fetcherlagmetrics_consumerlag{topic="slow",partition="0"}',
-    )
-    assert.ok(lag > 0, `${lag} records`)
+    // The series appears with the first fetch response for the partition.
+    const lagging = /^kafka_server_fetcherlagmetrics_consumerlag\{topic="slow",partition="0"\} [1-9]/
+    await until(() => metricLines(cluster.brokers.get(follower)!).some(line => lagging.test(line)))
     assert.ok(measured('replicamanager_reassigningpartitions') > 0)
     assert.equal(measured('replicamanager_underreplicatedpartitions'), 0)
 

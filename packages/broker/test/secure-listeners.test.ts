@@ -101,6 +101,7 @@ async function exchange(
     brokers: [`${host}:${port}`],
     logLevel: logLevel.NOTHING,
     retry: { retries: 0 },
+    connectionTimeout: 60_000,
     sasl,
     ...(ssl && { ssl }),
   })

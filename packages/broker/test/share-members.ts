@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import {
   buildBatch,
   decodeRecords,
+  describeShareGroupOffsets,
   errorCode,
   incrementalAlterConfigs,
   produce,
@@ -12,6 +13,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import type { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 
 const timeoutMs = 20_000
@@ -96,6 +98,8 @@ export class Worker {
     )
     assert.equal(answer.errorCode, errorCode.NONE, answer.errorMessage ?? '')
     this.sessionEpoch++
+    // A broker answers after two seconds even if it has not chosen the start offset yet. It would skip records that are sent then.
+    if (isFirst) await until(() => this.#hasStartOffsets())
     const jobs: Job[] = []
     for (const { partitions: answered } of answer.responses)
       for (const part of answered) {
@@ -110,6 +114,18 @@ export class Worker {
         }
       }
     return jobs
+  }
+
+  async #hasStartOffsets(): Promise<boolean> {
+    const topics = [{ topicName: 'jobs', partitions: this.partitions }]
+    const { groups } = await this.#channels.requestTo(
+      this.#cluster.address(0),
+      describeShareGroupOffsets,
+      1,
+      { groups: [{ groupId: this.groupId, topics }] },
+      { timeoutMs },
+    )
+    return groups[0]!.topics[0]?.partitions.every(({ startOffset }) => startOffset >= 0) ?? false
   }
 
   #topic(partitions: readonly number[], acknowledged: readonly (readonly [Job, number])[]) {

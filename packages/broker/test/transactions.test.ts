@@ -28,6 +28,7 @@ import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
 import type { ProducerIdentity } from '../src/transactions/transaction.ts'
 
+const transactionTimeoutMs = 60_000
 const member = { groupId: 'copier', generationId: -1, memberId: '', groupInstanceId: null }
 
 let servers: InspectableCluster
@@ -49,7 +50,7 @@ after(async () => {
   await servers?.[Symbol.asyncDispose]()
 })
 
-async function start(transactionalId: string, transactionTimeoutMs = 60_000): Promise<TransactionalProducer> {
+async function start(transactionalId: string): Promise<TransactionalProducer> {
   const producer = new TransactionalProducer(cluster, { transactionalId, transactionTimeoutMs })
   await producer.start()
   return producer
@@ -118,8 +119,9 @@ test('a new producer aborts the open transaction of its predecessor and fences i
 
 test('a transaction that is open for longer than its timeout is aborted', async () => {
   await createTopics(cluster, [{ name: 'slow', partitions: 1 }])
-  const producer = await start('sleeper', 300)
+  const producer = await start('sleeper')
   await producer.send([{ topic: 'slow', value: 'forgotten' }])
+  servers.aheadMs += transactionTimeoutMs
   await until(
     async () =>
       (await offsetsOf(cluster, [{ topic: 'slow', partition: 0 }], 'latest', true))[0]!.offset === 2,
