@@ -217,7 +217,10 @@ test('the list of groups is complete while brokers load them, and after one was 
   for (const id of [1, 2])
     embedded.broker(id).inject('ListGroups', { error: 'COORDINATOR_LOAD_IN_PROGRESS', times: 1 })
   assert.deepEqual(await listGroups(client), ['seen'])
-  await embedded.broker(1).kill()
+  // A new controller drops a dead broker from the metadata before it moves its groups, so the coordinator must be the other one.
+  const other = 3 - client.controllerId
+  if ((await client.coordinatorOf('group', 'seen')).id !== other) await embedded.moveCoordinator('seen')
+  await embedded.broker(other).kill()
   assert.deepEqual(await listGroups(client), ['seen'])
 })
 

@@ -103,18 +103,21 @@ test('a client whose quota is exceeded sends no requests for the time that the b
   await cluster.controller(alterClientQuotas, { entries: [{ entity, ops }], validateOnly: false }, answer =>
     answer.entries.map(({ errorCode }) => errorCode),
   )
-  const times: number[] = []
   await using producer = new Producer(cluster)
   const waits: number[] = []
   subscribe('tracing:vivarium:kafka-client:request:asyncEnd', trace => {
     const { api, result } = trace as RequestTrace & { result: { throttleTimeMs: number } }
     if (api === 'Produce') waits.push(result.throttleTimeMs)
-    if (api === 'Produce') times.push(performance.now())
   })
-  while (!waits.some(ms => ms > 0)) await producer.send([{ topic: 'slow', value: 'x'.repeat(30_000) }])
-  const asked = waits.findIndex(ms => ms > 0)
+  // The throttle time starts when the client reads the response, which is before any subscriber hears of it.
+  let sentMs = 0
+  while (!waits.some(ms => ms > 0)) {
+    sentMs = performance.now()
+    await producer.send([{ topic: 'slow', value: 'x'.repeat(30_000) }])
+  }
+  const throttleTimeMs = waits.at(-1)!
   await producer.send([{ topic: 'slow', value: 'x' }])
-  assert.ok(times[asked + 1]! - times[asked]! >= waits[asked]! - 1)
+  assert.ok(performance.now() - sentMs >= throttleTimeMs - 1)
 })
 
 test('a problem that lasts is reported every few seconds, not with each attempt', async () => {

@@ -37,7 +37,6 @@ after(async () => {
   await servers?.stop()
 })
 
-/** Waits for a condition. If it never becomes true, the test runner's timeout ends the test. */
 async function write(topic: string, values: readonly (string | number)[]): Promise<void> {
   await producer.send(values.map((value, i) => ({ topic, key: `${i}`, value: `${value}` })))
 }
@@ -112,7 +111,12 @@ for (const [kind, options] of Object.entries(kinds))
     let bySecond = 0
     await Promise.all([
       (async () => {
-        while (seen.length < total) await take(first)
+        while (seen.length < total) {
+          // Leaves records for the second member, however long it takes to join.
+          if (bySecond === 0 && seen.length >= total / 4) first.pause()
+          else first.resume()
+          await take(first)
+        }
       })(),
       (async () => {
         while (seen.length < total) bySecond += await take(second)
@@ -160,8 +164,10 @@ test('a member that the group has removed continues at its own place, if no othe
   const onAssigned = () => void assignments++
   const consumer = consumerOf('removed', { commitIntervalMs: 600_000, sessionTimeoutMs: 300, onAssigned })
   await pollUntil(consumer, 3)
+  // The short session can also expire by itself, which adds assignments.
+  const earlier = assignments
   servers.broker(1).inject('Heartbeat', { error: 'UNKNOWN_MEMBER_ID', times: 1 })
-  await until(async () => (await consumer.poll(0)).length === 0 && assignments === 2)
+  await until(async () => (await consumer.poll(0)).length === 0 && assignments > earlier)
   await write('removed', [4])
   assert.deepEqual(await pollUntil(consumer, 1), [4])
   await consumer.close()
@@ -287,7 +293,9 @@ test('added partitions and topics that are created later are read from their fir
   const stop = new AbortController()
   const seen: string[] = []
   const reading = (async () => {
-    for await (const records of readTopics(watchful, [{ topic: 'growing-a' }], { signal: stop.signal }))
+    for await (const records of readTopics(watchful, [{ topic: 'growing-a', last: Infinity }], {
+      signal: stop.signal,
+    }))
       seen.push(...records.map(({ value }) => `${value}`))
   })()
   await write('growing-a', ['old'])

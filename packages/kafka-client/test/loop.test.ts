@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { nodeClock } from '@vivarium/platform/node'
 import { BusyProgram } from '../../test-support/src/busy-program.ts'
+import { until } from '../../test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../testing/src/index.ts'
 import {
   Cluster,
@@ -186,15 +187,12 @@ test('with a transactional producer, each record has its effect exactly once, ev
   while ((await committed('paid')) < 600);
   await second.consumer.close()
   await Promise.all([first.running, second.running])
-  const invoices = (await read('invoices')).map(({ value }) => Number(value))
+  const invoices = await valuesOf('invoices', numbers.length - 1)
   assert.deepEqual(
     sorted(invoices),
     numbers.filter(i => i !== 7),
   )
-  assert.deepEqual(
-    (await read('unpaid')).map(({ value }) => value),
-    ['7'],
-  )
+  assert.deepEqual(await valuesOf('unpaid', 1), [7])
   await first.exactlyOnce.close()
   await second.exactlyOnce.close()
 })
@@ -315,6 +313,8 @@ for (const [name, options] of Object.entries(protocols))
       if (`${value}` === '2') await stuck
       if (seen.length === 6) void consumer.close()
     })
+    // A group is also empty while its first member joins.
+    await until(() => seen.includes('2'))
     while ((await servers.groups()).find(({ id }) => id === topic)?.state !== 'Empty');
     assert.equal(await committed(topic), 4)
     goOn()

@@ -66,7 +66,9 @@ test('writing and reading continue at the new leader when a broker stops and ret
   const stop = new AbortController()
   const seen: number[] = []
   const reading = (async () => {
-    for await (const records of readTopics(cluster, [{ topic: 'moving' }], { signal: stop.signal }))
+    for await (const records of readTopics(cluster, [{ topic: 'moving', last: Infinity }], {
+      signal: stop.signal,
+    }))
       seen.push(...records.map(({ value }) => Number(value)))
   })()
   let next = 0

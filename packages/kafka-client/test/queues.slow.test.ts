@@ -20,7 +20,7 @@ test('a job stays locked as long as a program works on it', async () => {
   })
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await using one = await queueOf(cluster, 'long', ['a'])
-  await using other = new JobQueue(cluster, { groupId: 'long', topics: ['long'] })
+  await using other = new JobQueue(cluster, { groupId: 'long', topics: ['long'], startAt: 'earliest' })
   const work: Job[] = []
   const process = async (job: Job) => {
     work.push(job)

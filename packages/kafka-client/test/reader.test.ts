@@ -70,6 +70,7 @@ test('a reader names the epoch of the leader that it knows, so that no former le
   const reader = new PartitionReader(cluster)
   reader.add(start!, start!.offset)
   await reader.poll(10)
+  await until(() => 'Fetch' in epochs)
   assert.deepEqual(epochs, { ListOffsets: 0, Fetch: 0 })
   reader.close()
 })

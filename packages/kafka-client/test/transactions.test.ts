@@ -14,6 +14,8 @@ import {
 } from '../src/index.ts'
 import { LossyCluster } from './lost-answers.ts'
 
+const transactionTimeoutMs = 60_000
+
 let servers: InspectableCluster
 let cluster: LossyCluster
 
@@ -62,7 +64,7 @@ async function epochsOf(topic: string): Promise<number[]> {
   return epochs
 }
 
-async function start(transactionalId: string, client: Cluster = cluster, transactionTimeoutMs = 60_000) {
+async function start(transactionalId: string, client: Cluster = cluster) {
   const producer = new TransactionalProducer(client, { transactionalId, transactionTimeoutMs })
   await producer.start()
   return producer
@@ -110,8 +112,9 @@ for (const Client of [LossyCluster, OlderKind]) {
     const topic = `slow-${kind}`
     await using client = new Client({ bootstrapServers: servers.bootstrap })
     await createTopics(client, [{ name: topic, partitions: 1 }])
-    const producer = await start(topic, client, 300)
+    const producer = await start(topic, client)
     await producer.send([{ topic, value: 'forgotten' }])
+    servers.aheadMs += transactionTimeoutMs
     await until(
       async () => (await offsetsOf(client, [{ topic, partition: 0 }], 'latest', true))[0]!.offset === 2,
       () => `the transaction is not aborted:\n${servers.log()}`,
