@@ -107,7 +107,7 @@ test('with exactly once, others abort the transaction of an instance that has cr
   await order(1_000)
   await until(() => isCounted(100), status)
   assert.ok(network.isDown)
-  assert.equal(second.status.running.length, 8)
+  await until(() => second.status.running.length === 8, status)
 
   network.mustBreak = false
   network.isDown = false

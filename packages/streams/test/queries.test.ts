@@ -58,6 +58,11 @@ test('any instance, and an external program, reads every key; changes are follow
   const pages = Array.from({ length: 12 }, (_, i) => `page${i}`)
   // Brokers delete records that are older than a week, which would include those of 1970.
   const startMs = Math.floor(Date.now() / 60_000 - 2) * 60_000
+  // The follower starts at the end of the changelog, which it takes a moment to find.
+  await until(async () => {
+    await producer.send([{ topic: 'clicks', value: '{"page":"probe"}', timestampMs: startMs }])
+    return seen.has('probe')
+  })
   await producer.send(
     pages.flatMap(page =>
       [0, 60_000, 61_000].map(afterMs => ({
@@ -73,7 +78,9 @@ test('any instance, and an external program, reads every key; changes are follow
         async () => (await reader.table(total).get(page)) === 3,
         () => `${page} is not 3`,
       )
-  assert.equal(await outside.table(perMinute).get('page1', { atMs: startMs + 60_000 }), 2)
+  // The windows are counted by other tasks than the totals.
+  await until(async () => (await outside.table(perMinute).get('page1', { atMs: startMs })) === 1)
+  await until(async () => (await outside.table(perMinute).get('page1', { atMs: startMs + 60_000 })) === 2)
   assert.deepEqual(
     (await second.table(perMinute).entries('page1')).map(({ key, value }) => [key.start, value]),
     [
@@ -81,9 +88,12 @@ test('any instance, and an external program, reads every key; changes are follow
       [startMs + 60_000, 2],
     ],
   )
-  assert.equal((await first.table(total).entries()).length, 12)
+  assert.deepEqual(
+    (await first.table(total).entries()).map(({ key }) => key).sort(),
+    [...pages, 'probe'].sort(),
+  )
   await until(
-    () => [...seen.values()].filter(value => value === 3).length === 12,
+    () => pages.every(page => seen.get(page) === 3),
     () => `followed ${JSON.stringify([...seen])}`,
   )
   stop.abort()

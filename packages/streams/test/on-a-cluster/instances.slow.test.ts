@@ -112,11 +112,11 @@ test('threads share the work, and the tables of all can be read', async () => {
     () => JSON.stringify(running.status),
   )
   await until(
-    () => running.status.running.length === 8 && processed.size === 8,
+    // Queries see records before the commit that reports them.
+    () => running.status.running.length === 8 && processed.size === 8 && Math.max(...processed.values()) > 0,
     () => JSON.stringify([running.status, [...processed]]),
   )
   unsubscribe('vivarium:streams:commit', followed)
-  assert.ok(Math.max(...processed.values()) > 0)
   const memberCount = async () => (await describeGroup(cluster, 'threaded')).members.length
   await until(
     async () => (await memberCount()) === 2,
