@@ -2,6 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, createTopics } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
+import { until } from '../../test-support/src/until.ts'
 import { SchemaWriter } from '../src/topic/schema-writer.ts'
 import { ask, startRegistry } from './registries.ts'
 
@@ -16,10 +17,15 @@ test('the leader crashes during a thousand registrations: no id is assigned twic
   // The first registration reveals the leader: only it serves a forwarded request.
   await ask(instances[0]!.url, 'POST', '/subjects/first/versions', { schema: schemaOf('First') })
   const asked = { schema: schemaOf('Second') }
-  const answers = await Promise.all(
-    instances.map(({ url }) => ask(url, 'POST', '/subjects/second/versions', asked, { 'x-forward': 'true' })),
-  )
-  const writer = instances[answers.findIndex(({ status }) => status === 200)]!
+  // No instance may serve it while the last one is still joining.
+  const writer = await until(async () => {
+    const answers = await Promise.all(
+      instances.map(({ url }) =>
+        ask(url, 'POST', '/subjects/second/versions', asked, { 'x-forward': 'true' }),
+      ),
+    )
+    return instances[answers.findIndex(({ status }) => status === 200)]
+  })
   const ids = new Map<string, number>()
   /** Registers as the clients of Confluent do: they try the next instance if one fails. */
   const register = async (name: string) => {

@@ -4,6 +4,7 @@ import { setImmediate as nextTurn } from 'node:timers/promises'
 import { Cluster, commitOffsets, committedOffsets, Producer } from '@vivarium/kafka-client'
 import { apis, decodeRequest, decodeResponse, encodeRequest, errorCode } from '@vivarium/kafka-protocol'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../src/index.ts'
 import { KafkaDialect } from '../src/kafka-dialect.ts'
 
@@ -57,8 +58,11 @@ test('a leader that is disconnected loses its followers, and regains them later'
   const old = cluster.leader
   old.disconnect()
   await cluster.elapse(15_000)
-  const next = cluster.servers.find(server => server !== old && server.role === 'leader')
-  assert.ok(next, cluster.servers.map(({ name, role }) => `${name}: ${role}`).join())
+  // The election opens connections, for which `elapse` does not wait.
+  const next = await until(
+    () => cluster.servers.find(server => server !== old && server.role === 'leader'),
+    () => cluster.servers.map(({ name, role }) => `${name}: ${role}`).join(),
+  )
   assert.equal(old.role, null)
 
   await using zk = await ZooKeeper.connect(next.address)
