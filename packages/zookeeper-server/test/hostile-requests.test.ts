@@ -58,13 +58,18 @@ function spoilt(body: Buffer, chance: Chance): Buffer {
 for (const seed of [1, 2, 3]) {
   test(`odd and damaged requests, seed ${seed}: each gets a reply or closes its connection, and the log can be replayed`, async () => {
     const chance = new Chance(seed)
-    await using zookeeper = await startServer({ config: { extendedTypesEnabled: 'true', snapCount: 200 } })
-    const witness = await WireClient.connect(zookeeper.port, { timeoutMs: 40_000 })
-    let client = await WireClient.connect(zookeeper.port)
+    // No session may expire: that write could reach the log while the server stops, and be missing from its tree.
+    const timeoutMs = 600_000
+    await using zookeeper = await startServer({
+      config: { extendedTypesEnabled: 'true', snapCount: 200, maxSessionTimeout: timeoutMs },
+    })
+    const connect = () => WireClient.connect(zookeeper.port, { timeoutMs })
+    const witness = await connect()
+    let client = await connect()
     for (let i = 0; i < 1500; i++) {
       const { code, body } = oddRequest(chance)
       client.send(code, chance.below(2) === 0 ? body : spoilt(body, chance))
-      if ((await client.nextReply()) === null) client = await WireClient.connect(zookeeper.port)
+      if ((await client.nextReply()) === null) client = await connect()
       if (i % 100 === 0) assert.equal((await witness.exists('/')).err, 0)
     }
     assert.deepEqual(zookeeper.failures, [])

@@ -162,13 +162,17 @@ async function epochOf(client: WireClient, path: string): Promise<string> {
 }
 
 async function comeBackWithUncommitted(writesMeanwhile: boolean): Promise<void> {
-  await using ensemble = await Processes.configure(3, { config: { tickTime: 2000 } })
+  // The session must outlast the restarts, because its expiry would be a write of the new leader.
+  const timeoutMs = 600_000
+  await using ensemble = await Processes.configure(3, {
+    config: { tickTime: 2000, maxSessionTimeout: timeoutMs },
+  })
   for (const id of [1, 2, 3]) ensemble.start(id)
   const leader = await ensemble.serving([1, 2, 3])
   const others = [1, 2, 3].filter(id => id !== leader)
   let epoch: string
   {
-    await using client = await WireClient.connect(ensemble.port(leader))
+    await using client = await WireClient.connect(ensemble.port(leader), { timeoutMs })
     assert.equal(await client.create('/before'), '/before')
     epoch = await epochOf(client, '/before')
     // Suspended followers keep their connections, so the leader continues proposing. Its proposals get no quorum.
