@@ -205,12 +205,14 @@ test('another client can resume and close a session', async () => {
 
 test('after a long disconnection the session has expired, and its ephemeral znodes are deleted', async () => {
   const network = new SwitchedNetwork()
-  const zk = await ensemble.client({ network, sessionTimeoutMs: 1_000 })
   await using other = await ensemble.client()
+  const { promise: gone, resolve } = Promise.withResolvers<WatchEvent>()
+  // The watch is set first, so that the short session only has to last for one request.
+  await other.addWatch('/short', 'persistent', event => event.type === 'NodeDeleted' && resolve(event))
+  const zk = await ensemble.client({ network, sessionTimeoutMs: 1_000 })
   await zk.create('/short', null, { mode: 'ephemeral' })
-  const gone = new Promise<WatchEvent>(resolve => void other.exists('/short', { watch: resolve }))
   network.turn(false)
-  assert.equal((await gone).type, 'NodeDeleted')
+  assert.equal((await gone).path, '/short')
   network.turn(true)
   await until(
     () => zk.state === 'expired',
