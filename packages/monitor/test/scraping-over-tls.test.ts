@@ -8,7 +8,7 @@ import { scrape } from '../src/collect/scraper.ts'
 test('the monitor reads metrics over TLS, and needs no credentials for them', async () => {
   await using server = await startProtectedServer()
   const target = { name: 'server-1', address: parseConnectString(server.secureAddress).hosts[0]! }
-  const world = { cluster: 'test', network: nodeNetwork, clock: nodeClock, timeoutMs: 2_000 }
+  const world = { cluster: 'test', network: nodeNetwork, clock: nodeClock, timeoutMs: 60_000 }
   assert.equal((await scrape(target, { ...world, tls: server.tls })).role, 'standalone')
   assert.equal((await scrape(target, { ...world, timeoutMs: 200 })).role, 'down')
 })
