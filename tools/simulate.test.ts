@@ -20,6 +20,10 @@ test('the simulation finds bugs that are planted in the Kafka client', () => {
 test('a simulation stops at its time limit, and reports how many seeds it has run', () => {
   const { stdout, stderr, status } = simulate('--seconds', '1', '--from', '1', '--jobs', '1')
   assert.equal(stdout, '')
-  assert.match(stderr, /^Seeds from 1, 1 at a time …\n[1-9]\d* seeds, .* 0 failures, \d+ s\n$/)
+  // On a slow machine, progress lines precede the total: one every ten seconds.
+  assert.match(
+    stderr,
+    /^Seeds from 1, 1 at a time …\n(\d+ seeds, .*\n)*[1-9]\d* seeds, .* 0 failures, \d+ s\n$/,
+  )
   assert.equal(status, 0)
 })
