@@ -73,13 +73,17 @@ export class BrokerProcess implements AsyncDisposable {
     this.#output = ''
     const child = spawn(command, [...options, this.#settingsFile])
     this.#child = child
+    let hasStarted = false
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (text: Buffer) => {
-        this.#output = (this.#output + text).slice(-20_000)
+        const output = this.#output + text
+        // Checked here, because later lines can push this one out of the kept output between two polls.
+        hasStarted ||= output.includes('started (kafka.server.KafkaServer)')
+        this.#output = output.slice(-20_000)
       })
     }
     const deadlineMs = performance.now() + startTimeoutMs
-    while (!this.#output.includes('started (kafka.server.KafkaServer)')) {
+    while (!hasStarted) {
       if (child.exitCode !== null || child.signalCode !== null || performance.now() > deadlineMs)
         throw new Error(`broker ${this.id} does not start:\n${this.#output}`)
       await delay(50)

@@ -1,5 +1,4 @@
 import assert from 'node:assert/strict'
-import { spawn } from 'node:child_process'
 import { appendFileSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { createServer } from 'node:http'
 import type { AddressInfo } from 'node:net'
@@ -10,6 +9,7 @@ import { test } from 'node:test'
 import type { AlertRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
 import { readTopic } from '../../packages/test-support/src/kafkajs-client.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
+import { ServerProcess } from '../../packages/test-support/src/server-process.ts'
 import { BrokerProcess } from './brokers.ts'
 import { classpath, without } from './peers.ts'
 import { pathOf } from './programs.ts'
@@ -60,8 +60,9 @@ test('the monitor watches Apache’s ensemble and writes to Apache’s broker: l
     }),
   )
   const main = pathOf('../../bin/monitor-start.sh')
-  const monitor = spawn(main, [config], { stdio: 'ignore' })
-  t.after(() => monitor.kill('SIGKILL'))
+  const monitor = new ServerProcess(main, [config])
+  // The monitor writes to the folder, so it must have exited before that is removed.
+  await using _ = { [Symbol.asyncDispose]: () => monitor.stop() }
 
   const logs = await read<LogRecord>(
     broker.address,
@@ -89,7 +90,10 @@ test('the monitor watches Apache’s ensemble and writes to Apache’s broker: l
 
   const took: number[] = []
   for (const id of ids) {
-    const [time] = /^\S+ \S+/.exec(readFileSync(logFile(id), 'utf8').trimEnd().split('\n').at(-1)!)!
+    // The last line may belong to a stack trace, which has no timestamp.
+    const time = readFileSync(logFile(id), 'utf8')
+      .match(/^\d{4}-\d\d-\d\d \d\d:\d\d:\d\d,\d{3}/gm)!
+      .at(-1)
     const startMs = performance.now()
     appendFileSync(
       logFile(id),
@@ -109,7 +113,7 @@ test('the monitor watches Apache’s ensemble and writes to Apache’s broker: l
   start(leader)
   const isOver = ({ rule, state }: AlertRecord) => rule === 'LeaderChanged' && state === 'resolved'
   await read<AlertRecord>(broker.address, 'alerts', list => list.some(isOver))
-  assert.equal(monitor.exitCode, null)
+  assert.equal(monitor.hasExited, false, monitor.output)
 })
 
 /** Starts a receiver of alerts in Alertmanager's format. */
