@@ -1,20 +1,25 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { fc } from '../../test-support/src/fast-check.ts'
-import type { ImportQuery } from '../src/api/records.ts'
+import { type ImportQuery, importQuery } from '../src/api/records.ts'
 import { csvCell } from '../src/server/records/csv.ts'
 import { Formats } from '../src/server/records/formats.ts'
+import { fromBase64, Import } from '../src/server/records/import.ts'
 import { recordsIn } from '../src/server/records/import-files.ts'
+import { Transfer } from '../src/server/records/transfer.ts'
 import { instantOf, wallTime } from '../src/web/records/time-zones.ts'
 
-/** Parses a file that arrives in pieces of three bytes. */
-async function parse(file: string | Buffer, as: ImportQuery['as']) {
+/** Splits a small file into chunks of three bytes, and a large one into a hundred chunks. */
+async function* chunksOf(file: string | Buffer) {
   const bytes = Buffer.from(file)
-  async function* pieces() {
-    for (let at = 0; at < bytes.length; at += 3) yield bytes.subarray(at, at + 3)
-  }
+  const size = Math.max(3, Math.floor(bytes.length / 100))
+  for (let at = 0; at < bytes.length; at += size) yield bytes.subarray(at, at + size)
+}
+
+async function parse(file: string | Buffer, as: ImportQuery['as']) {
   const records = []
-  for await (const { key, value, headers } of recordsIn(pieces(), as)) records.push({ key, value, headers })
+  for await (const { key, value, headers } of recordsIn(chunksOf(file), as))
+    records.push({ key, value, headers })
   return records
 }
 
@@ -98,6 +103,38 @@ test('a bad file is refused with its line', async () => {
     parse('key,value\na,b\nc\n', 'csv'),
     /line 3: expected 2 cells, as in the header row, but found 1/,
   )
+})
+
+test('a CSV row may have 16,384 columns, and no more', async () => {
+  const row = (length: number, quote = '') => Array.from({ length }, (_, n) => `${quote}c${n}${quote}`).join()
+  assert.equal((await parse(`${row(16_384)}\n${row(16_384, '"')}`, 'csv')).length, 1)
+  await assert.rejects(parse(row(16_385), 'csv'), /line 1: the row has more than 16384 columns\. Remove/)
+  for (const wide of [row(17_000), row(17_000, '"'), ','.repeat(17_000)])
+    await assert.rejects(parse(`a,b\n${wide}`, 'csv'), /line 2: the row has more than 16384 columns/)
+})
+
+test('a long column name is refused, and an error quotes no long cell', async () => {
+  const name = 'n'.repeat(2_001)
+  await assert.rejects(parse(`a,${name}\n1,2`, 'csv'), /line 1: the name of column 2 is longer than 2000/)
+  await assert.rejects(parse(`a\n${name}"`, 'csv'), ({ message }: Error) => message.length < 400)
+})
+
+test('a record may have 10,000 headers, which count towards the size of a batch even if they are empty', async () => {
+  const line = (length: number) =>
+    `${JSON.stringify({ value: '', headers: Array(length).fill(['', null]) })}\n`
+  await assert.rejects(parse(line(10_001), 'jsonl'), /line 1: the record has more than 10000 headers/)
+  const topic = { name: 'orders', partitions: [] } as never
+  const file = recordsIn(chunksOf(line(10_000).repeat(15)), 'jsonl')
+  const sizes: number[] = []
+  const converter = new Import(topic, importQuery.parse({}), null, new Formats())
+  await converter.run(file, new Transfer('import'), async ({ length }) => void sizes.push(length))
+  assert.deepEqual(sizes, [14, 1])
+})
+
+test('base64 may contain whitespace, and is checked in linear time', () => {
+  assert.deepEqual(fromBase64(' AQ\nI= \n'), Buffer.of(1, 2))
+  // In quadratic time, this takes hours.
+  assert.throws(() => fromBase64(`${' '.repeat(4_000_000)}!`), /not valid base64/)
 })
 
 test('the built-in formats read what the serializers of Apache Kafka and MessagePack write', () => {

@@ -9,6 +9,9 @@ export const csvColumns: readonly string[] = [
 ]
 
 const maxRowLength = 32 * 1024 * 1024
+/** As many as Excel has. */
+const maxColumns = 16_384
+const maxMessageLength = 300
 /** The delimiter is the first one within this many characters of the first row. */
 const sniffedLength = 10_000
 
@@ -65,16 +68,31 @@ export async function* csvRows(
     relax_column_count: true,
     skip_empty_lines: true,
     max_record_size: maxRowLength,
+    // Delimiters do not count towards that size, so all further columns become one cell, which does.
+    ignore_last_delimiters: maxColumns + 1,
   })
   rows.write(start.slice(hint?.[0].length ?? 0))
   // An error of the source also ends the loop below.
   pipeline(Readable.from(texts), rows, () => {})
   try {
-    for await (const { record, info } of rows as AsyncIterable<{ record: string[]; info: { lines: number } }>)
+    for await (const { record, info } of rows as AsyncIterable<{
+      record: string[]
+      info: { lines: number }
+    }>) {
+      if (record.length > maxColumns) throw tooManyColumns(info.lines)
       if (record.some(cell => cell.trim() !== '')) yield { line: info.lines, cells: record.map(textOfCell) }
+    }
   } catch (error) {
-    throw error instanceof CsvError
-      ? new RequestError(400, `The file is not valid CSV: ${error.message}`)
-      : error
+    if (!(error instanceof CsvError)) throw error
+    if (error.index === maxColumns) throw tooManyColumns(error.lines as number)
+    // The message may quote a whole cell.
+    throw new RequestError(400, `The file is not valid CSV: ${error.message.slice(0, maxMessageLength)}`)
   }
+}
+
+function tooManyColumns(line: number): RequestError {
+  return new RequestError(
+    400,
+    `line ${line}: the row has more than ${maxColumns} columns. Remove some, or import the file as JSON Lines`,
+  )
 }

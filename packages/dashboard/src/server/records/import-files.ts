@@ -17,6 +17,10 @@ export interface FileRecord {
 }
 
 const maxLineLength = 32 * 1024 * 1024
+/** A table without a column `value` repeats every name in every record. */
+const maxColumnNameLength = 2_000
+/** Vivarium's clients do not read a record with more. */
+const maxHeaders = 10_000
 const contentKeys = new Set(['text', 'base64', 'cut', 'schema', 'format', 'raw'])
 /** The fields of an exported record. */
 const jsonFields = new Set([
@@ -87,7 +91,10 @@ async function* linesIn(texts: AsyncIterable<string>): AsyncGenerator<string[]> 
     lines[0] = rest + lines[0]
     rest = lines.pop()!
     if (rest.length > maxLineLength)
-      throw new RequestError(400, `A line is longer than ${maxLineLength} characters`)
+      throw new RequestError(
+        400,
+        `A line is longer than ${maxLineLength} characters. Put each record on its own line`,
+      )
     yield lines
   }
   yield [rest]
@@ -138,6 +145,8 @@ function headersIn(headers: unknown): FileRecord['headers'] {
     : typeof headers === 'object'
       ? Object.entries(headers ?? {})
       : [null]
+  if (pairs.length > maxHeaders)
+    throw new Error(`the record has more than ${maxHeaders} headers. Move some into its value`)
   return pairs.map(pair => {
     if (!Array.isArray(pair) || pair.length !== 2 || typeof pair[0] !== 'string')
       throw new Error('headers must be an object, or a list of [name, value] pairs')
@@ -154,6 +163,11 @@ async function* csvRecords(texts: AsyncGenerator<string>): AsyncGenerator<FileRe
 
 /** Without a column `value`, the value is a JSON object of all cells. */
 function converterFor(names: readonly string[]): (line: number, cells: readonly string[]) => FileRecord {
+  const tooLong = names.findIndex(name => name.length > maxColumnNameLength)
+  if (tooLong >= 0)
+    throw new Error(
+      `the name of column ${tooLong + 1} is longer than ${maxColumnNameLength} characters. Shorten it, or add a header row`,
+    )
   const lowerNames = names.map(name => name.toLowerCase())
   // The further columns of an export only repeat fields of its values.
   const isExport = lowerNames.includes('valueencoding')
@@ -162,9 +176,9 @@ function converterFor(names: readonly string[]): (line: number, cells: readonly 
     : names.filter(
         name => name !== '' && !csvColumns.some(known => known.toLowerCase() === name.toLowerCase()),
       )
-  const repeated = names.find((name, index) => name !== '' && names.indexOf(name) < index)
+  const repeated = firstRepeated(names.filter(name => name !== ''))
   if (repeated !== undefined && !isExport)
-    throw new Error(`two columns are named ${JSON.stringify(repeated)}`)
+    throw new Error(`two columns are named ${JSON.stringify(repeated)}. Rename one`)
   return (line, cells) => {
     if (cells.length !== names.length)
       throw new Error(`expected ${names.length} cells, as in the header row, but found ${cells.length}`)
@@ -191,6 +205,15 @@ function converterFor(names: readonly string[]): (line: number, cells: readonly 
       ignored,
     }
   }
+}
+
+function firstRepeated(names: readonly string[]): string | undefined {
+  const seen = new Set<string>()
+  for (const name of names) {
+    if (seen.has(name)) return name
+    seen.add(name)
+  }
+  return undefined
 }
 
 /** NaN for other forms, whose order of day and month or whose time zone would have to be guessed. */

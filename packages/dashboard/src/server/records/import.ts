@@ -8,6 +8,8 @@ import type { Transfer } from './transfer.ts'
 
 const maxBatchRecords = 2_000
 const maxBatchBytes = 4 * 1024 * 1024
+/** Even an empty header takes memory. */
+const headerOverheadBytes = 32
 const maxNamedFields = 10
 
 type Part = 'key' | 'value'
@@ -56,7 +58,8 @@ export class Import {
       const outgoing = atLine(record.line, () => this.#convert(record))
       batch.push(outgoing)
       bytes += (outgoing.key?.length ?? 0) + (outgoing.value?.length ?? 0)
-      for (const [name, content] of outgoing.headers!) bytes += name.length + (content?.length ?? 0)
+      for (const [name, content] of outgoing.headers!)
+        bytes += headerOverheadBytes + name.length + (content?.length ?? 0)
       if (batch.length >= maxBatchRecords || bytes >= maxBatchBytes) await flush()
     }
     if (batch.length > 0) await flush()
@@ -142,7 +145,8 @@ function plainBytes(content: Content): Buffer {
 
 /** `Buffer.from` would skip invalid characters silently. */
 export function fromBase64(text: string): Buffer {
-  if (typeof text !== 'string' || !/^[\w+/\s-]*={0,2}\s*$/.test(text))
+  // Trailing whitespace must match in only one way, or a long run of it takes quadratic time.
+  if (typeof text !== 'string' || !/^[\w+/\s-]*(={1,2}\s*)?$/.test(text))
     throw new RequestError(400, 'not valid base64')
   return Buffer.from(text, 'base64')
 }
