@@ -6,7 +6,10 @@ import type { Payload } from './decoder.ts'
 import { nameOf } from './ranges.ts'
 import type { Metadata, ScannedRecord } from './record.ts'
 
-/** Dead letters that only point to their records are tiny, so thousands of them may stand for gigabytes. */
+/**
+ * Maximum size of the original records that are held in memory at once. A dead letter may be just a reference to its original, so a
+ * small batch of dead letters can refer to gigabytes. Such a batch is split.
+ */
 const maxOriginalBytes = 16 * 1024 * 1024
 
 /** The record to which a dead letter points. */
