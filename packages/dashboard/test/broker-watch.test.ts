@@ -1,6 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster } from '@vivarium/kafka-client'
+import type { Clock } from '@vivarium/platform'
 import { nodeClock } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { type Answer, BrokerWatch } from '../src/server/broker-watch.ts'
@@ -9,7 +10,9 @@ test('a broker that hangs is slow at first, then down, until it answers again', 
   await using cluster = await startCluster({ brokers: 3 })
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   await client.refresh([])
-  const watch = new BrokerWatch(client, nodeClock)
+  // Node's timers count whole milliseconds, so they can fire up to one early.
+  const clock: Clock = { ...nodeClock, after: (delayMs, task) => nodeClock.after(delayMs + 2, task) }
+  const watch = new BrokerWatch(client, clock)
   const ids = [...client.brokers.keys()]
   const hanging = ids[0]!
   /** Looks until the broker's answer is as expected. */

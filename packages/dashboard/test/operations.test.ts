@@ -175,7 +175,8 @@ test('an unclean election revives one offline partition, and must name it', asyn
   await cluster.broker(stale).start()
   const election = { type: 'unclean', topic: 'salaries', partition: 0 }
   await until(
-    async () => (await state()).leader === -1,
+    // A broker that has just started may not know the topic yet.
+    async () => (await client.refresh(['salaries']))[0]?.partitions[0]?.leader === -1,
     () => 'the partition is offline',
   )
   assert.deepEqual(await ask<ElectionResult>('anna', 'POST /elections', election), {

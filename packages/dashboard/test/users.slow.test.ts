@@ -143,9 +143,11 @@ test('a user who is limited to some topics and groups neither sees nor changes o
 test('masked fields reach nobody without the right to see them, by no way', async () => {
   const value =
     '{"email": "a@b.example", "total": 12345678901234567890, "cards": [{"card": {"number": "4711"}}]}'
+  // The current time may contain the digits of the card number.
+  const timestampMs = 1_700_000_000_000
   await producer.send([
-    { topic: 'customers', key: 'c1', value },
-    { topic: 'customers', key: 'c2', value: 'not JSON: a@b.example' },
+    { topic: 'customers', key: 'c1', value, timestampMs },
+    { topic: 'customers', key: 'c2', value: 'not JSON: a@b.example', timestampMs },
   ])
   const read = async (name: string, query: string) =>
     (await send(name, 'GET', `/topics/customers/messages${query}`)).text()

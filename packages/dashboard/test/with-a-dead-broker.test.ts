@@ -5,11 +5,15 @@ import { startCluster } from '@vivarium/testing'
 import { recordQuery } from '../src/api/records.ts'
 import { Records } from '../src/server/records/records.ts'
 import { Topics } from '../src/server/topics.ts'
+import { longTimeouts } from './long-timeouts.ts'
 
-test('while a killed broker still counts as leader, the rest of the cluster is shown without delay', async () => {
-  await using cluster = await startCluster({ brokers: 2 })
+test('while a killed broker still counts as leader, the rest of the cluster is shown without waiting for it', {
+  timeout: 120_000,
+}, async () => {
+  await using cluster = await startCluster({ brokers: 2, brokerSettings: longTimeouts })
   await cluster.createTopic('orders', { partitions: 4, replicationFactor: 1 })
-  const client = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 5_000 })
+  // Retrying a request to the dead broker, or waiting for its session to expire, would make the test time out.
+  const client = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 3_600_000 })
   const producer = new Producer(client)
   await producer.send(
     [0, 1, 2, 3].map(partition => ({ topic: 'orders', partition, value: `in ${partition}` })),
@@ -20,7 +24,6 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
     const dead = client.leaderOf('orders', 0)!
     const alive = [0, 1, 2, 3].filter(partition => client.leaderOf('orders', partition) !== dead)
     await cluster.broker(dead).kill()
-    const startMs = performance.now()
     const { partitions } = await topics.describe('orders')
     assert.deepEqual(
       partitions.flatMap(({ partition, end }) => (end === null ? [] : partition)),
@@ -39,7 +42,7 @@ test('while a killed broker still counts as leader, the rest of the cluster is s
       alive.map(partition => JSON.stringify({ text: `in ${partition}` })),
     )
     assert.match(errors.join(), /The leader of orders-0.* does not respond/)
-    assert.ok(performance.now() - startMs < 5_000)
+    assert.equal((await client.refresh(['orders']))[0]!.partitions[0]!.leader, dead)
   } finally {
     records.close()
     producer.stop()

@@ -28,10 +28,8 @@ test('the monitor publishes the audit log, and the znode page finds who changed 
   await zk.create('/ab')
   await zk.setAcl('/a', [{ perms: 31, id: { scheme: 'digest', id: 'bert:c2VjcmV0' } }])
   await assert.rejects(zk.setData('/a', 'x'))
-  assert.match(
-    await readFile(auditFile, 'utf8'),
-    /,\d{3} ERROR audit\.Slf4jAuditLogger: session=0x\w+\tuser=127.0.0.1,anna\t/,
-  )
+  const refusal = /,\d{3} ERROR audit\.Slf4jAuditLogger: session=0x\w+\tuser=127.0.0.1,anna\t/
+  await until(async () => refusal.test(await readFile(auditFile, 'utf8')), 'the refusal is not audited')
   assert.doesNotMatch(server.output(1), /operation=/)
 
   // The second server has its audit events in its ordinary log, as Apache's have by default.
