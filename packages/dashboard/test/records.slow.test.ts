@@ -22,6 +22,7 @@ import { sources } from '../src/server/monitor-topics.ts'
 import { Copier } from '../src/server/records/copier.ts'
 import { loadFormats } from '../src/server/records/formats.ts'
 import { Records } from '../src/server/records/records.ts'
+import { longTimeouts } from './long-timeouts.ts'
 
 // Browsing, export, import and replay, through the HTTP API.
 
@@ -41,7 +42,7 @@ before(async () => {
     join(folder, 'formats.json'),
     '[{ "topics": ["binary*"], "key": "int32", "value": "shop.Order" }]',
   )
-  brokers = await startCluster({ brokers: 1, schemaRegistry: true })
+  brokers = await startCluster({ brokers: 1, schemaRegistry: true, brokerSettings: longTimeouts })
   const { bootstrapServers, schemaRegistry } = brokers
   client = new Cluster({ bootstrapServers })
   producer = new Producer(client)
@@ -476,7 +477,8 @@ test('a replay that is cancelled and resumed copies each record once', async () 
   assert.deepEqual([keys.length, new Set(keys).size], [20_000, 20_000])
 })
 
-test('an export that is cancelled fails its download, and one that nobody reads any more ends', async () => {
+test('an export that is cancelled fails its download, one that nobody reads any more ends, and neither is logged', async t => {
+  const logError = t.mock.method(console, 'error')
   // More than the sockets hold, so that the export has to wait for its client.
   await topicWith(
     'huge',
@@ -490,6 +492,7 @@ test('an export that is cancelled fails its download, and one that nobody reads 
   assert.equal((await ended('huge')).state, 'cancelled')
   await (await fetch(url)).body!.cancel()
   assert.equal((await ended('huge')).state, 'cancelled')
+  assert.equal(logError.mock.callCount(), 0)
 })
 
 test('a group skips its next record and no other, also behind a transaction marker', async () => {

@@ -1,3 +1,4 @@
+import type { HttpBindings } from '@hono/node-server'
 import { getConnInfo } from '@hono/node-server/conninfo'
 import { KafkaError, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
@@ -81,6 +82,12 @@ function statusOf(error: Error): Status {
   if (error instanceof KafkaError) return 502
   if (error instanceof ZooKeeperError) return statusOfZooKeeper[error.code] ?? 502
   return 500
+}
+
+/** Closes the connection of a request, so that its client sees that the response is incomplete. */
+export function disconnect(c: Context): void {
+  const { outgoing } = c.env as HttpBindings
+  outgoing.destroy()
 }
 
 /** The address from which a request came. */

@@ -28,15 +28,19 @@ export async function* exported(
   }
 }
 
-/** Pulls a file as fast as the client reads it. A client that leaves cancels the transfer, and the reverse. */
+/**
+ * Pulls a file as fast as the client reads it. A client that leaves cancels the transfer. A cancelled transfer calls `disconnect`
+ * instead of failing the stream, which the HTTP server would log as an error.
+ */
 export function streamOf(
   file: AsyncGenerator<string>,
   transfer: Transfer,
+  disconnect: () => void,
 ): { stream: ReadableStream<Uint8Array>; ended: Promise<void> } {
   const { promise: ended, resolve, reject } = Promise.withResolvers<void>()
   const stream = new ReadableStream<Uint8Array>({
     start(out) {
-      ended.catch(error => out.error(error))
+      ended.catch(error => (transfer.signal.aborted ? disconnect() : out.error(error)))
       transfer.signal.addEventListener('abort', () => {
         file.return(undefined).then(() => reject(transfer.signal.reason), reject)
       })

@@ -38,14 +38,15 @@ export class Transfers {
     this.list.demandRoom()
   }
 
-  /** The stream fails if the export does, so that a partial file is not taken for a complete one. */
+  /** The stream fails if the export does, and cancelling calls `disconnect`, so that a partial file is not taken for a complete one. */
   async export(
     requester: Requester,
     query: Omit<ExportQuery, 'isPreview'>,
+    disconnect: () => void,
   ): Promise<ReadableStream<Uint8Array>> {
     const scan = await this.#completeScan(requester, query)
     const transfer = this.list.start('export', requester)
-    const { stream, ended } = streamOf(exported(scan, query, transfer), transfer)
+    const { stream, ended } = streamOf(exported(scan, query, transfer), transfer, disconnect)
     void transfer.run(() => ended)
     return stream
   }

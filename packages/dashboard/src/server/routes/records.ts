@@ -1,7 +1,7 @@
 import { type Context, Hono } from 'hono'
 import { stream } from 'hono/streaming'
 import { formatQuery, newRecord, recordQuery } from '../../api/records.ts'
-import { body, query, RequestError } from '../http.ts'
+import { body, disconnect, query, RequestError } from '../http.ts'
 import type { Records } from '../records/records.ts'
 import type { Requester, Transfers } from '../records/transfers.ts'
 import { isOpenTo, may, visitOf } from '../users/permissions.ts'
@@ -17,7 +17,9 @@ export function recordRoutes(records: Records, transfers: Transfers) {
         const wanted = c.req.valid('query')
         const isFile = wanted.download === 'true'
         if (isFile && wanted.limit === undefined && wanted.from !== 'live')
-          return fileOf(c, 'jsonl', () => transfers.export(requesterOf(c), { ...wanted, as: 'jsonl' }))
+          return fileOf(c, 'jsonl', () =>
+            transfers.export(requesterOf(c), { ...wanted, as: 'jsonl' }, () => disconnect(c)),
+          )
         const stopping = new AbortController()
         const events = records.browse(name, wanted, requesterOf(c), stopping.signal)
         if (isFile) return fileOf(c, 'jsonl', async () => recordLines(events, stopping))

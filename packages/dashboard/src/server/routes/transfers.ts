@@ -1,6 +1,6 @@
 import { Hono } from 'hono'
 import { exportQuery, importQuery, recordCopies, replayRequest } from '../../api/records.ts'
-import { body, hasJsonBody, query, RequestError } from '../http.ts'
+import { body, disconnect, hasJsonBody, query, RequestError } from '../http.ts'
 import type { Transfers } from '../records/transfers.ts'
 import { may, visitOf } from '../users/permissions.ts'
 import { fileOf, requesterOf } from './records.ts'
@@ -19,7 +19,7 @@ export function transferRoutes(transfers: Transfers) {
           await transfers.check(requesterOf(c), wanted)
           return c.json({ done: true } as const)
         }
-        return fileOf(c, wanted.as, () => transfers.export(requesterOf(c), wanted))
+        return fileOf(c, wanted.as, () => transfers.export(requesterOf(c), wanted, () => disconnect(c)))
       },
     )
     .post(
