@@ -1,4 +1,4 @@
-import { useEffect, useRef, useState } from 'preact/hooks'
+import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isErrorHeader } from '../../api/dead-letters.ts'
 import { changes } from '../client.ts'
 import { openDialog } from '../components/dialog.tsx'
@@ -48,7 +48,8 @@ function Browser({ topic, partitions }: { topic: string; partitions: number }) {
   useEffect(() => () => stream.stop(), [])
   useEffect(() => setSelected(new Set()), [JSON.stringify(where)])
   const isHolding = param('open') !== '' || selected.size > 0
-  useEffect(() => stream.hold(isHolding), [isHolding])
+  // An ordinary effect runs a frame later, and a record that arrives meanwhile would move the opened one.
+  useLayoutEffect(() => stream.hold(isHolding), [isHolding])
   const reading = stream.reading.value
   const { records, state, notice, errors } = reading
   const isMasked = records.some(record => record.isMasked)
