@@ -18,7 +18,7 @@ interface Watched {
 }
 
 /** The supervisor restarts a process within seconds, so one that stays down for longer has been stopped. */
-const restartSeconds = 15
+export const restartSeconds = 15
 
 /** Plans the monitor. */
 export function planMonitor(options: UpOptions, watched: Watched, alertsFile: string, at: PathBelow): Plan {

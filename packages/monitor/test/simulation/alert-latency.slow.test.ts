@@ -1,0 +1,41 @@
+import { test } from 'node:test'
+import { restartSeconds } from '../../../cli/src/commands/up/plan/watchers.ts'
+import { Site } from './site.ts'
+
+// The outages of cli/test/outages.slow.test.ts in simulated time, with the grace period that `npm start` gives to restarts. The
+// judge of the random scenarios checks the same bound with any number of victims, but with the default grace period.
+
+const alertWithinMs = 30_000
+const settings = {
+  rules: { ServerDown: { restartSeconds }, BrokerDown: { restartSeconds } },
+  receivers: [{ url: 'http://receiver.invalid/' }],
+}
+const kinds = { BrokerDown: 'brokers', ServerDown: 'servers' } as const
+
+/** Starts a cluster, and returns when the monitor has watched it for a while. */
+async function startSite(): Promise<Site> {
+  const site = new Site(1)
+  site.monitor.machine.disk.install('/alerts.json', JSON.stringify(settings))
+  for (const process of [site.monitor, ...site.members]) process.boot()
+  await site.world.until('the brokers are up', 60_000, () =>
+    site.brokers.every(({ program }) => program?.metadata.liveBrokers().length === 3),
+  )
+  await site.world.pass(5_000)
+  return site
+}
+
+for (const [rule, kind] of Object.entries(kinds))
+  for (const fault of ['kill', 'stop', 'freeze'] as const)
+    for (const count of [1, 3])
+      test(`${fault} ${count} of 3 ${kind}: ${rule} is at the receiver within 30 s`, async () => {
+        const site = await startSite()
+        const victims = site[kind].slice(0, count)
+        const unreported = new Set(victims.map(({ name }) => name))
+        site.onNotification = ({ status, alerts }) => {
+          for (const { labels } of alerts)
+            if (status === 'firing' && labels.alertname === rule)
+              unreported.delete((labels.server ?? labels.broker)!)
+        }
+        for (const victim of victims) victim[fault]()
+        await site.world.until('the alerts have arrived', alertWithinMs, () => unreported.size === 0)
+      })
