@@ -107,7 +107,7 @@ test('random bytes, false lengths and truncated frames on any port do not distur
   await writer.stop()
   assert.deepEqual(states, [])
   assert.doesNotMatch(cluster.output, /exited/)
-  assert.notEqual(await cluster.leader(), null)
+  assert.match(await cluster.leader(), /^server-/)
   await zookeeper.close()
 })
 

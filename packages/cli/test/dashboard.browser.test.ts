@@ -26,9 +26,9 @@ const visit = JSON.stringify({ type: 'record', name: 'Visit', fields: [{ name: '
 before(async () => {
   if (skip) return
   registry = await registryWith([{ subject: 'visits-value', schema: visit }])
-  // Long enough for a page to show that a process is down.
-  const options = ['--restart-delay', '8', '--schema-registry', registry.url]
-  cluster = await RunningCluster.start(...options)
+  // A killed process stays down until the test has seen that on the page, and restarts it.
+  const options = ['--restart-delay', '3600', '--schema-registry', registry.url]
+  cluster = await RunningCluster.startWithoutTimingAlerts(...options)
   browser = await launchBrowser()
 })
 
@@ -68,9 +68,17 @@ async function open(name: keyof typeof pages): Promise<Opened> {
   const page = await openPage(browser, { viewport: { width: 1280, height: 900 }, colorScheme: 'light' })
   const problems: string[] = []
   page.on('pageerror', error => problems.push(String(error)))
-  page.on('console', message => message.type() === 'error' && problems.push(message.text()))
+  page.on(
+    'console',
+    message => message.type() === 'error' && problems.push(`${message.text()} ${message.location().url}`),
+  )
   await visitPage(page, name)
   return { page, problems }
+}
+
+/** Leaves out the 404 responses below a path: a page keeps polling while its subject is being deleted. */
+function withoutNotFound(problems: readonly string[], path: string): string[] {
+  return problems.filter(problem => !(problem.includes('status of 404') && problem.includes(path)))
 }
 
 async function visitPage(page: Page, name: keyof typeof pages): Promise<void> {
@@ -186,9 +194,10 @@ test('a topic is created, written to and deleted from the page, each after a con
   assert.ok(await dialog.getByRole('button', { name: 'Delete topic' }).isDisabled())
   await dialog.getByLabel('To confirm, type from-the-page').fill('from-the-page')
   assert.deepEqual(await barriers(page), [])
+  assert.deepEqual(problems, [])
   await dialog.getByRole('button', { name: 'Delete topic' }).click()
   await shows(page, 'from-the-page is deleted')
-  assert.deepEqual(problems, [])
+  assert.deepEqual(withoutNotFound(problems, '/topics/from-the-page'), [])
   await page.close()
 })
 
@@ -236,9 +245,10 @@ test('the offsets of a group are reset after a preview, and the group is deleted
     .getByRole('cell', { name: '0', exact: true })
     .waitFor(patient)
   await page.getByRole('button', { name: 'Delete …' }).click()
+  assert.deepEqual(problems, [])
   await confirm(page, 'Delete group')
   await page.getByRole('heading', { name: 'Consumer groups' }).waitFor(patient)
-  assert.deepEqual(problems, [])
+  assert.deepEqual(withoutNotFound(problems, '/groups/readers'), [])
   await page.close()
 })
 
@@ -264,11 +274,7 @@ test('a znode is added, edited, exported, deleted and imported', { skip }, async
   await dialog.getByLabel('File').setInputFiles(file)
   await confirm(page, 'Import')
   await page.getByRole('link', { name: 'shop' }).waitFor(patient)
-  // The page may still request the znode while it is being deleted.
-  assert.deepEqual(
-    problems.filter(problem => !problem.includes('404')),
-    [],
-  )
+  assert.deepEqual(withoutNotFound(problems, '/znodes'), [])
   await page.close()
 })
 
@@ -297,12 +303,14 @@ test('an open page shows the alert about a killed leader, its advice and its end
 }, async () => {
   const { page, problems } = await open('alerts')
   await page.evaluate('globalThis.isFirstLoad = true')
-  cluster.kill((await cluster.leader())!)
+  const leader = await cluster.leader()
+  cluster.kill(leader)
   await shows(page, /ZooKeeper leader changed from server-\d to server-\d/)
   await shows(page, "The previous leader's log shows the reason")
   await cluster.until('the title counts it', async () => /^\(\d\) /.test(await page.title()))
   await keepPicture(page, 'firing')
   assert.deepEqual(await barriers(page), [])
+  await cluster.restart(leader)
   await page.getByRole('heading', { name: 'No alerts' }).waitFor(patient)
   assert.equal(await page.evaluate('globalThis.isFirstLoad'), true)
   assert.deepEqual(problems, [])
@@ -313,6 +321,7 @@ test('a killed broker is shown as down', { skip }, async () => {
   const { page } = await open('brokers')
   cluster.kill('broker-1')
   await shows(page.getByRole('row', { name: 'broker-1' }), 'down')
+  await cluster.restart('broker-1')
   await shows(page.getByRole('row', { name: 'broker-1' }), 'up')
   await page.close()
 })
@@ -341,9 +350,11 @@ test('a page with old data shows its age, and is live again when new data arrive
   cluster.kill('monitor')
   await shows(page, /Last data \d+ s ago/)
   await page.getByRole('heading', { name: 'The present state is not known' }).waitFor(patient)
+  await cluster.restart('monitor')
   await shows(page, 'Live', { exact: true })
   cluster.kill('dashboard')
   await shows(page, /Last data \d+ s ago/)
+  await cluster.restart('dashboard')
   await shows(page, 'Live', { exact: true })
   await page.close()
 })

@@ -76,7 +76,7 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
   await cluster.until('records are written again', () => written.size > before + 20)
   await writer.stop()
   await readValues(cluster.bootstrapServers, 'ledger', written)
-  await cluster.until('all processes are back', async () => {
+  await cluster.until('all processes are back', () => {
     const names = [
       'server-1',
       'server-2',
@@ -88,6 +88,7 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
       'monitor',
       'dashboard',
     ]
-    return (await cluster.leader()) !== null && names.every(name => cluster.pid(name) !== null)
+    return names.every(name => cluster.pid(name) !== null)
   })
+  assert.match(await cluster.leader(), /^server-/)
 })

@@ -1,18 +1,22 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { openDashboard, webhookReceiver } from './listeners.ts'
-import { RunningCluster, runTool } from './running-cluster.ts'
+import { RunningCluster } from './running-cluster.ts'
 
 // Fails real processes of `npm start` in every way. All tests use the same cluster, and leave it healthy.
-
-const alertWithinMs = 30_000
+// monitor/test/simulation/alert-latency.slow.test.ts proves in simulated time that each alert arrives within 30 s.
 
 let cluster: RunningCluster
 let receiver: Awaited<ReturnType<typeof webhookReceiver>>
 
 before(async () => {
   receiver = await webhookReceiver()
-  cluster = await RunningCluster.start('--webhook', receiver.url, '--restart-delay', '3600')
+  cluster = await RunningCluster.startWithoutTimingAlerts(
+    '--webhook',
+    receiver.url,
+    '--restart-delay',
+    '3600',
+  )
 })
 
 after(async () => {
@@ -40,9 +44,7 @@ for (const [rule, all] of Object.entries(kinds))
   for (const [how, signal] of Object.entries(signals))
     for (const count of [1, 2, 3]) {
       const names = all.slice(0, count)
-      test(`${names.join(', ')} ${how}: ${rule} is at the receiver and on the dashboard within 30 s`, {
-        timeout: 300_000,
-      }, async t => {
+      test(`${names.join(', ')} ${how}: ${rule} is at the receiver and on the dashboard`, async t => {
         await using page = await openDashboard(cluster)
         const monitor = cluster.pid('monitor')
         const pids = names.map(name => cluster.pid(name)!)
@@ -57,13 +59,9 @@ for (const [rule, all] of Object.entries(kinds))
           )
           const tookMs = Math.round(performance.now() - failedMs)
           t.diagnostic(`${tookMs} ms; the receiver has ${firingAtReceiver().join(', ')}`)
-          assert.ok(tookMs < alertWithinMs, `it took ${tookMs} ms`)
         } finally {
           if (signal === 'SIGSTOP') for (const pid of pids) process.kill(pid, 'SIGCONT')
-          else
-            await Promise.all(
-              names.map(name => runTool('vivarium', 'restart', name, '--data', cluster.folder)),
-            )
+          else await Promise.all(names.map(name => cluster.restart(name)))
         }
         const isOver = () => firingAtReceiver().length === 0 && !onPage().some(one => expected.includes(one))
         await cluster.until('the alerts are resolved', isOver)

@@ -7,6 +7,7 @@ import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
+import type { MetricsRecord } from '@vivarium/monitor'
 import { protectionIn } from '../src/commands/up/protection.ts'
 import { clientFilesIn, protectionFile, protectionFolder } from '../src/local-cluster/protection-files.ts'
 import { runCommand } from './run-command.ts'
@@ -140,10 +141,17 @@ test('doctor does not take servers with TLS for dead', async () => {
 
 test('the monitor and the dashboard can connect to all servers', async () => {
   const { client } = clientFilesIn(cluster.folder)
-  const reading = ['--topic', 'zookeeper-metrics', '--from-beginning', '--max-messages', '3']
+  const reading = ['--topic', 'zookeeper-metrics', '--last', '100']
   const servers = ['--bootstrap-server', cluster.bootstrapServers.join(','), '--consumer.config', client]
-  const { stdout } = await runCommand('kafka-console-consumer', [...servers, ...reading])
-  assert.match(stdout, /"role":"(leader|follower)"/)
+  // The first samples may precede the first election.
+  await cluster.until('the monitor has seen each server lead or follow', async () => {
+    const { exitCode, stdout, stderr } = await runCommand('kafka-console-consumer', [...servers, ...reading])
+    assert.equal(exitCode, 0, stderr)
+    const samples = (stdout.match(/.+/g) ?? []).map(line => JSON.parse(line) as MetricsRecord)
+    return ['server-1', 'server-2', 'server-3'].every(name =>
+      samples.some(({ server, role }) => server === name && (role === 'leader' || role === 'follower')),
+    )
+  })
   const token = readFileSync(join(cluster.folder, 'dashboard-token'), 'utf8').trim()
   const znodes = await ask(cluster.dashboardPort, '/api/znodes?path=/', { authorization: `Bearer ${token}` })
   assert.match(znodes.text, /"name":"brokers"/)

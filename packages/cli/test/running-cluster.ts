@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { type ChildProcess, execFile, spawn } from 'node:child_process'
-import { appendFile, mkdtemp, readFile, rm } from 'node:fs/promises'
+import { appendFile, mkdir, mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { finished } from 'node:stream/promises'
 import { fileURLToPath } from 'node:url'
 import { freeBasePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
@@ -12,7 +13,14 @@ import { readClusterFile } from '../src/local-cluster/cluster-file.ts'
 
 const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url))
 
-const timeoutMs = 90_000
+/** Only ends a test that hangs. */
+const timeoutMs = 180_000
+
+/** Rules that fire for minutes after a stall of the machine, or depending on the exact moment and duration of a fault. */
+const timingRules = [
+  ...['FsyncSlow', 'DiskSlow', 'SnapshotSlow', 'LatencyHigh', 'LatencyPeak', 'RequestsWait'],
+  ...['SessionLost', 'LeaderUnavailable', 'FollowerLeft', 'ElectionStorm', 'LogTruncated'],
+]
 
 /** A cluster as `npm start` runs it: three ZooKeeper servers, three brokers, monitor and dashboard, on free ports. */
 export class RunningCluster implements AsyncDisposable {
@@ -37,7 +45,17 @@ export class RunningCluster implements AsyncDisposable {
     return RunningCluster.startOn(await mkdtemp(join(tmpdir(), 'vivarium-up-')), ...more)
   }
 
-  /** Does the same with an existing data directory. */
+  /** Starts a cluster for tests that wait until no alert fires. */
+  static async startWithoutTimingAlerts(...more: string[]): Promise<RunningCluster> {
+    const folder = await mkdtemp(join(tmpdir(), 'vivarium-up-'))
+    const config = join(folder, 'own-config')
+    const rules = Object.fromEntries(timingRules.map(name => [name, { enabled: false }]))
+    await mkdir(config)
+    await writeFile(join(config, 'alerts.json'), JSON.stringify({ rules }))
+    return RunningCluster.startOn(folder, '--config', config, ...more)
+  }
+
+  /** Starts a cluster on an existing data directory. */
   static async startOn(folder: string, ...more: string[]): Promise<RunningCluster> {
     const cluster = new RunningCluster(folder, await freeBasePort(), more)
     try {
@@ -74,7 +92,13 @@ export class RunningCluster implements AsyncDisposable {
 
   async start(): Promise<void> {
     this.#output = ''
-    const child = spawn(vivarium, ['up', ...this.options, ...this.#more])
+    const child = spawn(vivarium, [
+      'up',
+      ...this.options,
+      '--ready-timeout',
+      `${timeoutMs / 1000}`,
+      ...this.#more,
+    ])
     this.#process = child
     for (const stream of [child.stdout, child.stderr]) {
       stream.on('data', (text: Buffer) => {
@@ -98,8 +122,16 @@ export class RunningCluster implements AsyncDisposable {
     return this.#processes().find(p => p.name === name)?.pid ?? null
   }
 
-  /** The name of the ensemble's leader, or null. */
-  async leader(): Promise<string | null> {
+  /** Waits until a server reports that it leads the ensemble, and returns its name. */
+  async leader(): Promise<string> {
+    return until(
+      () => this.#currentLeader(),
+      () => `no server leads\n${this.#output}`,
+      timeoutMs,
+    )
+  }
+
+  async #currentLeader(): Promise<string | null> {
     const cluster = readClusterFile(this.folder)
     const tls = cluster === null ? null : await serverTls(cluster, this.folder)
     for (const { name, role, address } of cluster?.processes ?? []) {
@@ -112,12 +144,17 @@ export class RunningCluster implements AsyncDisposable {
     process.kill(this.pid(name)!, 'SIGKILL')
   }
 
+  /** Restarts a process, or starts it if it is down. */
+  async restart(name: string): Promise<void> {
+    await runTool('vivarium', 'restart', name, '--data', this.folder)
+  }
+
   /** Kills the supervisor and all its processes with SIGKILL, before any of them can react. */
   async killAll(): Promise<void> {
     const pids = this.#processes().map(({ pid }) => pid)
     const exit = this.#exit()
     this.#process?.kill('SIGKILL')
-    for (const pid of pids) if (pid !== null) process.kill(pid, 'SIGKILL')
+    for (const pid of pids) if (pid !== null) killIfRunning(pid)
     await exit
   }
 
@@ -128,10 +165,12 @@ export class RunningCluster implements AsyncDisposable {
     await exit
   }
 
-  /** Stops the cluster as Ctrl-C does. Resolves to the exit code. */
-  stop(): Promise<number | null> {
+  /** Stops the cluster as Ctrl-C does. Resolves to the exit code when `output` is complete. */
+  async stop(): Promise<number | null> {
     const exit = this.#exit()
-    this.#process?.kill('SIGINT')
+    const child = this.#process!
+    child.kill('SIGINT')
+    await Promise.all([finished(child.stdout!), finished(child.stderr!)])
     return exit
   }
 
@@ -162,7 +201,17 @@ export class RunningCluster implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.killAll()
-    await rm(this.folder, { recursive: true, force: true })
+    // A killed process may still complete a write.
+    await rm(this.folder, { recursive: true, force: true, maxRetries: 5 })
+  }
+}
+
+/** The cluster file may list a process that has just exited. */
+function killIfRunning(pid: number): void {
+  try {
+    process.kill(pid, 'SIGKILL')
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ESRCH') throw error
   }
 }
 

@@ -50,7 +50,7 @@ test('a killed monitor misses no log record and sends no alert twice', async () 
   const follows = (message: string) => message.includes('FOLLOWING')
   const timesFollowed = async () => (await cluster.log(follower)).split('\n').filter(follows).length
   const before = await timesFollowed()
-  await cluster.logError(leader!, 'Digests are not matching. Value is Zxid. 0x2')
+  await cluster.logError(leader, 'Digests are not matching. Value is Zxid. 0x2')
   await read<AlertRecord>(cluster, 'alerts-history', list =>
     list.some(({ rule }) => rule === 'DigestMismatch'),
   )

@@ -15,7 +15,7 @@ let receiver: Awaited<ReturnType<typeof webhookReceiver>>
 
 before(async () => {
   receiver = await webhookReceiver()
-  cluster = await RunningCluster.start('--webhook', receiver.url)
+  cluster = await RunningCluster.startWithoutTimingAlerts('--webhook', receiver.url)
 })
 
 after(async () => {
@@ -47,14 +47,14 @@ test('as soon as it is ready, groups of kafkajs and of @platformatic/kafka read 
 })
 
 test('killing the leader loses no acknowledged write, and raises an alert in the topic, the webhook and the dashboard', async () => {
-  const victim = (await cluster.leader())!
+  const victim = await cluster.leader()
   await using page = await openDashboard(cluster)
   await using writers = await startWriters(cluster)
   await cluster.until('both write', () => znodes.size > 20 && records.size > 20)
   const before = { znodes: znodes.size, records: records.size }
   cluster.kill(victim)
-  await cluster.until('another leads', async () => ![null, victim].includes(await cluster.leader()))
-  const heir = (await cluster.leader())!
+  await cluster.until('another leads', async () => (await cluster.leader()) !== victim)
+  const heir = await cluster.leader()
   await cluster.until(
     'both write again',
     () => znodes.size > before.znodes + 20 && records.size > before.records + 20,
@@ -101,7 +101,7 @@ test('after an ordinary restart, killing a leader raises an alert in the topic, 
   )
   receiver.notifications.length = 0
   await using page = await openDashboard(cluster)
-  const victim = (await cluster.leader())!
+  const victim = await cluster.leader()
   const isAboutIt = ({ rule, state, labels }: Pick<AlertRecord, 'rule' | 'state' | 'labels'>) =>
     rule === 'LeaderChanged' && state === 'firing' && labels.from === victim
   cluster.kill(victim)
@@ -163,6 +163,8 @@ async function readWithPlatformatic(
     clientId: 'test',
     groupId: 'test-platformatic',
     bootstrapBrokers: cluster.bootstrapServers,
+    // By default, it gives up if the group coordinator of a new cluster is not ready after three seconds.
+    retries: 60,
   })
   const stream = await consumer.consume({ topics: [topic], mode: 'earliest' })
   const values: LogRecord[] = []
