@@ -17,7 +17,8 @@ let server: string[]
 
 before(async () => {
   process.env.VIVARIUM_CLUSTERS = join(folder, 'clusters.json')
-  cluster = await startCluster({ brokers: 3 })
+  // The benchmark saturates the event loop that the brokers share, which must not shrink ISRs.
+  cluster = await startCluster({ brokers: 3, brokerSettings: { 'replica.lag.time.max.ms': 60_000 } })
   await cluster.createTopic('orders', { partitions: 3 })
   server = ['--bootstrap-server', cluster.bootstrapServers.join(',')]
 })

@@ -133,8 +133,11 @@ job('a chart says that it is loading, and then draws every label whole', '/broke
     )
     await page.getByRole('img', { name: `Records in, last: all topics ${days}.0/s` }).waitFor()
   }
-  const labels = (await page.evaluate('labels')) as { label: string; isWhole: boolean }[]
-  assert.ok(labels.some(({ label }) => label.endsWith(' 00:00')))
+  // A chart is drawn a frame after its description has changed.
+  const labels = await until(async () => {
+    const drawn = (await page.evaluate('labels')) as { label: string; isWhole: boolean }[]
+    return drawn.some(({ label }) => label.endsWith(' 00:00')) && drawn
+  }, 'no label has a day and midnight')
   assert.deepEqual(
     labels.filter(({ isWhole }) => !isWhole),
     [],

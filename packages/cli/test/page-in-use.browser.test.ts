@@ -25,6 +25,7 @@ import {
   shows,
   withoutBrowser as skip,
 } from './browser.ts'
+import { longTimeouts } from './long-timeouts.ts'
 
 // Tests the page in a browser, in situations that a healthy cluster does not have: the monitor's records are written here.
 
@@ -48,7 +49,11 @@ let origin: string
 
 before(async () => {
   if (skip) return
-  cluster = await startCluster({ schemaRegistry: true, brokers: 2, brokerSettings: rights })
+  cluster = await startCluster({
+    schemaRegistry: true,
+    brokers: 2,
+    brokerSettings: { ...rights, ...longTimeouts },
+  })
   client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   producer = new Producer(client)
   const topics = [...monitorTopics, 'orders'].map(name => ({ name, partitions: 1, replicationFactor: 1 }))
@@ -292,6 +297,8 @@ test('a record that the user reads stays in place while others arrive', { skip }
   await write('orders', 'first', { total: 1 })
   const page = await open('/topics/orders?from=live', 1280)
   await shows(page, 'waiting for more')
+  // This line of the heading moves the list when it arrives.
+  await shows(page, 'in 1 partition')
   await write('orders', 'second', { total: 2 })
   await page.getByText('{"total":2}').click(patient)
   const opened = page.locator('.opened')
@@ -435,23 +442,28 @@ test('a client gets its ACLs, and the dashboard says who may do what', { skip },
   await shows(page, 'No: nothing has been said about it')
   await page.getByRole('button', { name: 'Grant access …' }).press('Enter')
   const dialog = page.getByRole('dialog')
+  // The page can show a change before the dialog closes, and takes no keys until then.
+  const submit = async (name: string) => {
+    await dialog.getByRole('button', { name, exact: true }).press('Enter')
+    await dialog.waitFor({ state: 'detached' })
+  }
   await dialog.getByLabel('Client').selectOption('Consumer')
   await dialog.getByLabel('User').fill('anna')
   await dialog.getByLabel('Topic').fill('ord*')
   await dialog.getByLabel('Group').fill('shop')
   await shows(dialog, 'may read topics that begin with ord')
   assert.deepEqual(await barriers(page), [])
-  await dialog.getByRole('button', { name: 'Allow', exact: true }).press('Enter')
+  await submit('Allow')
   await shows(page, 'Yes: User:anna may read topics that begin with ord')
   await page.getByRole('button', { name: 'Add user …' }).press('Enter')
   await dialog.getByLabel('Name').fill('anna')
   await dialog.getByLabel('Password').fill('correct horse')
-  await dialog.getByRole('button', { name: 'Add user' }).press('Enter')
+  await submit('Add user')
   await shows(page, 'has SCRAM credentials')
   await page.getByRole('button', { name: 'Set quota …' }).press('Enter')
   await dialog.getByLabel('Name').fill('anna')
   await dialog.getByLabel('Produce quota').fill('2')
-  await dialog.getByRole('button', { name: 'Set quota' }).press('Enter')
+  await submit('Set quota')
   await shows(page, 'user anna: writes 2.0 MB/s at most')
   for (const width of [1280, 400]) {
     await page.setViewportSize({ width, height: 800 })

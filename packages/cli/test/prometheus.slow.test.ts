@@ -50,7 +50,8 @@ before(async () => {
 })
 
 after(async () => {
-  prometheus?.kill()
+  // A graceful shutdown would write to the folder while it is removed.
+  prometheus?.kill('SIGKILL')
   await cluster?.[Symbol.asyncDispose]()
   if (folder !== undefined) await rm(folder, { recursive: true, force: true })
 })
@@ -65,8 +66,11 @@ async function resultOf(expression: string): Promise<Result[]> {
   const url = `${origin}/api/v1/query?${new URLSearchParams({ query: expression })}`
   for (const deadline = performance.now() + 45_000; ; await delay(250)) {
     const answer = await fetch(url).then(
-      response => response.json() as Promise<{ error?: string; data?: { result: Result[] } }>,
-      // It may still be starting.
+      // While it starts, it refuses connections, and then responds with 503 and plain text.
+      response =>
+        response.status === 503
+          ? null
+          : (response.json() as Promise<{ error?: string; data?: { result: Result[] } }>),
       () => null,
     )
     assert.equal(answer?.error, undefined, expression)

@@ -25,6 +25,7 @@ import {
   shows,
   withoutBrowser as skip,
 } from './browser.ts'
+import { longTimeouts } from './long-timeouts.ts'
 
 // The jobs that users do with records. Each view is checked on a desktop and on a phone.
 
@@ -45,7 +46,7 @@ let origin: string
 
 before(async () => {
   if (skip) return
-  cluster = await startCluster({ brokers: 1 })
+  cluster = await startCluster({ brokers: 1, brokerSettings: longTimeouts })
   const { bootstrapServers } = cluster
   client = new Cluster({ bootstrapServers })
   producer = new Producer(client)

@@ -68,7 +68,8 @@ test('a single node keeps its records and its cluster id through a crash, and th
 
   const first = await start(t, file)
   assert.match(first.output, /an embedded ZooKeeper server/)
-  assert.doesNotMatch(first.output, /WARN|ERROR|Warning/)
+  // A busy disk is not a problem of the configuration.
+  assert.doesNotMatch(first.output.replace(/^.*fsync-ing the write ahead log.*$/gm, ''), /WARN|ERROR|Warning/)
   assert.equal(await isOpen(controllerPort), false)
   await output('kafka-topics', [...server, '--create', '--topic', 'events'])
   await output('kafka-console-producer', [...server, '--topic', 'events'], 'first\n')

@@ -42,12 +42,14 @@ test('a stopping process may take any time while it makes progress, and few of i
     timeoutMs: 3_000,
     progressOf: async () => {
       if (++closed === 8) child.kill('SIGUSR2')
-      return `it has closed ${closed} of 8 logs`
+      return `it has closed ${closed} logs`
     },
     onProgress: () => reports++,
   })
   assert.ok(reports <= 3, `${reports} reports`)
-  assert.deepEqual([stopped.isGraceful, stopped.how, closed], [true, 'exit code 0', 8])
+  // It is asked again if it takes a while to exit.
+  assert.ok(closed >= 8, `${closed} steps`)
+  assert.deepEqual([stopped.isGraceful, stopped.how], [true, 'exit code 0'])
 })
 
 test('a stopping process without progress is killed, and its stop does not count as clean', async t => {

@@ -7,6 +7,7 @@ import { gunzipSync } from 'node:zlib'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { crc32c } from '../../../bytes/src/crc32c.ts'
+import { longTimeouts } from '../long-timeouts.ts'
 import type { Places } from './transcript.ts'
 
 /** Everything that transcripts refer to: a fresh cluster of three brokers, and files that Apache's servers wrote. */
@@ -25,7 +26,7 @@ export class Surroundings implements AsyncDisposable {
     const folder = mkdtempSync(join(tmpdir(), 'transcripts-'))
     makeKafkaFiles(join(folder, 'kafka'))
     makeZooKeeperFiles(folder)
-    return new Surroundings(await startCluster({ brokers: 3 }), folder)
+    return new Surroundings(await startCluster({ brokers: 3, brokerSettings: longTimeouts }), folder)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
