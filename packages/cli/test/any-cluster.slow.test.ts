@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Cluster as Client, commitOffsets, TransactionalProducer } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '@vivarium/testing'
+import { freePort } from '../../test-support/src/free-ports.ts'
+import { until } from '../../test-support/src/until.ts'
 import { compareReplicas } from '../src/commands/kafka-replica-verification/replica-comparison.ts'
 import { Cluster } from '../src/kafka-tools/cluster.ts'
 import { runCommand } from './run-command.ts'
@@ -17,8 +19,9 @@ let server: string[]
 
 before(async () => {
   process.env.VIVARIUM_CLUSTERS = join(folder, 'clusters.json')
-  // The benchmark saturates the event loop that the brokers share, which must not shrink ISRs.
-  cluster = await startCluster({ brokers: 3, brokerSettings: { 'replica.lag.time.max.ms': 60_000 } })
+  // The benchmark saturates the event loop that the brokers share, which must not shrink ISRs or expire sessions.
+  const brokerSettings = { 'replica.lag.time.max.ms': 60_000, 'zookeeper.session.timeout.ms': 60_000 }
+  cluster = await startCluster({ brokers: 3, brokerSettings })
   await cluster.createTopic('orders', { partitions: 3 })
   server = ['--bootstrap-server', cluster.bootstrapServers.join(',')]
 })
@@ -31,6 +34,18 @@ async function output(name: string, ...argv: string[]): Promise<string> {
   const { exitCode, stdout, stderr } = await runCommand(name, argv)
   assert.equal(exitCode, 0, stderr)
   return stdout
+}
+
+async function complete(line: string): Promise<string[]> {
+  return (await output('complete', 'zsh', line)).split('\n').slice(0, -1)
+}
+
+/** Completes a name from the cluster. Completion gives up on a cluster that is slow to respond, so this waits for a result. */
+function completeFromCluster(line: string): Promise<string[]> {
+  return until(async () => {
+    const words = await complete(line)
+    return words.length > 0 && words
+  }, `no completion for: ${line}`)
 }
 
 test('a cluster can be given a name, which replaces its addresses', async () => {
@@ -51,17 +66,19 @@ test('a cluster can be given a name, which replaces its addresses', async () => 
 })
 
 test('the Tab key completes commands, options, their values, topics and znodes', async () => {
-  const complete = async (line: string) => (await output('complete', 'zsh', line)).split('\n').slice(0, -1)
   assert.deepEqual(await complete('vivarium kafka-delete'), ['kafka-delete-records'])
   assert.deepEqual(await complete('vivarium topics --desc'), ['--describe'])
   assert.deepEqual(await complete('kafka-leader-election.sh --election-type p'), ['preferred'])
   assert.deepEqual(await complete('vivarium kafka-transactions des'), ['describe', 'describe-producers'])
   assert.deepEqual(await complete('kafka-delete-records.sh --offset-json-file x'), [':file'])
-  assert.deepEqual(await complete(`kafka-topics.sh ${server.join(' ')} --describe --topic o`), ['orders'])
-  assert.deepEqual(await complete(`zkCli.sh -server ${cluster.zookeeperConnect} ls /brokers/i`), [
+  assert.deepEqual(await completeFromCluster(`kafka-topics.sh ${server.join(' ')} --describe --topic o`), [
+    'orders',
+  ])
+  assert.deepEqual(await completeFromCluster(`zkCli.sh -server ${cluster.zookeeperConnect} ls /brokers/i`), [
     '/brokers/ids',
   ])
-  assert.deepEqual(await complete('kafka-topics.sh --bootstrap-server 127.0.0.1:1 --topic o'), [])
+  const unreachable = `127.0.0.1:${await freePort()}`
+  assert.deepEqual(await complete(`kafka-topics.sh --bootstrap-server ${unreachable} --topic o`), [])
 })
 
 test('words without dashes name the action and its topic or group', async () => {
@@ -70,9 +87,8 @@ test('words without dashes name the action and its topic or group', async () => 
   assert.equal(await output('offsets', 'orders', ...server), 'orders:0:0\norders:1:0\norders:2:0\n')
   const { stderr } = await runCommand('topics', ['list', 'orders', 'payments', ...server])
   assert.match(stderr, /^payments does not belong to any option\n/)
-  const complete = async (line: string) => (await output('complete', 'zsh', line)).split('\n').slice(0, -1)
   assert.deepEqual(await complete('vivarium topics de'), ['describe', 'delete'])
-  assert.deepEqual(await complete(`vivarium topics ${server.join(' ')} describe o`), ['orders'])
+  assert.deepEqual(await completeFromCluster(`vivarium topics ${server.join(' ')} describe o`), ['orders'])
 })
 
 test('work on a broker is announced to the monitor, and ended', async () => {
@@ -257,7 +273,9 @@ test('doctor explains configurations and directories', async () => {
   assert.match(found, /✘ .*myid: holds "one", which is not a server id\n {4}Fix: write the N/)
   assert.match(found, /✘ .*version-2: has transaction logs but no snapshot/)
   writeFileSync(join(data, 'myid'), '1\n')
-  const members = 'server.1=localhost:2888:3888;2181\nserver.2=192.0.2.1:2888:3888;2181\n'
+  // Doctor binds the configured port for a moment, and another test uses the default ones.
+  const port = await freePort()
+  const members = `server.1=localhost:2888:3888;${port}\nserver.2=192.0.2.1:2888:3888;${port}\n`
   writeFileSync(join(folder, 'zoo.cfg'), `dataDir=${data}\ninitLimit=10\nsyncLimit=5\n${members}`)
   assert.match(
     await examine(join(folder, 'zoo.cfg')),
@@ -270,12 +288,16 @@ test('doctor explains configurations and directories', async () => {
   )
   assert.match(await examine(config), /✘ .*num\.partitions=none .*\n {4}Fix: /)
   const broker = (id: number, zookeeper: string, directory: string) => {
-    writeFileSync(config, `broker.id=${id}\nzookeeper.connect=${zookeeper}\nlog.dirs=${directory}\n`)
+    const listeners = `listeners=PLAINTEXT://127.0.0.1:${port}`
+    writeFileSync(
+      config,
+      `broker.id=${id}\nzookeeper.connect=${zookeeper}\nlog.dirs=${directory}\n${listeners}\n`,
+    )
     return examine(config)
   }
   assert.match(
-    await broker(1, '127.0.0.1:1', folder),
-    /✘ zookeeper\.connect=127\.0\.0\.1:1: no server responds/,
+    await broker(1, `127.0.0.1:${port}`, folder),
+    /✘ zookeeper\.connect=127\.0\.0\.1:\d+: no server responds/,
   )
   assert.match(
     await broker(2, cluster.zookeeperConnect, folder),
@@ -294,5 +316,5 @@ test('the Tab key completes consumer groups', async () => {
   await using client = new Client({ bootstrapServers: cluster.bootstrapServers })
   await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'cashiers' })
   const line = `kafka-consumer-groups.sh ${server.join(' ')} --describe --group c`
-  assert.equal(await output('complete', 'zsh', line), 'cashiers\n')
+  assert.deepEqual(await completeFromCluster(line), ['cashiers'])
 })

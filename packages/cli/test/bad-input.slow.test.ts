@@ -56,7 +56,8 @@ function hostileInputs(count: number, seed: number): Buffer[] {
 function visit(port: number, input: Buffer, isPolite: boolean): Promise<void> {
   return new Promise((resolve, reject) => {
     const socket = connect({ port, host: '127.0.0.1' })
-    socket.setTimeout(20, () => socket.destroy())
+    // An earlier timeout could hide that the connection is refused.
+    socket.once('connect', () => socket.setTimeout(20, () => socket.destroy()))
     socket.on('error', error => {
       if ((error as NodeJS.ErrnoException).code === 'ECONNREFUSED') reject(error)
     })

@@ -78,7 +78,10 @@ for (const name of kafkaCommands) {
   })
 
   test(`${name} reports that the server is not a broker`, async t => {
-    const server = createServer(socket => socket.end('HTTP/1.1 400 Bad Request\r\n\r\n'))
+    // A client that closes with unread data resets the connection.
+    const server = createServer(socket =>
+      socket.on('error', () => {}).end('HTTP/1.1 400 Bad Request\r\n\r\n'),
+    )
     t.after(() => server.close())
     await new Promise<void>(resolve => server.listen(0, '127.0.0.1', resolve))
     const { port } = server.address() as { port: number }

@@ -41,7 +41,7 @@ before(async () => {
     const { exitCode, stderr } = await runCommand('people', words, 'correct horse\n')
     assert.equal(exitCode, 0, stderr)
   }
-  cluster = await startCluster({ brokers: 1 })
+  cluster = await startCluster({ brokers: 1, brokerSettings: { 'zookeeper.session.timeout.ms': 600_000 } })
   const { bootstrapServers } = cluster
   client = new Cluster({ bootstrapServers })
   await createTopics(client, [{ name: 'orders', partitions: 1 }])

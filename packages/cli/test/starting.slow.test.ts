@@ -167,9 +167,10 @@ test('if a port cannot be used, the start reports the reason and options that wo
   )
   const [, first, last] = /npm start -- --zookeeper-port (\d+) --dashboard-port (\d+)$/.exec(said)!
   assert.equal(Number(last) - Number(first), 20)
-  const moved = plan.map(({ name, ports }) =>
-    planned(name, ...ports.map(one => ({ ...one, port: one.port + Number(first) - base }))),
-  )
+  // The broker keeps its port, because the advice does not name its option.
+  const advised = (one: PlannedPort) =>
+    one === kafka ? one : { ...one, port: one.port + Number(first) - base }
+  const moved = plan.map(({ name, ports }) => planned(name, ...ports.map(advised)))
   assert.equal(await portProblem('127.0.0.1', moved), null)
 })
 

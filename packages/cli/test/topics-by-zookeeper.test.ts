@@ -4,7 +4,9 @@ import { startCluster } from '@vivarium/testing'
 import { ZooKeeperTopics } from '../src/commands/kafka-topics/topics-by-zookeeper.ts'
 
 test('topics are created, extended and changed through ZooKeeper alone, and the brokers follow', async () => {
-  await using cluster = await startCluster({ brokers: 3 })
+  // A stall of the event loop must not change leaders or ISRs.
+  const brokerSettings = { 'zookeeper.session.timeout.ms': 600_000, 'replica.lag.time.max.ms': 600_000 }
+  await using cluster = await startCluster({ brokers: 3, brokerSettings })
   const topics = await ZooKeeperTopics.connect(cluster.zookeeperConnect)
   try {
     const wanted = { partitions: 3, replicationFactor: 2, assignment: null, isRackAware: true }

@@ -23,7 +23,9 @@ let origin: string
 let auditFile: string
 
 before(async () => {
-  cluster = parts.use(await startCluster({ brokers: 2 }))
+  // A stall of the event loop must not change leaders or ISRs.
+  const brokerSettings = { 'zookeeper.session.timeout.ms': 600_000, 'replica.lag.time.max.ms': 600_000 }
+  cluster = parts.use(await startCluster({ brokers: 2, brokerSettings }))
   const { bootstrapServers, zookeeperConnect: address } = cluster
   client = parts.use(new Cluster({ bootstrapServers, clientId: 'checkout' }))
   const admin = new Admin(client)
