@@ -29,7 +29,7 @@ function assertLogRecords(outcome: Outcome): void {
 }
 
 test('kcat reads log records', { skip: without('kcat') }, async () => {
-  const options = ['-b', bootstrap, '-t', 'zookeeper-logs', '-C', '-c', String(count), '-e', '-q']
+  const options = ['-b', bootstrap, '-t', 'zookeeper-logs', '-C', '-c', String(count), '-q']
   assertLogRecords(await runProgram('kcat', options))
 })
 

@@ -14,6 +14,8 @@ const settings = [
   // Apache's brokers have no others in a cluster with ZooKeeper.
   'group.coordinator.rebalance.protocols=classic',
   'auto.create.topics.enable=false',
+  // An expired session would change the leader epochs of one broker for the rest of the test.
+  'zookeeper.session.timeout.ms=600000',
   // The records have old timestamps.
   'log.retention.check.interval.ms=2000000000',
   'transaction.state.log.num.partitions=3',

@@ -31,6 +31,8 @@ const clientCount = 5
 /** Time within which a broker responds, unless it waits for other members of a group. */
 const promptMs = 60
 const responseTimeoutMs = 15_000
+/** Time to wait for the second response to a JoinGroup or SyncGroup. Apache's brokers never respond to some. */
+const groupResponseTimeoutMs = 3_000
 const maxMessageSetBytes = 1_000_000
 /**
  * Maximum number of requests in a chapter, which all use the same topics and groups. After a difference, new ones are used,
@@ -274,7 +276,8 @@ export class TwinBrokers implements AsyncDisposable {
         if (client === from) await this.#agreeOn(asked.body.groupId)
         continue
       }
-      const [expected, actual] = await Promise.all(asked.answers.map(answer => within(answer, 3_000)))
+      const timeoutMs = mayWait ? groupResponseTimeoutMs : responseTimeoutMs
+      const [expected, actual] = await Promise.all(asked.answers.map(answer => within(answer, timeoutMs)))
       this.#waiting.delete(client)
       differences.push(...this.#compare(asked, expected, actual))
       if (expected === closed || actual === closed || expected === silent || actual === silent) {

@@ -7,12 +7,15 @@ import { without } from './peers.ts'
 import { java, linesOf } from './programs.ts'
 
 test('a Vivarium broker creates the same znodes as Apache’s', { skip: without('apache-3.9') }, async () => {
-  await using ensemble = await Processes.configure(3)
+  // An expired session would change the epochs in one of the trees.
+  const sessionTimeoutMs = 120_000
+  const settings = [`zookeeper.session.timeout.ms=${sessionTimeoutMs}`]
+  await using ensemble = await Processes.configure(3, { config: { maxSessionTimeout: sessionTimeoutMs } })
   for (const id of [1, 2, 3]) ensemble.start(id)
   await ensemble.serving([1, 2, 3])
   const servers = ensemble.clientPorts.map(port => `127.0.0.1:${port}`).join(',')
-  await using ours = await BrokerProcess.configure(1, `${servers}/ours`)
-  await using apaches = await BrokerProcess.configure(1, `${servers}/apaches`)
+  await using ours = await BrokerProcess.configure(1, `${servers}/ours`, settings)
+  await using apaches = await BrokerProcess.configure(1, `${servers}/apaches`, settings)
   await ours.startOurs()
   await apaches.startApache()
   const trees = await Promise.all(
