@@ -122,7 +122,8 @@ test('the single executable runs everything without Node, also under the names o
       timeout: 60_000,
     })
   run('zookeeper-server-start.sh', '-daemon', 'zoo.cfg')
-  assert.match(run('zkCli.sh', '-server', `127.0.0.1:${port}`, 'ls', '/').stdout, /\[zookeeper\]/)
+  const server = ['-server', `127.0.0.1:${port}`, '-waitforconnection']
+  assert.match(run('zkCli.sh', ...server, 'ls', '/').stdout, /\[zookeeper\]/)
   assert.equal(run('zookeeper-server-stop.sh').status, 0)
   // It finds the server until that has exited.
   while (run('zookeeper-server-stop.sh').status === 0);

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { freePorts } from '../../packages/test-support/src/free-ports.ts'
+import { freeBasePort } from '../../packages/test-support/src/free-ports.ts'
 import type { Ports } from '../examples.ts'
 
 /** How to call `vivarium`. */
@@ -23,7 +23,9 @@ export async function runMainJob(
   meanwhile: (ports: Ports) => void = () => {},
 ): Promise<void> {
   const [program, ...first] = command
-  const [zookeeper, kafka, dashboard] = await freePorts(3)
+  // The cluster derives further ports from these three, which must be leased, too.
+  const base = await freeBasePort()
+  const [zookeeper, kafka, dashboard] = [base, base + 10, base + 20]
   const run = (args: readonly string[], input = '') =>
     execFileSync(program, [...first, ...args], {
       ...{ cwd: folder, env, input, encoding: 'utf8', timeout: commandTimeoutMs },
@@ -51,7 +53,7 @@ export async function runMainJob(
     )
     const page = await fetch(`http://127.0.0.1:${dashboard}/`)
     assert.match(await page.text(), /<script type="module"/)
-    meanwhile({ zookeeper: zookeeper!, kafka: kafka! })
+    meanwhile({ zookeeper, kafka })
     run(['down'])
     const [code] = await ended
     assert.equal(code, 0)
