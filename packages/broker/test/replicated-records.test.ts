@@ -108,7 +108,7 @@ async function readAll(cluster: InspectableCluster, leader: number, topic: strin
 }
 
 test('records written with acks=all survive the leader’s death, and the old leader returns as follower', async () => {
-  await using cluster = await InspectableCluster.start(3, ['replica.lag.time.max.ms=4000'])
+  await using cluster = await InspectableCluster.start(3)
   await createTopic(cluster, 'orders', 3, 2)
   const any = () => [...cluster.brokers.values()][0]!
   const first = leaderOf(any(), 'orders')!
@@ -167,6 +167,8 @@ test('a broker shuts down gracefully while the ensemble is down, and has its rec
   )
   await Promise.all([0, 1].map(id => cluster.stopBroker(id)))
   await cluster.startZooKeeper()
+  // The brokers return at other ports, so they wait until their old registrations are gone.
+  await cluster.expireSessions()
   await Promise.all([0, 1].map(id => cluster.startBroker(id)))
   // A new leader may learn the high watermark only from its follower's first fetch.
   const { id } = await until(

@@ -3,16 +3,25 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import { createTopics, errorCode } from '@vivarium/kafka-protocol'
-import { createLog, kafkaLayout } from '@vivarium/platform'
+import { type Clock, createLog, kafkaLayout } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { type TestCluster as Ensemble, startCluster } from '@vivarium/testing'
 import { BrokerChannels } from '../../broker/src/cluster/broker-channels.ts'
+import { MovableClock } from '../../testing/src/movable-clock.ts'
 import { until } from './until.ts'
+
+/** Long, because a broker drops its ZooKeeper connection if this process stalls for a third of it. */
+const sessionTimeoutMs = 60_000
 
 /** Tests write records with old timestamps. With the default retention, a broker removes those 30 seconds after its start. */
 export function keepingOldRecords(settings: readonly string[]): readonly string[] {
   const hasOwn = settings.some(line => line.startsWith('log.retention.'))
   return hasOwn ? settings : ['log.retention.ms=-1', ...settings]
+}
+
+export interface InspectableOptions {
+  /** Gives the brokers a clock that stops while the process stalls, and that `advanceClock` can move. Default: the machine's clock. */
+  hasMovableClock?: boolean
 }
 
 /**
@@ -26,20 +35,31 @@ export class InspectableCluster implements AsyncDisposable {
   readonly #ensemble: Ensemble
   readonly #lines: string[] = []
   readonly #settings: readonly string[]
+  readonly #movableClock: MovableClock | null
   /** How far the brokers' wall clocks are ahead of the machine's. */
   aheadMs = 0
 
-  private constructor(folder: string, ensemble: Ensemble, settings: readonly string[]) {
+  private constructor(
+    folder: string,
+    ensemble: Ensemble,
+    settings: readonly string[],
+    options: InspectableOptions,
+  ) {
     this.folder = folder
     this.#ensemble = ensemble
     this.#settings = settings
+    this.#movableClock = options.hasMovableClock === true ? new MovableClock() : null
     this.client = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'test', () => null)
   }
 
   /** `settings`: extra lines of every broker's server.properties. */
-  static async start(count: number, settings: readonly string[] = []): Promise<InspectableCluster> {
+  static async start(
+    count: number,
+    settings: readonly string[] = [],
+    options: InspectableOptions = {},
+  ): Promise<InspectableCluster> {
     const folder = await mkdtemp(join(tmpdir(), 'broker-'))
-    const cluster = new InspectableCluster(folder, await startCluster({ brokers: 0 }), settings)
+    const cluster = new InspectableCluster(folder, await startCluster({ brokers: 0 }), settings, options)
     try {
       for (let id = 0; id < count; id++) await cluster.startBroker(id)
     } catch (error) {
@@ -57,7 +77,7 @@ export class InspectableCluster implements AsyncDisposable {
       'listeners=PLAINTEXT://127.0.0.1:0',
       `log.dirs=${join(this.folder, `broker-${id}`)}`,
       `zookeeper.connect=${this.zooKeeperConnect}/kafka`,
-      'zookeeper.session.timeout.ms=4000',
+      `zookeeper.session.timeout.ms=${sessionTimeoutMs}`,
       'zookeeper.connection.timeout.ms=20000',
       'group.initial.rebalance.delay.ms=0',
       'offsets.topic.num.partitions=3',
@@ -78,7 +98,14 @@ export class InspectableCluster implements AsyncDisposable {
       wallMs: nodeClock.wallMs,
       name: 'kafka.Kafka',
     })
-    const clock = { ...nodeClock, wallMs: () => nodeClock.wallMs() + this.aheadMs }
+    const base = this.#movableClock ?? nodeClock
+    const clock: Clock = {
+      wallMs: () => base.wallMs() + this.aheadMs,
+      monotonicMs: () => base.monotonicMs(),
+      soon: task => base.soon(task),
+      after: (delayMs, task) => base.after(delayMs, task),
+      every: (intervalMs, task) => base.every(intervalMs, task),
+    }
     const world = { clock, random: nodeRandom, disk: nodeDisk, network: nodeNetwork, log }
     const broker = new KafkaBroker(await readSettings(nodeDisk, path), world, error => {
       throw error
@@ -115,6 +142,13 @@ export class InspectableCluster implements AsyncDisposable {
     await broker.stop()
   }
 
+  /** Moves the brokers' clock forward in one step. After more than 20 seconds they may drop their connection to ZooKeeper. */
+  advanceClock(ms: number): void {
+    if (this.#movableClock === null) throw new Error('start the cluster with { hasMovableClock: true }')
+    this.#movableClock.step(ms)
+    this.#movableClock.rearm()
+  }
+
   /** The ZooKeeper server's address. The brokers' znodes are below `/kafka`. */
   get zooKeeperConnect(): string {
     return this.#ensemble.zookeeperConnect
@@ -127,6 +161,11 @@ export class InspectableCluster implements AsyncDisposable {
   /** Kills the ZooKeeper server. The brokers keep running without it. */
   killZooKeeper(): Promise<void> {
     return this.#ensemble.server(1).kill()
+  }
+
+  /** Expires the ZooKeeper sessions that brokers could not close. No broker may be running. */
+  expireSessions(): Promise<void> {
+    return this.#ensemble.elapse(sessionTimeoutMs + 1_000)
   }
 
   /** The last lines that the brokers logged. */
@@ -151,6 +190,7 @@ export class InspectableCluster implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.client.close()
     await Promise.all([...this.brokers.keys()].map(id => this.stopBroker(id)))
+    this.#movableClock?.stop()
     await this.#ensemble.stop()
     await rm(this.folder, { recursive: true, force: true })
   }
