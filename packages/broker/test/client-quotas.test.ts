@@ -20,7 +20,9 @@ const options = { timeoutMs: 20_000 }
 let cluster: InspectableCluster
 
 before(async () => {
-  cluster = await InspectableCluster.start(1, ['quota.window.num=2', 'controller.quota.window.num=1'])
+  cluster = await InspectableCluster.start(1, ['quota.window.num=2', 'controller.quota.window.num=1'], {
+    hasMovableClock: true,
+  })
   await cluster.createTopic('orders')
 })
 
@@ -76,7 +78,7 @@ test('quotas are kept and listed as in Kafka', async () => {
 })
 
 test('a producer above its quota is throttled, and others are not', async () => {
-  await setQuota(clientId('eager'), 'producer_byte_rate', 10_000)
+  await setQuota(clientId('eager'), 'producer_byte_rate', 2_000)
   const eager = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'eager', () => null)
   const records = buildBatch({ records: [{ key: null, value: Buffer.alloc(25_000), timestampMs: 0 }] })
   const body = {
@@ -86,14 +88,19 @@ test('a producer above its quota is throttled, and others are not', async () => 
     topicData: [{ name: 'orders', partitionData: [{ index: 0, records }] }],
   }
   const { throttleTimeMs } = await eager.requestTo(cluster.address(0), produce, 8, body, options)
-  assert.ok(throttleTimeMs > 1_000 && throttleTimeMs < 2_000, `${throttleTimeMs} ms`)
+  assert.ok(throttleTimeMs > 11_000 && throttleTimeMs < 12_000, `${throttleTimeMs} ms`)
   const served: string[] = []
   const ask = (client: BrokerChannels, name: string) =>
     client
       .requestTo(cluster.address(0), listOffsets, 1, { replicaId: -1, topics: [] }, options)
       .then(() => served.push(name))
-  await Promise.all([ask(eager, 'eager'), ask(cluster.client, 'patient')])
-  assert.deepEqual(served, ['patient', 'eager'])
+  const throttled = ask(eager, 'eager')
+  await ask(cluster.client, 'patient')
+  // An unthrottled request would have been served by the end of a second round trip.
+  await ask(cluster.client, 'patient')
+  cluster.advanceClock(throttleTimeMs)
+  await throttled
+  assert.deepEqual(served, ['patient', 'patient', 'eager'])
   eager.close()
 })
 

@@ -8,14 +8,17 @@ import {
   findCoordinator,
   offsetCommit,
 } from '@vivarium/kafka-protocol'
-import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { InspectableCluster, type InspectableOptions } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 
 export const timeoutMs = 15_000
 
 /** Starts a broker that coordinates groups, with the topic `orders` of four partitions. */
-export async function start(settings: readonly string[] = []): Promise<InspectableCluster> {
-  const cluster = await InspectableCluster.start(1, ['offsets.topic.num.partitions=1', ...settings])
+export async function start(
+  settings: readonly string[] = [],
+  options: InspectableOptions = {},
+): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(1, ['offsets.topic.num.partitions=1', ...settings], options)
   await createTopic(cluster, 'orders', 4)
   await coordinated(cluster)
   return cluster

@@ -151,8 +151,13 @@ test('with group.consumer.migration.policy=disabled, a group with members keeps 
 })
 
 test('a classic member that died before the group changed its protocol loses its partitions', async () => {
-  await using cluster = await start(['group.min.session.timeout.ms=1000'])
-  await new ClassicMember(cluster, 1000).join()
+  await using cluster = await start([], { hasMovableClock: true })
+  // Shorter than the member's rebalance timeout, which would remove it, too.
+  const sessionTimeoutMs = 8_000
+  await new ClassicMember(cluster, sessionTimeoutMs).join()
   const updated = new Member(cluster, 'updated')
+  assert.equal(await updated.beat(), errorCode.NONE)
+  assert.deepEqual([await typeOf(cluster), updated.partitions], ['consumer', []])
+  cluster.advanceClock(sessionTimeoutMs)
   await share(cluster, updated)
 })

@@ -44,13 +44,17 @@ test('commits with an old epoch are refused, and so are those of clients that do
 })
 
 test('the partitions of a member that leaves or falls silent go to the others', async () => {
-  await using cluster = await start([
-    'group.consumer.session.timeout.ms=1500',
-    'group.consumer.min.session.timeout.ms=1500',
-  ])
+  await using cluster = await start(
+    ['group.consumer.session.timeout.ms=16000', 'group.consumer.min.session.timeout.ms=16000'],
+    { hasMovableClock: true },
+  )
   const [a, b, c] = [new Member(cluster, 'a'), new Member(cluster, 'b'), new Member(cluster, 'c')]
   await settle(cluster, a, b, c)
   assert.equal(await c.beat({}, -1), errorCode.NONE)
+  // Member a sends a heartbeat within the session timeout, and b does not.
+  cluster.advanceClock(8_000)
+  assert.equal(await a.beat(), errorCode.NONE)
+  cluster.advanceClock(8_000)
   await until(
     async () => {
       await a.beat()

@@ -4,15 +4,20 @@ import { createTopics, oauthTokens } from '@vivarium/kafka-protocol'
 import { Cluster, Producer } from '../../kafka-client/src/index.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { OAuthProvider } from '../../test-support/src/oauth-provider.ts'
-import { until } from '../../test-support/src/until.ts'
 
 let cluster: InspectableCluster
 let provider: OAuthProvider
 
+// Brokers, clients and the provider all read these two clocks. Moving them lets tokens have a lifetime that outlasts any stall.
+let aheadMs = 0
+for (const clock of [Date, performance]) {
+  const now = clock.now.bind(clock)
+  clock.now = () => now() + aheadMs
+}
+
 before(async () => {
   provider = await OAuthProvider.start({ broker: 'b', app: 'a', 'my app': 'a:b+c/d%' })
-  // Connections are replaced after 85% of this time. The rest must suffice on a busy machine.
-  provider.lifetimeSeconds = 15
+  provider.lifetimeSeconds = 200
   const module = 'org.apache.kafka.common.security.oauthbearer.OAuthBearerLoginModule required'
   cluster = await InspectableCluster.start(2, [
     'listeners=PLAINTEXT://127.0.0.1:0,INTERNAL://127.0.0.1:0',
@@ -25,6 +30,7 @@ before(async () => {
     `sasl.oauthbearer.token.endpoint.url=${provider.url}/tokens`,
     ...provider.brokerSettings,
     'min.insync.replicas=2',
+    'zookeeper.session.timeout.ms=3600000',
   ])
 })
 
@@ -49,13 +55,15 @@ test('brokers and clients get new tokens and connections before the old ones exp
   })
   const producer = new Producer(client)
   let written = 0
-  await until(
-    async () => {
-      await producer.send([{ topic: 'copied', value: `${written++}` }])
-      return provider.issued.get('broker')! >= 4 && provider.issued.get('app')! >= 2
-    },
-    () => `no new tokens: ${[...provider.issued].join(' ')}`,
-  )
+  do {
+    assert.ok(
+      aheadMs < 4 * provider.lifetimeSeconds * 1000,
+      `no new tokens: ${[...provider.issued].join(' ')}`,
+    )
+    // A connection is replaced after 85% of its session's lifetime, so a step must be much shorter than the rest.
+    aheadMs += 2_000
+    await producer.send([{ topic: 'copied', value: `${written++}` }])
+  } while (provider.issued.get('broker')! < 4 || provider.issued.get('app')! < 2)
   await producer.close()
   assert.equal(cluster.brokers.get(1)!.replicas.partition('copied', 0)!.log.logEndOffset, written)
   assert.doesNotMatch(cluster.log(), /SASL session has expired/)

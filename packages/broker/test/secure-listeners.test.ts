@@ -44,7 +44,7 @@ before(async () => {
     `sasl.enabled.mechanisms=${mechanisms}`,
     `listener.name.internal.plain.sasl.jaas.config=${plainLogin} username="broker" password="b" user_broker="b" user_anna="a";`,
     `listener.name.login.plain.sasl.jaas.config=${plainLogin} user_anna="a";`,
-    'listener.name.login.connections.max.reauth.ms=2000',
+    'listener.name.login.connections.max.reauth.ms=60000',
     'ssl.keystore.type=PEM',
     `ssl.keystore.location=${store}`,
     'ssl.truststore.type=PEM',
@@ -102,6 +102,8 @@ async function exchange(
     logLevel: logLevel.NOTHING,
     retry: { retries: 0 },
     connectionTimeout: 60_000,
+    // As long as a session of the listener LOGIN, so that kafkajs re-authenticates whenever it can.
+    reauthenticationThreshold: 60_000,
     sasl,
     ...(ssl && { ssl }),
   })

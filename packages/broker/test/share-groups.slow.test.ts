@@ -12,7 +12,7 @@ import {
   errorCode,
   type Fields,
 } from '@vivarium/kafka-protocol'
-import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { InspectableCluster, type InspectableOptions } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { offsetResetOf } from '../src/settings/group-settings.ts'
 import { registerApacheBroker } from './apache-broker.ts'
@@ -22,12 +22,16 @@ import { accept, configure, type Job, reject, release, renew, send, sendAt, Work
 
 // Share groups (KIP-932), as clients see them.
 
-async function start(partitionCount = 1, settings: readonly string[] = []): Promise<InspectableCluster> {
-  const cluster = await InspectableCluster.start(1, [
-    'offsets.topic.num.partitions=1',
-    'share.coordinator.state.topic.num.partitions=1',
-    ...settings,
-  ])
+async function start(
+  partitionCount = 1,
+  settings: readonly string[] = [],
+  options: InspectableOptions = {},
+): Promise<InspectableCluster> {
+  const cluster = await InspectableCluster.start(
+    1,
+    ['offsets.topic.num.partitions=1', 'share.coordinator.state.topic.num.partitions=1', ...settings],
+    options,
+  )
   await createTopic(cluster, 'jobs', partitionCount)
   await coordinated(cluster)
   return cluster
@@ -54,17 +58,17 @@ test('each record goes to one worker, and accepted ones are never redelivered', 
 })
 
 test('a record that nobody acknowledges in time goes to another worker, and is archived after its last delivery attempt', async () => {
-  await using cluster = await start(1, [
-    'group.share.record.lock.duration.ms=1000',
-    'group.share.min.record.lock.duration.ms=1000',
-    'group.share.delivery.count.limit=2',
-  ])
+  const lockMs = 15_000
+  const settings = [`group.share.record.lock.duration.ms=${lockMs}`, 'group.share.delivery.count.limit=2']
+  await using cluster = await start(1, settings, { hasMovableClock: true })
   const [a, b] = [new Worker(cluster, 'a'), new Worker(cluster, 'b')]
   await a.join()
   await b.join()
   await a.fetch()
   await send(cluster, 0, 'slow')
   assert.deepEqual(values(await a.fetch({ maxWaitMs: 5_000 })), ['slow'])
+  // The rest of the lock's time passes while b's fetch waits.
+  cluster.advanceClock(lockMs - 500)
   const again = await b.fetch({ maxWaitMs: 10_000 })
   assert.deepEqual(again, [{ partition: 0, offset: 0, value: 'slow', deliveryCount: 2 }])
   assert.equal(await a.acknowledge(again, accept), errorCode.INVALID_RECORD_STATE)
