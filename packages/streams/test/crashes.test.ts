@@ -15,13 +15,15 @@ let servers: InspectableCluster
 let cluster: Cluster
 
 before(async () => {
-  servers = await InspectableCluster.start(1, [
+  const settings = [
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',
     'group.min.session.timeout.ms=500',
     // The brokers themselves abort no transaction during these tests.
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=3600000',
-  ])
+  ]
+  // On the machine's clock, a stall would end the short sessions of instances that have not crashed.
+  servers = await InspectableCluster.start(1, settings, { hasMovableClock: true })
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   await createTopics(cluster, [
     { name: 'orders', partitions: 4 },
