@@ -10,7 +10,7 @@ test('the monitor reads from a server when its certificate expires, remembers it
   await using server = await startProtectedServer()
   const address = parseConnectString(server.secureAddress).hosts[0]!
   assert.equal(await new CertificateDates(nodeClock, undefined).endOf(address), null)
-  const dates = new CertificateDates(nodeClock, server.tls)
+  const dates = new CertificateDates(nodeClock, server.tls, 60_000)
   const endsMs = await dates.endOf(address)
   assert.ok(endsMs! > Date.now(), `${endsMs}`)
   // The server notices that the connection has closed before it responds on this one.

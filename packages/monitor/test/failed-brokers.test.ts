@@ -7,21 +7,22 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { Cluster, readTopics } from '@vivarium/kafka-client'
 import { type Clock, silentLog } from '@vivarium/platform'
-import { nodeClock, nodeDisk, nodeNetwork } from '@vivarium/platform/node'
+import { nodeDisk } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { nodeLogFiles } from '../src/collect/node-log-files.ts'
 import { Monitor } from '../src/monitor.ts'
 import { topics } from '../src/records.ts'
+import { clock, network } from './stall-proof-world.ts'
 
-/** The monitor's clock runs at twice the speed. Its requests have real timeouts. */
+/** The monitor's clock runs at twice the speed. */
 const speedup = 2
-const startMs = Date.now()
+const startMs = clock.wallMs()
 const fastClock: Clock = {
-  wallMs: () => startMs + (Date.now() - startMs) * speedup,
-  monotonicMs: () => nodeClock.monotonicMs() * speedup,
-  soon: task => nodeClock.soon(task),
-  after: (ms, task) => nodeClock.after(ms / speedup, task),
-  every: (ms, task) => nodeClock.every(ms / speedup, task),
+  wallMs: () => startMs + (clock.wallMs() - startMs) * speedup,
+  monotonicMs: () => clock.monotonicMs() * speedup,
+  soon: task => clock.soon(task),
+  after: (ms, task) => clock.after(ms / speedup, task),
+  every: (ms, task) => clock.every(ms / speedup, task),
 }
 
 /** Waits for notifications, by `rule status`. */
@@ -82,7 +83,7 @@ test('a failure of the broker that stores the monitor’s own topics is reported
   const world = {
     clock: fastClock,
     disk: nodeDisk,
-    network: nodeNetwork,
+    network,
     log: silentLog,
     files: nodeLogFiles,
   }

@@ -5,6 +5,7 @@ import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { GroupScraper } from '../src/collect/group-scraper.ts'
 import { jobCounts } from '../src/collect/job-counts.ts'
+import { readSlowPage } from './stall-proof-world.ts'
 
 test('the monitor knows how many jobs of a queue are acquired, and their delivery counts', async () => {
   await using parts = new AsyncDisposableStack()
@@ -24,6 +25,7 @@ test('the monitor knows how many jobs of a queue are acquired, and their deliver
   await producer.send([{ topic: 'mails', value: 'a' }])
   const scraper = new GroupScraper('here', cluster, nodeClock, {
     pages: [`http://127.0.0.1:${pages.port}/metrics`],
+    readPage: readSlowPage,
   })
   for await (const job of new JobQueue(cluster, {
     groupId: 'postmen',

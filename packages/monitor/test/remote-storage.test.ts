@@ -4,11 +4,12 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
-import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
+import { serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
 import { until } from '../../test-support/src/until.ts'
 import { BrokerScraper } from '../src/collect/broker-scraper.ts'
+import { clock, network, readSlowPage } from './stall-proof-world.ts'
 
 test('the monitor knows what a broker keeps in remote storage, and what it pays for that', async () => {
   await using parts = new AsyncDisposableStack()
@@ -30,8 +31,9 @@ test('the monitor knows what a broker keeps in remote storage, and what it pays 
   const scraper = parts.use(
     new BrokerScraper({
       cluster: 'test',
-      client: { bootstrapServers: [servers.bootstrap].flat(), clock: nodeClock },
+      client: { bootstrapServers: [servers.bootstrap].flat(), clock, network },
       metrics,
+      readPage: readSlowPage,
     }),
   )
   const remote = async () => (await scraper.scrape())!.brokers[0]!.remote

@@ -1,9 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Cluster, createTopics } from '@vivarium/kafka-client'
-import { nodeClock } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { BrokerScraper } from '../src/collect/broker-scraper.ts'
+import { clock, network } from './stall-proof-world.ts'
 
 const topic = (name: string, replicationFactor: number, minIsr: number) => ({
   ...{ name, partitions: 1, replicationFactor },
@@ -16,7 +16,7 @@ async function risksWith(brokers: number, topics: readonly ReturnType<typeof top
   await createTopics(cluster, topics)
   await using scraper = new BrokerScraper({
     cluster: 'c',
-    client: { bootstrapServers: servers.bootstrapServers, clock: nodeClock },
+    client: { bootstrapServers: servers.bootstrapServers, clock, network },
   })
   const look = async () => {
     const { singleCopy, needAll } = (await scraper.scrape())!

@@ -1,13 +1,13 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { parseConnectString } from '@vivarium/zookeeper-client'
 import { readSettings, SettingsReader } from '../src/collect/server-settings.ts'
+import { clock, network } from './stall-proof-world.ts'
 
 test('the members of an ensemble report their tickTime and voters', async () => {
   await using cluster = await startCluster({ servers: 3, brokers: 0 })
-  const reader = new SettingsReader({ network: nodeNetwork, clock: nodeClock })
+  const reader = new SettingsReader({ network, clock })
   for (const { address } of cluster.servers) {
     const settings = await reader.of(parseConnectString(address).hosts[0]!)
     assert.deepEqual(settings?.voters, [1, 2, 3])

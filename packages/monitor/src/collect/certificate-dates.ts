@@ -4,18 +4,20 @@ import type { PageTls } from './read-page.ts'
 
 /** Certificates change rarely. */
 const refreshIntervalMs = 10 * 60_000
-const timeoutMs = 2_000
+const defaultTimeoutMs = 2_000
 
 /** When the certificates of servers expire. */
 export class CertificateDates {
   readonly #clock: Clock
   readonly #tls: PageTls | undefined
+  readonly #timeoutMs: number
   readonly #known = new Map<string, { endsMs: number | null; readMs: number }>()
 
   /** `tls` is missing if the servers have no TLS. */
-  constructor(clock: Clock, tls: PageTls | undefined) {
+  constructor(clock: Clock, tls: PageTls | undefined, timeoutMs = defaultTimeoutMs) {
     this.#clock = clock
     this.#tls = tls
+    this.#timeoutMs = timeoutMs
   }
 
   /** Milliseconds since the Unix epoch; null without TLS, or if the server does not respond. */
@@ -25,7 +27,7 @@ export class CertificateDates {
     const key = `${host}:${port}`
     const known = this.#known.get(key)
     if (known !== undefined && nowMs - known.readMs < refreshIntervalMs) return known.endsMs
-    const endsMs = await readEnd(host, port, this.#tls)
+    const endsMs = await readEnd(host, port, this.#tls, this.#timeoutMs)
     // An unresponsive server is retried soon.
     if (endsMs !== null) this.#known.set(key, { endsMs, readMs: nowMs })
     return endsMs
@@ -33,7 +35,7 @@ export class CertificateDates {
 }
 
 /** The earliest expiry in the certificate chain, because clients check every certificate. */
-function readEnd(host: string, port: number, tls: PageTls): Promise<number | null> {
+function readEnd(host: string, port: number, tls: PageTls, timeoutMs: number): Promise<number | null> {
   return new Promise(resolve => {
     // An expired certificate must be read, too. Nothing is sent on this connection.
     const socket = connect({ ...tls, host, port, rejectUnauthorized: false, timeout: timeoutMs })
