@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
-import { once } from 'node:events'
 import { get as request } from 'node:http'
 import { connect } from 'node:net'
 import { test } from 'node:test'
+import { until } from '../../test-support/src/until.ts'
 import { type Metric, prometheusText, Quantiles } from '../src/index.ts'
 import { serveOperatorPages } from '../src/node/index.ts'
 
@@ -79,16 +79,27 @@ test('a server’s HTTP endpoints report its health to monitoring and its readin
 
 test('the HTTP endpoints close an idle connection, but not one that waits for its response', async () => {
   const { promise: answer, resolve } = Promise.withResolvers<{ type: string; text: string }>()
-  const pages = { metrics: () => [], problems: () => [], notReadyBecause: () => [], page: () => answer }
+  const arrived = Promise.withResolvers<true>()
+  const page = () => {
+    arrived.resolve(true)
+    return answer
+  }
+  const pages = { metrics: () => [], problems: () => [], notReadyBecause: () => [], page }
   const { port, close } = await serveOperatorPages({ host: '127.0.0.1', port: 0 }, pages, null, 400)
   const isClosed = async (sent: string) => {
     const silent = connect(port, '127.0.0.1')
     silent.write(sent)
     silent.resume()
-    await once(silent, 'close')
+    // The connection is reset if the server closes it before it has read what was sent.
+    silent.on('error', () => {})
+    await new Promise(closed => silent.on('close', closed))
   }
   try {
-    const waiting = fetch(`http://127.0.0.1:${port}/slow`)
+    // A connection is idle until the server has read its request, so a stall at that moment closes it.
+    const { waiting } = await until(async () => {
+      const waiting = fetch(`http://127.0.0.1:${port}/slow`)
+      return (await Promise.race([arrived.promise, waiting.catch(() => false)])) && { waiting }
+    })
     const half = 'POST /slow HTTP/1.1\r\nhost: a\r\ncontent-length: 9\r\n\r\nabc'
     await Promise.all(['', 'GET /health HTTP/1.1\r\n', half].map(isClosed))
     resolve({ type: 'text/plain', text: 'late' })
