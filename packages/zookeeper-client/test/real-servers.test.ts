@@ -10,7 +10,7 @@ import {
   fourLetterWord,
   MultiError,
   type WatchEvent,
-  type ZooKeeper,
+  ZooKeeper,
   ZooKeeperError,
 } from '../src/index.ts'
 
@@ -206,13 +206,28 @@ test('another client can resume and close a session', async () => {
 test('after a long disconnection the session has expired, and its ephemeral znodes are deleted', async () => {
   const network = new SwitchedNetwork()
   await using other = await ensemble.client()
-  const { promise: gone, resolve } = Promise.withResolvers<WatchEvent>()
-  // The watch is set first, so that the short session only has to last for one request.
-  await other.addWatch('/short', 'persistent', event => event.type === 'NodeDeleted' && resolve(event))
-  const zk = await ensemble.client({ network, sessionTimeoutMs: 1_000 })
-  await zk.create('/short', null, { mode: 'ephemeral' })
+  const deleted = new Set<string>()
+  await other.create('/short')
+  await other.addWatch(
+    '/short',
+    'persistent-recursive',
+    ({ type, path }) => type === 'NodeDeleted' && deleted.add(path),
+  )
+  // One slow fsync outlasts so short a session, so the set-up may need another one.
+  const { zk, path } = await until(async () => {
+    const zk = new ZooKeeper({ connect: ensemble.connect, network, sessionTimeoutMs: 1_000 })
+    try {
+      await zk.connected(20_000)
+      return { zk, path: (await zk.create('/short/e-', null, { mode: 'ephemeral-sequential' })).path }
+    } catch (error) {
+      await zk.close()
+      if (codeOf(error) === errorCode.CONNECTIONLOSS || codeOf(error) === errorCode.SESSIONEXPIRED)
+        return null
+      throw error
+    }
+  })
   network.turn(false)
-  assert.equal((await gone).path, '/short')
+  await until(() => deleted.has(path))
   network.turn(true)
   await until(
     () => zk.state === 'expired',
