@@ -2,8 +2,9 @@ import assert from 'node:assert/strict'
 import type { World } from '@vivarium/simulator'
 import { mutated } from '../../../test-support/src/fuzz/mutate.ts'
 import { calmDisk, calmWorld, type Target, type TargetKind } from '../../../test-support/src/fuzz/target.ts'
-import { clientOn, during } from '../../../test-support/src/simulation/during.ts'
+import { clientOn } from '../../../test-support/src/simulation/during.ts'
 import { configFor, hostOf, Member, serverLine } from '../../../test-support/src/simulation/ensemble.ts'
+import { during, pass } from './compression-threads.ts'
 
 interface Image {
   files: Map<string, Buffer>
@@ -37,7 +38,7 @@ async function diskOf(seed: number): Promise<Image> {
     )
     if (i % 5 === 0) await during(world, client.setData(`/n${i}`, 'x'))
   }
-  await world.pass(1_000)
+  await pass(world, 1_000)
   const { tree } = one.server!
   const image = {
     files: world.machine(one.host).disk.image(),
@@ -104,12 +105,11 @@ export const files: TargetKind = {
   },
 }
 
-/** Lets time pass until `isSo` returns true. Snapshots are compressed on real threads, which do not follow simulated time. */
+/** Lets time pass until `isSo` returns true. */
 async function settled(world: World, isSo: () => boolean): Promise<void> {
   for (let attempt = 0; attempt < 1_000; attempt++) {
-    await world.pass(20)
+    await pass(world, 20)
     if (isSo()) return
-    await new Promise(resolve => setTimeout(resolve, 1))
   }
   throw new Error('it neither starts nor ends')
 }
