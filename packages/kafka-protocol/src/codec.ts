@@ -1,7 +1,7 @@
 import { type ByteReader, MalformedBytesError } from '@vivarium/bytes'
 import { MessageWriter } from './message-writer.ts'
 import type { Field, Fields } from './schema.ts'
-import { uuidBytes, uuidText, ZERO_UUID } from './uuid.ts'
+import { commonUuidBytes, commonUuidText, ZERO_UUID } from './uuid.ts'
 
 /** Reads and writes one struct in one version. */
 export interface Codec {
@@ -100,7 +100,7 @@ interface InlineField {
 /**
  * Compiles a function that reads the inline fields and gives all others their defaults:
  *
- *     reader => ({ index: codec0.read(reader), errorMessage: fallback1, recordErrors: fallback2() })
+ *     reader => ({ index: codec0.read(reader), errorMessage: fallback1, recordErrors: [] })
  *
  * V8 reads and creates objects several times as fast if their fields are named in the source. All names come from our declarations.
  */
@@ -115,8 +115,9 @@ function compileRead(fields: Fields, inline: readonly InlineField[]): Codec['rea
     const fallback = defaultOf(field)
     // Messages must not share objects that can be changed.
     const isShared = typeof fallback !== 'object' || fallback === null || Buffer.isBuffer(fallback)
-    given[`fallback${at}`] = isShared ? fallback : () => (Array.isArray(fallback) ? [] : { ...fallback })
-    return `${name}: fallback${at}${isShared ? '' : '()'}`
+    given[`fallback${at}`] = fallback
+    if (isShared) return `${name}: fallback${at}`
+    return `${name}: ${Array.isArray(fallback) ? '[]' : `{ ...fallback${at} }`}`
   })
   return compile(given, `reader => ({ ${values.join(', ')} })`) as Codec['read']
 }
@@ -167,6 +168,7 @@ function writeTagged(
   known: readonly { name: string; tag: number; codec: ValueCodec; fallback: unknown }[],
   value: Readonly<Record<string, unknown>>,
 ): void {
+  if (known.length === 0) return writer.uint8(0)
   const present = known.filter(
     ({ name, fallback }) => value[name] !== undefined && !isDefault(value[name], fallback),
   )
@@ -202,7 +204,10 @@ function valueCodec(
     case 'float64':
       return { read: r => r.float64(), write: (w, v) => w.float64(v as number) }
     case 'uuid':
-      return { read: r => uuidText(r.slice(16, 'uuid')), write: (w, v) => w.bytes(uuidBytes(v as string)) }
+      return {
+        read: r => commonUuidText(r.slice(16, 'uuid')),
+        write: (w, v) => w.bytes(commonUuidBytes(v as string)),
+      }
     case 'string':
       return stringCodec(isFlexible, isNullable)
     case 'bytes':
@@ -342,10 +347,11 @@ function isDefault(value: unknown, fallback: unknown): boolean {
   if (Array.isArray(value) && Array.isArray(fallback)) return value.length === 0
   if (Buffer.isBuffer(value) && Buffer.isBuffer(fallback)) return value.length === 0
   if (value !== null && typeof value === 'object' && fallback !== null && typeof fallback === 'object') {
-    return Object.entries(fallback).every(([name, inner]) => {
+    for (const name in fallback) {
       const given = (value as Record<string, unknown>)[name]
-      return given === undefined || isDefault(given, inner)
-    })
+      if (given !== undefined && !isDefault(given, (fallback as Record<string, unknown>)[name])) return false
+    }
+    return true
   }
   return false
 }

@@ -36,6 +36,9 @@ const requestHeader = {
   clientId: string({ since: 1, nullableSince: 1, default: null, neverFlexible: true }),
 }
 
+/** What follows the correlation id in a flexible response header. A constant, because codecs are cached by their fields. */
+const onlyTaggedFields = {}
+
 export interface DecodedRequest {
   api: Api
   apiVersion: number
@@ -112,7 +115,8 @@ export function encodeRequestPieces<Q extends Fields, R extends Fields>(
   codecOf(requestHeader, headerVersion, headerVersion === 2).write(writer, {
     apiKey: api.key,
     apiVersion,
-    ...header,
+    correlationId: header.correlationId,
+    clientId: header.clientId,
   })
   codecOf(api.request, apiVersion, isFlexible(api, apiVersion)).write(writer, body as Record<string, unknown>)
   writer.patchInt32(0, writer.totalLength - 4)
@@ -159,7 +163,7 @@ export function decodeResponse<Q extends Fields, R extends Fields>(
 ): { correlationId: number; body: Infer<R> } {
   const reader = new ByteReader(frame)
   const correlationId = reader.int32()
-  if (responseHeaderIsFlexible(api, apiVersion)) codecOf({}, 0, true).read(reader)
+  if (responseHeaderIsFlexible(api, apiVersion)) codecOf(onlyTaggedFields, 0, true).read(reader)
   return {
     correlationId,
     body: codecOf(api.response, apiVersion, isFlexible(api, apiVersion)).read(reader) as Infer<R>,
