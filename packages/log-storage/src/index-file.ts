@@ -1,6 +1,7 @@
 import type { Disk, DiskFile } from '@vivarium/platform'
 
 const pageBytes = 4096
+const noEntries = Buffer.alloc(0)
 
 /** Caches the most recently read pages of index files, for all logs of a directory. */
 export class PageCache {
@@ -71,7 +72,7 @@ export class IndexFile {
   readonly #entriesPerPage: number
   readonly #firstKey: number
   #storedCount = 0
-  #waiting: Buffer = Buffer.alloc(0)
+  #waiting: Buffer = noEntries
   #waitingCount = 0
   #pin: SharedFile | null = null
   /** The file may be longer than its entries, after a crash or a truncation. */
@@ -221,6 +222,6 @@ export class IndexFile {
     this.#storedCount += count
     this.#waiting.copyWithin(0, count * entryBytes, this.#waitingCount * entryBytes)
     this.#waitingCount -= count
-    if (this.#waitingCount === 0) this.#waiting = Buffer.alloc(0)
+    if (this.#waitingCount === 0) this.#waiting = noEntries
   }
 }

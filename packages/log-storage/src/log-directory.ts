@@ -181,7 +181,8 @@ export class LogDirectory {
     await this.#spellings.read(disk, waiting)
     const count = waiting.length
     const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)))
-    await each(waiting, next => this.#openKnown(next.topic, next.partition, known(keyOf(next)), summaries))
+    const configs = new Map<string, TopicLogConfig>()
+    await each(waiting, next => this.#openKnown(next, known(keyOf(next)), { summaries, configs }))
     // Logs may be shorter than their recovery points say. New records there are not durable yet (KAFKA-10101).
     await this.#checkpoints.save('recoveryPoints')
     // Nothing has been appended yet. So if this startup fails before then, for example on a full disk, the next one still need not
@@ -222,17 +223,20 @@ export class LogDirectory {
 
   /** Opens a log. If it is corrupt, the others still open, and replicas on other brokers have its records. */
   async #openKnown(
-    topic: string,
-    partition: number,
+    { topic, partition }: { topic: string; partition: number },
     known: KnownState,
-    summaries: SummaryFile,
+    { summaries, configs }: { summaries: SummaryFile; configs: Map<string, TopicLogConfig> },
   ): Promise<void> {
     try {
-      const name = { topic, partition, folder: join(this.path, `${topic}-${partition}`) }
+      const name = this.#nameOf(topic, partition)
+      const config = configs.get(topic) ?? this.#options.configOf(topic)
+      configs.set(topic, config)
       const closed = await summaries.find(`${topic}-${partition}`)
-      const resumed =
-        closed && PartitionLog.resume(this.#context, name, this.#options.configOf(topic), known, closed)
-      this.#partitions.set(keyOf(name), resumed ?? (await this.#open(topic, partition, known)))
+      const resumed = closed && PartitionLog.resume(this.#context, name, config, known, closed)
+      this.#partitions.set(
+        keyOf(name),
+        resumed ?? (await PartitionLog.open(this.#context, name, config, known)),
+      )
     } catch (error) {
       if (isDeviceError(error)) throw error
       this.#damaged.set(keyOf({ topic, partition }), known)
@@ -240,14 +244,8 @@ export class LogDirectory {
     }
   }
 
-  #open(topic: string, partition: number, known: KnownState): Promise<PartitionLog> {
-    const folder = join(this.path, `${topic}-${partition}`)
-    return PartitionLog.open(
-      this.#context,
-      { topic, partition, folder },
-      this.#options.configOf(topic),
-      known,
-    )
+  #nameOf(topic: string, partition: number): { topic: string; partition: number; folder: string } {
+    return { topic, partition, folder: join(this.path, `${topic}-${partition}`) }
   }
 
   // ---- partitions ----------------------------------------------------------------------------------------------------------
@@ -292,8 +290,11 @@ export class LogDirectory {
     this.#creating++
     try {
       await this.#checkpoints.forget(keyOf({ topic, partition }))
-      const log = await this.#open(topic, partition, known)
+      const config = this.#options.configOf(topic)
+      const log = await PartitionLog.open(this.#context, this.#nameOf(topic, partition), config, known)
       await this.#syncNames()
+      // A change in the meantime has reached only the logs that were already listed.
+      log.config = this.#options.configOf(topic)
       this.#partitions.set(keyOf({ topic, partition }), log)
       return log
     } finally {

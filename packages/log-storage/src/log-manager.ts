@@ -269,6 +269,7 @@ export class LogManager {
   /** Starts the periodic tasks: retention, checkpoints and producer expiration. */
   start(): void {
     const { settings } = this.#options
+    this.#configureAll()
     this.#cleaner.start()
     this.#resumeMoves()
     this.#every(settings.retentionCheckMs, async () => {
@@ -285,6 +286,14 @@ export class LogManager {
       const nowMs = this.#world.clock.wallMs()
       for (const log of this.logs()) log.producers.expire(nowMs, settings.producerExpirationMs)
     })
+  }
+
+  /** Opening the logs may have taken minutes, in which configurations may have changed. */
+  #configureAll(): void {
+    for (const [topic, logs] of Map.groupBy(this.logs(), ({ topic }) => topic)) {
+      const config = this.#options.configOf(topic)
+      for (const log of logs) log.config = config
+    }
   }
 
   /** Restarts the moves that the last shutdown interrupted. */

@@ -350,3 +350,22 @@ test('nothing is written after a stop, even if a periodic task was running', asy
   const again = await openTwo(machine)
   assert.equal(again.get('t', 0)!.highWatermark, 1)
 })
+
+test('a configuration that changes while logs are opened or created reaches them', async () => {
+  const machine = new SimulatedDirectory(1)
+  const config = { retentionMs: 1_000 }
+  const first = await openTwo(machine, [], {}, config)
+  const creating = first.create('t', 0, { isNew: true })
+  while (![...machine.machine.disk.image().keys()].some(name => name.includes('/t-0')))
+    await machine.world.pass(0.01)
+  config.retentionMs = 2_000
+  first.configure('t')
+  assert.equal((await machine.run(creating)).config.retentionMs, 2_000)
+  await machine.run(first.stop())
+  machine.machine.kill()
+
+  const second = await openTwo(machine, [], {}, config)
+  config.retentionMs = 3_000
+  second.start()
+  assert.equal(second.get('t', 0)!.config.retentionMs, 3_000)
+})
