@@ -217,10 +217,11 @@ test('the list of groups is complete while brokers load them, and after one was 
   for (const id of [1, 2])
     embedded.broker(id).inject('ListGroups', { error: 'COORDINATOR_LOAD_IN_PROGRESS', times: 1 })
   assert.deepEqual(await listGroups(client), ['seen'])
-  // A new controller drops a dead broker from the metadata before it moves its groups, so the coordinator must be the other one.
-  const other = 3 - client.controllerId
-  if ((await client.coordinatorOf('group', 'seen')).id !== other) await embedded.moveCoordinator('seen')
-  await embedded.broker(other).kill()
+  // The hardest case: a new controller drops its dead predecessor from the metadata before it moves that broker's groups.
+  const { controllerId } = client
+  if ((await client.coordinatorOf('group', 'seen')).id !== controllerId)
+    await embedded.moveCoordinator('seen')
+  await embedded.broker(controllerId).kill()
   assert.deepEqual(await listGroups(client), ['seen'])
 })
 

@@ -113,7 +113,14 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     return this.#partitions.values().filter(({ isLoaded }) => isLoaded)
   }
 
+  /**
+   * Whether a list of this coordinator's keys may be incomplete. That includes the time in which a dead broker still leads a
+   * partition: clients no longer ask it, and the controller is about to move that partition.
+   */
   get isLoading(): boolean {
+    const { metadata } = this.#broker
+    const known = metadata.topic(this.#options.topic)?.partitions.values() ?? []
+    for (const { leader } of known) if (leader >= 0 && !metadata.isAlive(leader)) return true
     return this.#partitions.values().some(({ isLoaded }) => !isLoaded)
   }
 
