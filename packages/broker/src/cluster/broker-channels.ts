@@ -85,7 +85,7 @@ class Channel {
       const waiting = { api, apiVersion, resolve, reject, timer: noTimer, onMemory }
       this.#watch(connection, waiting, timeoutMs, timeoutMs)
       this.#waiting.push({ correlationId, waiting })
-      connection.write(frame)
+      connection.writeNow(frame)
     })
   }
 

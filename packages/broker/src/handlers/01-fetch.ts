@@ -18,6 +18,9 @@ const firstVersionFromFollowers = 11
 /** From this version on, a follower sends its id together with its broker's epoch (KIP-903). */
 const firstVersionWithEpoch = 15
 
+/** The replica id of Kafka's replica verification tool. */
+const debuggingConsumer = -2
+
 /**
  * Reads record batches for consumers and followers. Waits up to `maxWaitMs` until there are `minBytes`.
  *
@@ -77,7 +80,8 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   }
   const response = respond(verdict, fetched, reader.usesIds)
   for (const one of fetched)
-    if (session !== null && one.partition !== null && one.isRead) session.rest(one.from, one.partition)
+    if (session !== null && one.partition !== null && one.isRead)
+      session.rest(one.from, one.partition, reader)
   return response
 })
 
@@ -98,6 +102,7 @@ function readerOf(request: FetchRequest, { apiVersion, listenerName, client }: R
     replicaId,
     brokerEpoch: replicaEpoch,
     needsLeader: replicaId >= 0 || apiVersion < firstVersionFromFollowers,
+    seesUncommitted: replicaId >= 0 || replicaId === debuggingConsumer,
     usesIds: apiVersion >= firstVersionWithIds,
     wantsCommittedOnly: request.isolationLevel === 1,
     needsConversion: apiVersion < firstVersionOfAnyFormat,
@@ -120,7 +125,8 @@ async function readAll(
   let leftBytes = budgetBytes
   for (const one of fetched) {
     // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
-    await one.read(leftBytes, leftBytes === budgetBytes, memory)
+    const reading = one.read(leftBytes, leftBytes === budgetBytes, memory)
+    if (reading !== undefined) await reading
     leftBytes -= one.sizeBytes
   }
 }

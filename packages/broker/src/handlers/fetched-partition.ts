@@ -8,9 +8,6 @@ import type { ResponseMemory } from '../requests/response-memory.ts'
 import { downConvert } from './fetch-formats.ts'
 import { RemoteFetch } from './remote-fetch.ts'
 
-/** Replica id of a debugging consumer, which may read past the high watermark. */
-const debuggingConsumer = -2
-
 /** From this size on, records are sent from the segment file to the socket (zero-copy). */
 const minSentFromFile = 32 * 1024
 
@@ -24,6 +21,8 @@ export interface Reader {
   readonly brokerEpoch: number
   /** Followers and old consumers may fetch only from the leader. */
   readonly needsLeader: boolean
+  /** Followers and debugging consumers may read past the high watermark. */
+  readonly seesUncommitted: boolean
   /** Whether it names topics by id. */
   readonly usesIds: boolean
   readonly wantsCommittedOnly: boolean
@@ -31,6 +30,11 @@ export interface Reader {
   readonly needsConversion: boolean
   readonly rackId: string
   readonly listenerName: string
+}
+
+interface ReadLimits {
+  maxBytes: number
+  mayExceed: boolean
 }
 
 /** One partition of a Fetch request, and its part of the response. */
@@ -161,8 +165,8 @@ export class FetchedPartition {
   get #end(): number {
     const { partition } = this
     if (partition === null) return 0
-    const { replicaId, wantsCommittedOnly } = this.#reader
-    if (replicaId >= 0 || replicaId === debuggingConsumer) return partition.log.readableOffset
+    const { seesUncommitted, wantsCommittedOnly } = this.#reader
+    if (seesUncommitted) return partition.log.readableOffset
     return wantsCommittedOnly ? partition.lastStableOffset : partition.highWatermark
   }
 
@@ -183,8 +187,11 @@ export class FetchedPartition {
     )
   }
 
-  /** Reads records into `memory`. A batch larger than `maxBytes` is taken only if `mayExceed`. */
-  async read(maxBytes: number, mayExceed: boolean, memory: ResponseMemory): Promise<void> {
+  /**
+   * Reads records into `memory`. A batch larger than `maxBytes` is taken only if `mayExceed`. Returns a promise only if it must read
+   * the log, which most partitions of a request need not.
+   */
+  read(maxBytes: number, mayExceed: boolean, memory: ResponseMemory): Promise<void> | void {
     this.#records = []
     this.#sizeBytes = 0
     this.#remoteAborted = null
@@ -198,6 +205,12 @@ export class FetchedPartition {
     if (replicaId >= 0 && leaderThrottle.waitMs(partition, replicaId) > 0) return
     const limits = { maxBytes, mayExceed }
     if (this.#isRemote(partition)) return this.#readRemotely(partition, limits, memory)
+    if (from.fetchOffset < this.#seenEnd) return this.#readLocally(partition, limits, memory)
+  }
+
+  async #readLocally(partition: Partition, limits: ReadLimits, memory: ResponseMemory): Promise<void> {
+    const { maxBytes, mayExceed } = limits
+    const { from } = this
     const slice = await partition.log.slice(
       from.fetchOffset,
       Math.min(from.maxBytes, maxBytes),
@@ -217,14 +230,10 @@ export class FetchedPartition {
     if (records === null) return
     this.#records = [records]
     this.#sizeBytes = records.length
-    if (replicaId >= 0) leaderThrottle.record(partition, records.length)
+    if (this.#reader.replicaId >= 0) this.#broker.replicas.leaderThrottle.record(partition, records.length)
   }
 
-  #readRemotely(
-    partition: Partition,
-    { maxBytes, mayExceed }: { maxBytes: number; mayExceed: boolean },
-    memory: ResponseMemory,
-  ): void {
+  #readRemotely(partition: Partition, { maxBytes, mayExceed }: ReadLimits, memory: ResponseMemory): void {
     const { fetchOffset, maxBytes: budgetBytes } = this.from
     this.#remote ??= new RemoteFetch(this.#broker, partition, fetchOffset, {
       maxBytes: Math.min(budgetBytes, maxBytes),
@@ -293,7 +302,7 @@ export class FetchedPartition {
       highWatermark: isReadable ? partition.highWatermark : -1,
       lastStableOffset: isReadable ? partition.lastStableOffset : -1,
       logStartOffset: isReadable ? partition.log.logStartOffset : -1,
-      divergingEpoch: this.#diverging ?? { epoch: -1, endOffset: -1 },
+      divergingEpoch: this.#diverging ?? undefined,
       abortedTransactions: this.#aborted,
       preferredReadReplica: this.#preferredReplica,
       records: this.#records,

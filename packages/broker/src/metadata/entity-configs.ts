@@ -34,6 +34,8 @@ export class EntityConfigs {
   readonly #broker: ConfigsHost
   readonly #log: Log
   readonly #texts = new Map<EntityPath, ReadonlyMap<string, string>>()
+  /** The entries of `#texts` for topics, by name, because every write looks them up. */
+  readonly #topics = new Map<string, ReadonlyMap<string, string>>()
   readonly #topicListeners = new Set<(topic: string) => void>()
   readonly #brokerListeners = new Set<() => void>()
   readonly #clientListeners = new Set<() => void>()
@@ -66,14 +68,12 @@ export class EntityConfigs {
 
   /** The topic's config overrides, as strings by key; empty if it has none. */
   topicTexts(name: string): ReadonlyMap<string, string> {
-    return this.#texts.get(`topics/${name}`) ?? none
+    return this.#topics.get(name) ?? none
   }
 
   /** Names of the topics whose overrides match. */
   topicsWhere(isSo: (texts: ReadonlyMap<string, string>) => boolean): string[] {
-    return [...this.#texts].flatMap(([path, texts]) =>
-      path.startsWith('topics/') && isSo(texts) ? [path.slice('topics/'.length)] : [],
-    )
+    return [...this.#topics].flatMap(([name, texts]) => (isSo(texts) ? [name] : []))
   }
 
   /** The dynamic configuration of one broker. */
@@ -144,6 +144,7 @@ export class EntityConfigs {
   /** Forgets the configuration of a deleted topic. */
   forgetTopic(name: string): void {
     this.#texts.delete(`topics/${name}`)
+    this.#topics.delete(name)
   }
 
   /** Replaces a configuration and creates a change notification for the other brokers, which apply it a moment later. */
@@ -222,6 +223,8 @@ export class EntityConfigs {
     if (isSame(before ?? none, texts)) return
     if (entity.startsWith('topics/')) {
       const topic = entity.slice('topics/'.length)
+      if (texts.size === 0) this.#topics.delete(topic)
+      else this.#topics.set(topic, texts)
       for (const listener of this.#topicListeners) listener(topic)
     } else if (entity === `brokers/${this.#broker.id}` || entity === `brokers/${defaultEntity}`) {
       for (const listener of this.#brokerListeners) listener()

@@ -17,7 +17,7 @@ import { FrameReceiver } from '../cluster/frame-receiver.ts'
 import type { Block, BlockPool } from '../requests/block-pool.ts'
 import type { Handler, PipelinedHandler } from '../requests/handler.ts'
 import { CloseConnection } from '../requests/late-requests.ts'
-import { ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
+import { guaranteedBytes, ResponseMemory, type ResponseParts } from '../requests/response-memory.ts'
 import { type Capabilities, versionsToTell } from '../requests/versions.ts'
 import type { Client } from '../security/client.ts'
 import { DueResponse, type ServedRequest } from './due-response.ts'
@@ -335,7 +335,9 @@ export class RequestConnection {
     this.lastActiveMs = nowMs
     const pieces = writer.pieces()
     const last = pieces.pop()!
-    if (pieces.length === 0 && parts === null) {
+    // A single piece holds copies of the records. Unless it is small, their memory still counts until the client has read it.
+    if (pieces.length === 0 && (parts === null || last.length <= guaranteedBytes)) {
+      parts?.release()
       this.#connection.writeNow(last)
       this.#endIfDone()
       return

@@ -11,7 +11,7 @@ export function byTopic<T, R>(
   for (const one of list) {
     const { topic, log } = partitionOf(one)
     const topicId = log.topicId ?? ZERO_UUID
-    const key = `${topicId} ${topic}`
+    const key = log.topicId ?? topic
     let group = topics.get(key)
     if (group === undefined) {
       group = { topic, topicId, partitions: [] }

@@ -1,4 +1,5 @@
 import type { Partition } from './partition.ts'
+import { PartitionMap } from './partition-map.ts'
 
 /**
  * How a follower treats a partition:
@@ -46,7 +47,7 @@ const failed: FetchState = { kind: 'failed' }
  */
 export class FetchPlan {
   readonly #followed = new Map<Partition, FollowedPartition>()
-  readonly #byTopic = new Map<string, FollowedPartition>()
+  readonly #byTopic = new PartitionMap<FollowedPartition>()
   readonly #delayed = new Set<FollowedPartition>()
   #fetchingCount = 0
   #withoutId = 0
@@ -56,7 +57,7 @@ export class FetchPlan {
   /** Partitions whose position in the session is out of date. */
   readonly #changed = new Set<FollowedPartition>()
   /** By topic id: a new topic may have the name of a deleted one. */
-  readonly #forgotten = new Map<string, Partition>()
+  readonly #forgotten = new PartitionMap<Partition>()
 
   get size(): number {
     return this.#followed.size
@@ -69,7 +70,7 @@ export class FetchPlan {
 
   /** `topic` is its id, or its name if it has none. */
   find(topic: string, index: number): FollowedPartition | null {
-    return this.#byTopic.get(`${topic} ${index}`) ?? null
+    return this.#byTopic.get(topic, index) ?? null
   }
 
   isFollowed(followed: FollowedPartition): boolean {
@@ -89,7 +90,7 @@ export class FetchPlan {
       retries: 0,
     }
     this.#followed.set(partition, followed)
-    this.#byTopic.set(keyOf(partition), followed)
+    this.#byTopic.set(topicKeyOf(partition), partition.partition, followed)
     if (partition.log.topicId === null) this.#withoutId++
     this.resume(followed)
     return followed
@@ -100,7 +101,7 @@ export class FetchPlan {
     if (followed === undefined) return
     this.#enter(followed, failed)
     this.#followed.delete(partition)
-    this.#byTopic.delete(keyOf(partition))
+    this.#byTopic.delete(topicKeyOf(partition), partition.partition)
     if (partition.log.topicId === null) this.#withoutId--
   }
 
@@ -128,14 +129,14 @@ export class FetchPlan {
     if (followed.state.kind === 'fetching') {
       this.#fetchingCount--
       this.#changed.delete(followed)
-      this.#forgotten.set(keyOf(partition), partition)
+      this.#forgotten.set(topicKeyOf(partition), partition.partition, partition)
     }
     followed.state = state
     this.#delayed.delete(followed)
     if (state.kind === 'delayed') this.#delayed.add(followed)
     if (state.kind !== 'fetching') return true
     this.#fetchingCount++
-    this.#forgotten.delete(keyOf(partition))
+    this.#forgotten.delete(topicKeyOf(partition), partition.partition)
     return true
   }
 
@@ -187,6 +188,6 @@ export class FetchPlan {
   }
 }
 
-function keyOf({ topic, partition, log }: Partition): string {
-  return `${log.topicId ?? topic} ${partition}`
+function topicKeyOf({ topic, log }: Partition): string {
+  return log.topicId ?? topic
 }

@@ -1,5 +1,6 @@
 import type { FetchRequest } from '@vivarium/kafka-protocol'
 import type { Partition } from './partition.ts'
+import { PartitionMap } from './partition-map.ts'
 
 /** A partition that a session requests. */
 export interface FetchedFrom {
@@ -24,7 +25,8 @@ export class FetchSession {
   readonly id: number
   epoch = 1
   lastUsedMs: number
-  readonly #partitions = new Map<string, FetchedFrom>()
+  /** By topic id, or by name if the reader uses no ids. */
+  readonly #partitions = new PartitionMap<FetchedFrom>()
   /** Partitions that the next request must check. */
   readonly #awake = new Set<FetchedFrom>()
   /** Unsubscribe functions for the listeners on idle partitions. */
@@ -48,33 +50,43 @@ export class FetchSession {
     return [...this.#awake]
   }
 
-  get(key: string): FetchedFrom | undefined {
-    return this.#partitions.get(key)
+  get(topicKey: string, partition: number): FetchedFrom | undefined {
+    return this.#partitions.get(topicKey, partition)
   }
 
-  set(key: string, from: FetchedFrom): void {
-    this.delete(key)
-    this.#partitions.set(key, from)
+  set(topicKey: string, from: FetchedFrom): void {
+    this.#stopChecking(this.get(topicKey, from.partition))
+    this.#partitions.set(topicKey, from.partition, from)
     this.#awake.add(from)
   }
 
-  delete(key: string): void {
-    const from = this.#partitions.get(key)
-    if (from === undefined) return
-    this.#partitions.delete(key)
-    this.#awake.delete(from)
+  delete(topicKey: string, partition: number): void {
+    this.#stopChecking(this.get(topicKey, partition))
+    this.#partitions.delete(topicKey, partition)
+  }
+
+  clear(): void {
+    for (const from of this.#partitions.values()) this.#stopChecking(from)
+    this.#partitions.clear()
+  }
+
+  #stopChecking(from: FetchedFrom | undefined): void {
+    if (from === undefined || this.#awake.delete(from)) return
     this.#idle.get(from)?.()
     this.#idle.delete(from)
   }
 
-  clear(): void {
-    for (const key of [...this.#partitions.keys()]) this.delete(key)
-  }
-
-  /** Marks a partition without new records as idle until it changes. */
-  rest(from: FetchedFrom, partition: Partition): void {
+  /** Marks a partition without new records as idle until it changes in a way that the reader can see. */
+  rest(from: FetchedFrom, partition: Partition, { seesUncommitted }: { seesUncommitted: boolean }): void {
     if (!this.#awake.delete(from)) return
+    const { state, highWatermark } = partition
+    const { logStartOffset } = partition.log
     const stopListening = partition.onChange(() => {
+      const isSameForConsumers =
+        partition.state === state &&
+        partition.highWatermark === highWatermark &&
+        partition.log.logStartOffset === logStartOffset
+      if (isSameForConsumers && !seesUncommitted) return
       stopListening()
       this.#idle.delete(from)
       this.#awake.add(from)
@@ -145,10 +157,9 @@ export class FetchSessions {
     if (isFull) {
       const count = request.topics.reduce((sum, { partitions }) => sum + partitions.length, 0)
       const session = sessionEpoch === 0 && count <= maxPartitions ? this.#create(nowMs) : null
-      const partitions = session ?? new Map<string, FetchedFrom>()
-      merge(partitions, request, usesIds, nameOf)
-      const all = partitions instanceof FetchSession ? partitions.awake : [...partitions.values()]
-      return { kind: 'full', session, partitions: all }
+      const named = session ?? new FetchSession(0, nowMs)
+      merge(named, request, usesIds, nameOf)
+      return { kind: 'full', session, partitions: named.awake }
     }
     const session = this.#sessions.get(sessionId)
     if (session === undefined) return { kind: 'error', error: 'not-found' }
@@ -156,8 +167,7 @@ export class FetchSessions {
     session.epoch = session.epoch === 2 ** 31 - 1 ? 1 : session.epoch + 1
     session.lastUsedMs = nowMs
     for (const { topic, topicId, partitions } of request.forgottenTopicsData) {
-      const name = usesIds ? topicId : topic
-      for (const partition of partitions) session.delete(`${name} ${partition}`)
+      for (const partition of partitions) session.delete(usesIds ? topicId : topic, partition)
     }
     merge(session, request, usesIds, nameOf)
     const partitions = session.awake
@@ -188,7 +198,7 @@ export class FetchSessions {
 }
 
 function merge(
-  partitions: Pick<Map<string, FetchedFrom>, 'get'> & { set(key: string, from: FetchedFrom): unknown },
+  session: FetchSession,
   request: FetchRequest,
   usesIds: boolean,
   nameOf: (topicId: string) => string,
@@ -204,8 +214,8 @@ function merge(
       logStartOffset,
       partitionMaxBytes,
     } of topic.partitions) {
-      const known = partitions.get(`${key} ${partition}`)
-      partitions.set(`${key} ${partition}`, {
+      const known = session.get(key, partition)
+      session.set(key, {
         topic: name,
         topicId: topic.topicId,
         partition,

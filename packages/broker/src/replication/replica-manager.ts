@@ -24,6 +24,7 @@ import { IsrChanges } from './isr-changes.ts'
 import { LedPartitions } from './led-partitions.ts'
 import { LostRecords } from './lost-records.ts'
 import { Partition } from './partition.ts'
+import { PartitionMap } from './partition-map.ts'
 import type { FetcherOptions, FindRemotePart } from './replica-fetcher.ts'
 import { ReplicaFetchers } from './replica-fetchers.ts'
 import { ReplicationThrottle } from './replication-throttle.ts'
@@ -76,7 +77,7 @@ export class ReplicaManager implements ControlledReplicas {
   readonly leaderThrottle: ReplicationThrottle
   readonly #broker: ReplicationHost
   readonly #log: Log
-  readonly #partitions = new Map<string, Partition>()
+  readonly #partitions = new PartitionMap<Partition>()
   /** Followers of the partitions that are led here. */
   readonly led: LedPartitions
   readonly isolation: Isolation
@@ -201,7 +202,7 @@ export class ReplicaManager implements ControlledReplicas {
     for (const partition of [...this.#partitions.values()]) {
       if (partition.log.failure === null) continue
       const { topic, partition: index, leaderEpoch } = partition
-      this.#partitions.delete(partition.log.name)
+      this.#partitions.delete(topic, index)
       this.#offline.add(partition.log.name)
       background(this.#fetchers.remove(partition), () => {})
       partition.stop()
@@ -240,7 +241,7 @@ export class ReplicaManager implements ControlledReplicas {
   }
 
   partition(topic: string, index: number): Partition | null {
-    return this.#partitions.get(`${topic}-${index}`) ?? null
+    return this.#partitions.get(topic, index) ?? null
   }
 
   /** Whether another broker may already lead a partition that this one considers its own. */
@@ -377,7 +378,7 @@ export class ReplicaManager implements ControlledReplicas {
       isCutOff: partition => this.isolation.concerns(partition),
       traffic: metrics.traffic.of(topic),
     })
-    this.#partitions.set(log.name, partition)
+    this.#partitions.set(topic, index, partition)
     return partition
   }
 
@@ -420,15 +421,9 @@ export class ReplicaManager implements ControlledReplicas {
   async #forget(partition: Partition): Promise<void> {
     const { topic, partition: index, leaderEpoch } = partition
     await this.#endRole(partition)
-    this.#partitions.delete(partition.log.name)
+    this.#partitions.delete(topic, index)
     this.#tell({ topic, partition: index, role: 'deleted', leaderEpoch })
-    if (!this.#hasPartitionOf(topic)) this.#broker.metrics.traffic.forget(topic)
-  }
-
-  #hasPartitionOf(topic: string): boolean {
-    const count = this.#broker.metadata.topic(topic)?.partitions.size ?? 0
-    for (let index = 0; index < count; index++) if (this.partition(topic, index) !== null) return true
-    return false
+    if (!this.#partitions.hasTopic(topic)) this.#broker.metrics.traffic.forget(topic)
   }
 
   /** Reads whole batches of the local log from `offset` up to the high watermark. Coordinators load their state from these. */

@@ -20,6 +20,7 @@ const maxWaitMs = 1_000
  */
 export class ReplicationThrottle {
   readonly #side: 'leader' | 'follower'
+  readonly #rateKey: `${'leader' | 'follower'}.replication.throttled.rate`
   readonly #host: ThrottleHost
   /** Bytes that were sent and that the rate has not covered yet. */
   #owedBytes = 0
@@ -27,6 +28,7 @@ export class ReplicationThrottle {
 
   constructor(side: 'leader' | 'follower', host: ThrottleHost) {
     this.#side = side
+    this.#rateKey = `${side}.replication.throttled.rate`
     this.#host = host
   }
 
@@ -44,7 +46,7 @@ export class ReplicationThrottle {
   }
 
   get #bytesPerSecond(): number {
-    return Math.max(1, this.#host.settings.values[`${this.#side}.replication.throttled.rate`])
+    return Math.max(1, this.#host.settings.values[this.#rateKey])
   }
 
   #owed(): number {

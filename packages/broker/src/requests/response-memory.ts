@@ -2,7 +2,7 @@ import type { LogSlice } from '@vivarium/log-storage'
 import type { Block, BlockPool } from './block-pool.ts'
 
 /** Memory that each connection may always use, even if many others read their responses slowly. */
-const guaranteedBytes = 64 * 1024
+export const guaranteedBytes = 64 * 1024
 
 /** Memory for the response that a connection is preparing. It is reused as soon as the response has been sent. */
 export class ResponseMemory {
