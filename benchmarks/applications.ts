@@ -8,10 +8,11 @@ import { warmUp } from './warm-up.ts'
 
 const partitionCounts = [12, 100, 1_000]
 const codecs = ['none', 'lz4', 'zstd', 'gzip']
-/** Records/s. Neither saturates two cores. */
-const rates = [100, 1_000]
+/** Records/s. Saturates neither side on two cores, although each record is a batch of its own. */
+const steadyRate = 200
+const firstSearchedRate = 1_000
 const warmUpRate = 2_000
-const secondsPerTurn = 3
+const secondsPerTurn = 5
 const secondsPerStep = 1.5
 const maxP99Ms = 100
 
@@ -78,22 +79,23 @@ function warm(servers: Servers, name: string, load: Load, { warmUpSeconds }: Opt
 }
 
 async function measure(name: string, load: Load): Promise<Figure[]> {
-  const figures: Figure[] = []
-  for (const rate of rates) {
-    const { cpu, seconds, p50Ms, p99Ms } = await load(rate, secondsPerTurn)
-    figures.push(
-      less(`${name}, ${rate} records/s: CPU`, 'cores', cpu / seconds),
-      less(`${name}, ${rate} records/s: median`, 'ms', p50Ms),
-      less(`${name}, ${rate} records/s: 99th percentile`, 'ms', p99Ms),
-    )
-  }
-  return [...figures, more(`${name}: highest rate within ${maxP99Ms} ms`, '1/s', await highestRate(load))]
+  const { cpu, seconds, p50Ms, p99Ms } = await load(steadyRate, secondsPerTurn)
+  return [
+    less(`${name}, ${steadyRate} records/s: CPU`, 'cores', cpu / seconds),
+    less(`${name}, ${steadyRate} records/s: median`, 'ms', p50Ms),
+    less(`${name}, ${steadyRate} records/s: 99th percentile`, 'ms', p99Ms),
+    more(`${name}: highest rate within ${maxP99Ms} ms`, '1/s', await highestRate(load)),
+  ]
 }
 
-/** The highest rate whose 99th percentile stays under the limit, to about 20 %. 0 if even the first is too high. */
+/**
+ * The highest rate whose 99th percentile stays under the limit, to about 20 %; 0 if it is below a quarter of the first. A rate gets two
+ * attempts, because one stall of the machine would end the search.
+ */
 async function highestRate(load: Load): Promise<number> {
-  const holds = async (rate: number) => (await load(rate, secondsPerStep)).p99Ms < maxP99Ms
-  let [low, high] = [0, rates.at(-1)!]
+  const attempt = async (rate: number) => (await load(rate, secondsPerStep)).p99Ms < maxP99Ms
+  const holds = async (rate: number) => (await attempt(rate)) || attempt(rate)
+  let [low, high] = [0, firstSearchedRate]
   while (await holds(high)) [low, high] = [high, 2 * high]
   for (let step = 0; step < 2; step++) {
     const middle = (low + high) / 2

@@ -1,6 +1,7 @@
 // The cost of thousands of partitions when they are created, when a broker starts, and when the controller crashes.
 import { setTimeout as delay } from 'node:timers/promises'
 import { Cluster, Producer } from '@vivarium/kafka-client'
+import { nodeDisk } from '@vivarium/platform/node'
 import { controllerOf } from './failover.ts'
 import { type Figure, isNamed, less, type Options } from './results.ts'
 import { inTurn, type Kind, Servers, until } from './servers.ts'
@@ -11,14 +12,23 @@ const partitionsPerTopic = 1_000
 const timeoutMs = 900_000
 /** Time for the work that brokers do in the background. */
 const settleMs = 2_000
+/** For jars, sockets and checkpoints. */
+const otherOpenFiles = 1_000
 
 export async function compareManyPartitions(
   figures: Record<Kind, Figure[]>,
   options: Options,
 ): Promise<void> {
   if (!isNamed(name, options.only)) return
+  const { partitions = 20_000 } = options
+  const { maxOpenFiles = Number.POSITIVE_INFINITY } = nodeDisk
+  const fitsApache = partitions + otherOpenFiles <= maxOpenFiles
+  if (!fitsApache)
+    console.error(
+      `  apache: ${name}: left out, because it keeps a file open for each partition, and the limit is ${maxOpenFiles}. Raise it (ulimit -n), or use fewer --partitions.`,
+    )
   for (const kind of inTurn(options.rounds))
-    figures[kind].push(...(await measureManyPartitions(kind, options.partitions ?? 20_000)))
+    if (kind === 'ours' || fitsApache) figures[kind].push(...(await measureManyPartitions(kind, partitions)))
 }
 
 /** Each partition has a replica on each of three brokers. */

@@ -50,7 +50,7 @@ export interface Row {
   unit: string
   /** The median of each side. */
   values: Readonly<Record<string, number>>
-  /** Median over all rounds of Vivarium's value divided by the best value of the others. */
+  /** Median over all rounds of Vivarium's value divided by the best value of the others. NaN if there are none. */
   ratio: number
   isMoreBetter: boolean
 }
@@ -76,7 +76,7 @@ export function summarise(figures: Figures): Row[] {
       workload,
       unit,
       values: Object.fromEntries(sides.map(([side, list]) => [side, median(list.map(({ value }) => value))])),
-      ratio: median(ratios),
+      ratio: rivals.length === 0 ? Number.NaN : median(ratios),
       isMoreBetter,
     }
   })
@@ -127,7 +127,8 @@ export function machine(): string {
 
 function cells({ workload, unit, values, ratio, isMoreBetter }: Row, sides: readonly string[]): string[] {
   const columns = sides.map(side => (values[side] === undefined ? '' : short(values[side])))
-  return [workload, unit, ...columns, `${ratio.toFixed(2)}x`, isMoreBetter ? 'more' : 'less']
+  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x` : ''
+  return [workload, unit, ...columns, times, isMoreBetter ? 'more' : 'less']
 }
 
 function short(value: number): string {
