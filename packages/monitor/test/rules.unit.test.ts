@@ -91,6 +91,11 @@ test('a crash is detected just as soon if the last sample of the server had no m
   )
 })
 
+test('the first election of an ensemble that starts with the monitor raises no alert, unless it does not end', () => {
+  assert.deepEqual(play([...times(8, 'KKK'), ...times(20, 'FLF')]), [])
+  assert.deepEqual(play(times(40, 'KKK')), ['10 NoLeader firing', '34 QuorumAtRisk firing'])
+})
+
 test('a restart that takes a second raises no alert', () => {
   assert.deepEqual(play([...times(5, 'FLF'), 'DLF', ...times(5, 'FLF')]), [])
 })

@@ -92,6 +92,8 @@ export function followServer(
   // A server that was down for less than the time between two probes shows a lower uptime.
   const isNewProcess = (values.uptime ?? Number.POSITIVE_INFINITY) < (before?.values.uptime ?? 0)
   if (server in presence.away || isNewProcess) noteReturn(presence, server, ts, isRestart)
+  // It may have started together with the monitor, and be in its first election.
+  else if (before === undefined && role === 'looking') noteReturn(presence, server, ts, true)
 }
 
 export function followBroker(presence: Presence, broker: BrokerStatus, ts: number, isFirst: boolean): void {
