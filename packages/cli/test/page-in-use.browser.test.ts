@@ -14,6 +14,7 @@ import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { Browser, Page } from 'playwright-core'
+import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { until } from '../../test-support/src/until.ts'
 import {
   assertFits,
@@ -25,7 +26,6 @@ import {
   shows,
   withoutBrowser as skip,
 } from './browser.ts'
-import { longTimeouts } from './long-timeouts.ts'
 
 // Tests the page in a browser, in situations that a healthy cluster does not have: the monitor's records are written here.
 

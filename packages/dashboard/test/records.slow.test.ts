@@ -16,13 +16,13 @@ import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
+import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { RecordEvent, RecordView, TransferView } from '../src/api/records.ts'
 import { sources } from '../src/server/monitor-topics.ts'
 import { Copier } from '../src/server/records/copier.ts'
 import { loadFormats } from '../src/server/records/formats.ts'
 import { Records } from '../src/server/records/records.ts'
-import { longTimeouts } from './long-timeouts.ts'
 
 // Browsing, export, import and replay, through the HTTP API.
 

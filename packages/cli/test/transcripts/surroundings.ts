@@ -7,7 +7,7 @@ import { gunzipSync } from 'node:zlib'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { crc32c } from '../../../bytes/src/crc32c.ts'
-import { longTimeouts } from '../long-timeouts.ts'
+import { longTimeouts } from '../../../test-support/src/long-timeouts.ts'
 import type { Places } from './transcript.ts'
 
 /** Everything that transcripts refer to: a fresh cluster of three brokers, and files that Apache's servers wrote. */
