@@ -5,6 +5,9 @@ import { type FileLock, FileLockedError } from '../disk.ts'
 
 /** SQLITE_BUSY: somebody else has locked the file. */
 const busy = 5
+/** SQLite locks in steps, so two that try at the same moment can both fail. `isLocked` is in the way for a moment, too. */
+const retries = 3
+const minBackoffMs = 10
 
 /** Locks that are held. Without a reference, the garbage collector would close the database and release its lock. */
 const held = new Set<DatabaseSync>()
@@ -26,21 +29,30 @@ export async function lockFile(path: string): Promise<FileLock> {
     )
     return { release: () => {} }
   }
-  const { DatabaseSync } = sqlite
-  const database = new DatabaseSync(path)
-  try {
-    // The journal stays in memory: there must be no second file.
-    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
-  } catch (error) {
-    database.close()
-    if ((error as { errcode?: number }).errcode !== busy) throw error
-    throw new FileLockedError(path, await holderOf(path))
+  let database = tryLock(sqlite, path)
+  for (let retry = 0; database === null; retry++) {
+    if (retry === retries) throw new FileLockedError(path, await holderOf(path))
+    await new Promise(resolve => setTimeout(resolve, minBackoffMs * (1 + 2 * Math.random())))
+    database = tryLock(sqlite, path)
   }
   held.add(database)
   return {
     release: () => {
       if (held.delete(database)) database.close()
     },
+  }
+}
+
+function tryLock({ DatabaseSync }: typeof import('node:sqlite'), path: string): DatabaseSync | null {
+  const database = new DatabaseSync(path)
+  try {
+    // The journal stays in memory: there must be no second file.
+    database.exec('PRAGMA journal_mode = MEMORY; BEGIN EXCLUSIVE')
+    return database
+  } catch (error) {
+    database.close()
+    if ((error as { errcode?: number }).errcode === busy) return null
+    throw error
   }
 }
 
