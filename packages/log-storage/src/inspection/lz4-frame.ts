@@ -5,7 +5,7 @@
 
 const magic = 0x184d2204
 const flag = { independentBlocks: 0x20, blockChecksums: 0x10, contentSize: 8, contentChecksum: 4 }
-/** Copies move 8 bytes at a time, and may pass the end by less than this. */
+/** Copies move 16 bytes at a time, and may pass the end by as many. */
 const slackBytes = 16
 /** A block ends with at least this many literals. */
 const lastLiterals = 5
@@ -68,8 +68,10 @@ function decodeBlock(
       more = from.getUint8(at++)
     }
     if (literals > end - at || literals > limit - out) return -1
-    if (at + literals + 8 <= end) copyWords(from, at, to, out, literals)
-    else copyBytes(from, at, to, out, literals)
+    if (at + literals + 16 <= end) {
+      copy16(from, at, to, out)
+      for (let i = 16; i < literals; i += 16) copy16(from, at + i, to, out + i)
+    } else copyBytes(from, at, to, out, literals)
     at += literals
     out += literals
     if (at === end) return literals >= lastLiterals || out - literals === outStart ? out : -1
@@ -82,18 +84,19 @@ function decodeBlock(
       more = from.getUint8(at++)
     }
     if (distance === 0 || distance > out - windowStart || matched > limit - out) return -1
-    if (distance >= 4) copyWords(to, out - distance, to, out, matched)
-    else copyBytes(to, out - distance, to, out, matched)
+    if (distance >= 8) {
+      copy16(to, out - distance, to, out)
+      for (let i = 16; i < matched; i += 16) copy16(to, out - distance + i, to, out + i)
+    } else copyBytes(to, out - distance, to, out, matched)
     out += matched
   }
   return -1
 }
 
-function copyWords(from: DataView, at: number, to: DataView, out: number, count: number): void {
-  for (let i = 0; i < count; i += 8) {
-    to.setInt32(out + i, from.getInt32(at + i, true), true)
-    to.setInt32(out + i + 4, from.getInt32(at + i + 4, true), true)
-  }
+/** Most literals and matches are this short. The compiler keeps the 64-bit values in registers. */
+function copy16(from: DataView, at: number, to: DataView, out: number): void {
+  to.setBigInt64(out, from.getBigInt64(at, true), true)
+  to.setBigInt64(out + 8, from.getBigInt64(at + 8, true), true)
 }
 
 function copyBytes(from: DataView, at: number, to: DataView, out: number, count: number): void {
