@@ -93,7 +93,7 @@ export function followServer(
   const isNewProcess = (values.uptime ?? Number.POSITIVE_INFINITY) < (before?.values.uptime ?? 0)
   if (server in presence.away || isNewProcess) noteReturn(presence, server, ts, isRestart)
   // It may have started together with the monitor, and be in its first election.
-  else if (before === undefined && role === 'looking') noteReturn(presence, server, ts, true)
+  else if (isFirst && role === 'looking' && before?.role !== 'looking') noteReturn(presence, server, ts, true)
 }
 
 export function followBroker(presence: Presence, broker: BrokerStatus, ts: number, isFirst: boolean): void {
