@@ -19,7 +19,7 @@ import { basename, dirname, join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { publint } from 'publint'
 import { formatMessage } from 'publint/utils'
-import { freePorts } from '../packages/test-support/src/free-ports.ts'
+import { freeBasePort, freePorts } from '../packages/test-support/src/free-ports.ts'
 import { until } from '../packages/test-support/src/until.ts'
 import { build } from './build.ts'
 import { runExamples } from './examples.ts'
@@ -88,7 +88,8 @@ test('on a Node that is too old, the command says so in one line', () => {
 })
 
 test('`npx vivarium up` starts a cluster, and all examples of the packages run on it', async () => {
-  const [zookeeper, kafka, dashboard] = await freePorts(3)
+  const base = await freeBasePort()
+  const [zookeeper, kafka, dashboard] = [base, base + 10, base + 20]
   await startCluster([
     ...['--servers', '1', '--brokers', '1', '--zookeeper-port', String(zookeeper)],
     ...['--kafka-port', String(kafka), '--dashboard-port', String(dashboard)],

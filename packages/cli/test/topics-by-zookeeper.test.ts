@@ -1,12 +1,11 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startCluster } from '@vivarium/testing'
+import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { ZooKeeperTopics } from '../src/commands/kafka-topics/topics-by-zookeeper.ts'
 
 test('topics are created, extended and changed through ZooKeeper alone, and the brokers follow', async () => {
-  // A stall of the event loop must not change leaders or ISRs.
-  const brokerSettings = { 'zookeeper.session.timeout.ms': 600_000, 'replica.lag.time.max.ms': 600_000 }
-  await using cluster = await startCluster({ brokers: 3, brokerSettings })
+  await using cluster = await startCluster({ brokers: 3, brokerSettings: longTimeouts })
   const topics = await ZooKeeperTopics.connect(cluster.zookeeperConnect)
   try {
     const wanted = { partitions: 3, replicationFactor: 2, assignment: null, isRackAware: true }

@@ -7,6 +7,7 @@ import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
+import { longTimeouts } from '../../test-support/src/long-timeouts.ts'
 import { until } from '../../test-support/src/until.ts'
 import type { BrokerDetails } from '../src/api/brokers.ts'
 import type { ElectionResult } from '../src/api/elections.ts'
@@ -23,9 +24,7 @@ let origin: string
 let auditFile: string
 
 before(async () => {
-  // A stall of the event loop must not change leaders or ISRs.
-  const brokerSettings = { 'zookeeper.session.timeout.ms': 600_000, 'replica.lag.time.max.ms': 600_000 }
-  cluster = parts.use(await startCluster({ brokers: 2, brokerSettings }))
+  cluster = parts.use(await startCluster({ brokers: 2, brokerSettings: longTimeouts }))
   const { bootstrapServers, zookeeperConnect: address } = cluster
   client = parts.use(new Cluster({ bootstrapServers, clientId: 'checkout' }))
   const admin = new Admin(client)
