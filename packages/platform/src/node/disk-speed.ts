@@ -7,6 +7,8 @@ const longestMs = 0.25
  * time.
  */
 const waitRatio = 100
+/** A reader that has missed the page cache will probably miss it again within this time. */
+const coldMs = 60_000
 
 /**
  * Decides whether short file I/O may run in the event loop. That is cheaper than the thread pool as long as it hits the page cache.
@@ -17,6 +19,11 @@ export class ShortWork {
 
   isQuick(nowMs: number): boolean {
     return nowMs >= this.#isSlowUntilMs
+  }
+
+  /** Whether I/O has waited for a disk lately, even if it is quick again. */
+  wasSlow(nowMs: number): boolean {
+    return this.#isSlowUntilMs > 0 && nowMs < this.#isSlowUntilMs + coldMs
   }
 
   /** Call it after I/O in the event loop. `hasWaited` says whether the thread may have blocked, as opposed to being preempted. */
@@ -32,6 +39,11 @@ let countedDiskReads = 0
 
 export function mayReadInEventLoop(nowMs: number): boolean {
   return reads.isQuick(nowMs)
+}
+
+/** Whether some reader needs the disk, so that asking the page cache before each read is worth its system call. */
+export function hasColdReads(nowMs: number): boolean {
+  return reads.wasSlow(nowMs)
 }
 
 /** Call it after each read in the event loop. */

@@ -14,7 +14,7 @@ import {
 } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Disk, DiskFile } from '../disk.ts'
-import { mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } from './disk-speed.ts'
+import { hasColdReads, mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { isInPageCache } from './page-cache.ts'
@@ -175,8 +175,9 @@ export class NodeDiskFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     const { fd } = this.#handle
     const beganMs = performance.now()
-    // While another reader keeps the disk busy, reads of recent records must not queue behind it in the thread pool.
-    const isQuick = () => mayReadInEventLoop(beganMs) || isInPageCache(fd, position, into.length) === true
+    // Reads of old records must not block the event loop, nor may reads of recent ones queue behind them in the thread pool.
+    const isQuick = () =>
+      !hasColdReads(beganMs) || (isInPageCache(fd, position, into.length) ?? mayReadInEventLoop(beganMs))
     if (into.length > smallReadBytes || !isQuick()) return readInBackground(fd, into, position)
     // A regular file returns a short read only at its end.
     const count = readSync(fd, into, 0, into.length, position)
