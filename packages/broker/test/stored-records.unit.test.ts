@@ -40,7 +40,7 @@ async function send(drainMs: number): Promise<{ fromFile: number; releasedMs: nu
   const memory = new ResponseMemory(new BlockPool(2 ** 24))
   const records = memory.reserve({ file, position: 0, length: content.length, release } as LogSlice)
   const [head, tail] = [Buffer.from('head'), Buffer.from('tail')]
-  const connection = { write, writeNow: write, sendFile } as unknown as Connection
+  const connection = { write, writeNow: write, sendFileInBackground: sendFile } as unknown as Connection
   const sent = sendWithStored(connection, [head, records, tail], memory.finish()!, clock)
   await world.pass(5_000)
   await sent

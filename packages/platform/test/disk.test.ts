@@ -81,6 +81,7 @@ test('after waiting for a disk, the event loop leaves short file I/O to the thre
   assert.deepEqual(quickAt(2006), [true], 'another program had the processor')
   work.note(3000, 3005, () => true)
   assert.deepEqual(quickAt(3006, 3504, 3505), [false, false, true])
+  assert.deepEqual([work.wasSlow(3505), work.wasSlow(70_000)], [true, false])
 })
 
 test('large files are synced in a thread, and are closed only after that', async t => {

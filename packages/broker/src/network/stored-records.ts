@@ -58,7 +58,7 @@ async function sendFromFile(
   { file, position, length }: LogSlice,
   { clock, deadlineMs }: { clock: Clock; deadlineMs: number },
 ): Promise<number> {
-  const sentBytes = connection.sendFile?.(head, { file, position, length }) ?? 0
+  const sentBytes = (await connection.sendFileInBackground?.(head, { file, position, length })) ?? 0
   if (sentBytes <= head.length) return sentBytes
   let done = sentBytes - head.length
   while (length - done > 2 * probeBytes && clock.monotonicMs() < deadlineMs) {
@@ -70,7 +70,8 @@ async function sendFromFile(
     connection.write(probe, resolve)
     await drained
     timer.cancel()
-    const count = connection.sendFile!(nothing, { file, position: position + done, length: length - done })
+    const rest = { file, position: position + done, length: length - done }
+    const count = await connection.sendFileInBackground!(nothing, rest)
     if (count === 0) break
     done += count
   }

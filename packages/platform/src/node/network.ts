@@ -11,7 +11,7 @@ import {
 } from '../network.ts'
 import { NodeDiskFile } from './disk.ts'
 import { readInto } from './read-into.ts'
-import { sendFile } from './send-file.ts'
+import { sendFile, sendFileInBackground } from './send-file.ts'
 import {
   contextOptions,
   dispatchByProtocol,
@@ -165,12 +165,22 @@ class NodeConnection implements Connection {
   }
 
   sendFile(head: Uint8Array, { file, position, length }: FilePart): number {
+    const socket = this.#idleDescriptor
+    if (socket < 0 || !(file instanceof NodeDiskFile)) return 0
+    return sendFile(socket, head, { descriptor: file.descriptor, position, length })
+  }
+
+  async sendFileInBackground(head: Uint8Array, { file, position, length }: FilePart): Promise<number> {
+    const socket = this.#idleDescriptor
+    if (socket < 0 || !(file instanceof NodeDiskFile)) return 0
+    return sendFileInBackground(socket, head, { descriptor: file.descriptor, position, length })
+  }
+
+  /** The socket's descriptor; −1 unless it is open, has no TLS, and has no bytes left to send. */
+  get #idleDescriptor(): number {
     const socket = this.#socket as Socket & { _handle: { fd: number } | null }
-    const isFirst = socket.writableLength === 0 && !socket.writableEnded
-    // Only plain, open sockets have a descriptor.
-    const descriptor = isSecure(socket) ? -1 : (socket._handle?.fd ?? -1)
-    if (!isFirst || descriptor < 0 || !(file instanceof NodeDiskFile)) return 0
-    return sendFile(descriptor, head, { descriptor: file.descriptor, position, length })
+    const isIdle = socket.writableLength === 0 && !socket.writableEnded
+    return isIdle && !isSecure(socket) ? (socket._handle?.fd ?? -1) : -1
   }
 
   pause(): void {

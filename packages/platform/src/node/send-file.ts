@@ -1,6 +1,15 @@
+import { Fifo } from '../fifo.ts'
 import { mayReadInEventLoop, noteRead } from './disk-speed.ts'
 import { isInPageCache } from './page-cache.ts'
 import { systemCalls } from './system-calls.ts'
+
+const { closeSync } = process.getBuiltinModule('node:fs')
+
+interface Part {
+  descriptor: number
+  position: number
+  length: number
+}
 
 /** Flags of send(2): do not wait, raise no signal; and more bytes follow, so that they leave in one packet. */
 const MSG_DONTWAIT = 0x40
@@ -17,19 +26,14 @@ const offset = new BigInt64Array(1)
  * Sends `head` and then a part of a file, as much as the socket accepts without blocking. The file's bytes never enter this process.
  * Returns the number of bytes sent, which is 0 where the system lacks the call. Stops before bytes that must be read from a disk.
  */
-export function sendFile(
-  socket: number,
-  head: Uint8Array,
-  file: { descriptor: number; position: number; length: number },
-): number {
+export function sendFile(socket: number, head: Uint8Array, file: Part): number {
   const calls = systemCalls()
   const isQuick = (sent: number) =>
     isInPageCache(file.descriptor, file.position + sent, Math.min(pieceBytes, file.length - sent)) ??
     mayReadInEventLoop(performance.now())
   if (calls === null || !isQuick(0)) return 0
-  const sentOfHead =
-    head.length === 0 ? 0 : calls.send(socket, head, head.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE)
-  if (sentOfHead < head.length) return Math.max(0, sentOfHead)
+  const sentOfHead = sendHead(socket, head)
+  if (sentOfHead < head.length) return sentOfHead
   offset[0] = BigInt(file.position)
   let sent = 0
   do {
@@ -42,4 +46,46 @@ export function sendFile(
     if (count < wanted) break
   } while (sent < file.length && isQuick(sent))
   return head.length + sent
+}
+
+function sendHead(socket: number, head: Uint8Array): number {
+  if (head.length === 0) return 0
+  return Math.max(0, systemCalls()!.send(socket, head, head.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE))
+}
+
+/** A smaller part is sent sooner than another thread could start. */
+const minBackgroundBytes = 256 * 1024
+/** Half of Node's thread pool, so that readers of old records leave threads for writes. */
+const maxInBackground = 2
+
+let inBackground = 0
+const waiting = new Fifo<() => void>()
+
+/**
+ * Like `sendFile`, but in the thread pool if the part must be read from a disk, or if it is large and a thread is free. The file must
+ * stay open until it resolves.
+ */
+export async function sendFileInBackground(socket: number, head: Uint8Array, file: Part): Promise<number> {
+  const calls = systemCalls()
+  if (calls === null) return 0
+  if (file.length < minBackgroundBytes || inBackground === maxInBackground) {
+    const sentBytes = sendFile(socket, head, file)
+    if (sentBytes > 0) return sentBytes
+  }
+  // The socket may be closed in the meantime, and its number given to another client's connection.
+  const duplicate = calls.duplicate(socket)
+  if (duplicate < 0) return 0
+  if (inBackground < maxInBackground) inBackground++
+  else await new Promise<void>(resolve => waiting.push(resolve))
+  try {
+    const sentOfHead = sendHead(duplicate, head)
+    if (sentOfHead < head.length) return sentOfHead
+    const count = await calls.sendfileInBackground(duplicate, file.descriptor, file.position, file.length)
+    return head.length + Math.max(0, count)
+  } finally {
+    closeSync(duplicate)
+    const next = waiting.shift()
+    if (next === undefined) inBackground--
+    else next()
+  }
 }

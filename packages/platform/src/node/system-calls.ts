@@ -1,4 +1,5 @@
 import { createRequire } from 'node:module'
+import { promisify } from 'node:util'
 
 // A CommonJS bundle has no `import.meta.url`.
 const require = createRequire(import.meta.url ?? __filename)
@@ -8,12 +9,18 @@ interface SystemCalls {
   send(socket: number, bytes: Uint8Array, length: number, flags: number): number
   /** `offset` is a 64-bit integer, which the kernel advances. */
   sendfile(socket: number, file: number, offset: BigInt64Array, length: number): number
+  /** Runs `sendfile` in the thread pool. Both descriptors must stay open until it resolves. */
+  sendfileInBackground(socket: number, file: number, position: number, length: number): Promise<number>
+  /** Returns a second descriptor, which child processes do not inherit. */
+  duplicate(descriptor: number): number
   getrusage(who: number, usage: BigInt64Array): number
   /** Reads a byte with preadv2, and discards it. */
   readByte(file: number, position: number, flags: number): number
   /** The error of the last call. */
   errno(): number
 }
+
+const F_DUPFD_CLOEXEC = 1030
 
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
@@ -39,12 +46,17 @@ function loadCalls(): SystemCalls | null {
   )
   const preadv2 = preadv2Numbers[process.arch]
   const oneByte = new BigUint64Array([koffi.address(koffi.alloc('char', 1)), 1n])
+  const sendfile = program.func('long sendfile(int socket, int file, int64_t *offset, size_t length)')
+  const fcntl = program.func('int fcntl(int descriptor, int command, int argument)')
   return {
     readByte: (file, position, flags) =>
       preadv2 === undefined ? -1 : syscall(preadv2, file, oneByte, 1, position, 0, flags),
     errno: () => (preadv2 === undefined ? 0 : koffi.errno()),
     send: program.func('long send(int socket, const void *bytes, size_t length, int flags)'),
-    sendfile: program.func('long sendfile(int socket, int file, int64_t *offset, size_t length)'),
+    sendfile,
+    sendfileInBackground: (socket, file, position, length) =>
+      promisify(sendfile.async)(socket, file, [position], length),
+    duplicate: descriptor => fcntl(descriptor, F_DUPFD_CLOEXEC, 0),
     getrusage: program.func('int getrusage(int who, int64_t *usage)'),
   }
 }

@@ -1,0 +1,68 @@
+import assert from 'node:assert/strict'
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, test } from 'node:test'
+import type { Connection } from '../src/network.ts'
+import { nodeDisk, nodeNetwork } from '../src/node/index.ts'
+import { systemCalls } from '../src/node/system-calls.ts'
+
+const options = { skip: systemCalls() === null && 'this system has no sendfile' }
+const head = Buffer.from('head')
+const content = Buffer.from(Uint32Array.from({ length: 2 ** 20 }, (_, index) => index).buffer)
+
+const folder = mkdtempSync(join(tmpdir(), 'send-file-'))
+const path = join(folder, 'content')
+writeFileSync(path, content, { flush: true })
+const file = await nodeDisk.open(path, 'read')
+after(async () => {
+  await file.close()
+  rmSync(folder, { recursive: true })
+})
+
+/** The sending end of a new connection, and everything that the other end receives until it is closed. */
+async function connection(): Promise<{ sender: Connection; received: Promise<Buffer> }> {
+  const accepted = Promise.withResolvers<Connection>()
+  const listener = await nodeNetwork.listen({ host: '127.0.0.1', port: 0 }, accepted.resolve)
+  const client = await nodeNetwork.connect(listener.address, { timeoutMs: 60_000 })
+  const chunks: Buffer[] = []
+  client.onData = chunk => chunks.push(chunk)
+  const received = new Promise<Buffer>(resolve => {
+    client.onClose = () => resolve(Buffer.concat(chunks))
+  })
+  const sender = await accepted.promise
+  await listener.close()
+  return { sender, received }
+}
+
+test('more readers than threads each get their own part of a file, also from the disk', options, async () => {
+  const connections = await Promise.all(Array.from({ length: 8 }, connection))
+  execFileSync('dd', [`if=${path}`, 'iflag=nocache', 'count=0', 'status=none'])
+  const reads = connections.map(async ({ sender, received }, index) => {
+    const part = { file, position: index * 400_000, length: index % 2 === 0 ? 400_000 : 40_000 }
+    const expected = Buffer.concat([head, content.subarray(part.position, part.position + part.length)])
+    const sentBytes = await sender.sendFileInBackground!(head, part)
+    assert.ok(sentBytes > head.length)
+    sender.write(expected.subarray(sentBytes))
+    sender.end()
+    assert.ok((await received).equals(expected), `reader ${index}`)
+  })
+  await Promise.all(reads)
+})
+
+test('a connection that is closed during a send ends, and no other gets its bytes', options, async () => {
+  const closed = await Promise.all(Array.from({ length: 4 }, connection))
+  const sends = closed.map(({ sender }) => {
+    const sending = sender.sendFileInBackground!(head, { file, position: 0, length: content.length })
+    sender.destroy()
+    return sending
+  })
+  const later = await connection()
+  for (const [index, sentBytes] of (await Promise.all(sends)).entries()) {
+    const expected = Buffer.concat([head, content]).subarray(0, sentBytes)
+    assert.ok((await closed[index]!.received).equals(expected))
+  }
+  later.sender.end()
+  assert.equal((await later.received).length, 0)
+})
