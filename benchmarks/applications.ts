@@ -8,7 +8,7 @@ import { warmUp } from './warm-up.ts'
 
 const partitionCounts = [12, 100, 1_000]
 const codecs = ['none', 'lz4', 'zstd', 'gzip']
-/** Records/s. Saturates neither side on two cores, although each record is a batch of its own. */
+/** Records/s. Each record is a batch of its own then. On two cores, this saturates only Apache's brokers with 1,000 partitions. */
 const steadyRate = 200
 const firstSearchedRate = 1_000
 const warmUpRate = 2_000

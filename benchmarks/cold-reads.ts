@@ -16,6 +16,8 @@ const seconds = 4
 const evictEveryMs = 250
 const batchBytes = 16 * 1024
 const partitions = 6
+/** The same for both sides, because a smaller history is back in the page cache sooner. */
+const historyBytes = 1e9
 
 export async function compareColdReads(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
   if (!isNamed(name, options.only)) return
@@ -30,7 +32,10 @@ async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]
     { name: 'history', partitions },
     { name: 'recent', partitions: 12 },
   ])
-  await runLoadProgram('kafka-load', [port, 'history', 'produce', batchBytes, 1, partitions, 5, 2])
+  for (let writtenBytes = 0; writtenBytes < historyBytes; ) {
+    const args = [port, 'history', 'produce', batchBytes, 1, partitions, 5, 0.25]
+    writtenBytes += ((await runLoadProgram('kafka-load', args)) as { bytes: number }).bytes
+  }
   await using program = await LineProgram.start(compileApplicationLoad(), [`127.0.0.1:${port}`, 'recent'])
   const tail = applicationLoad(servers, program, 'none')
   const readHistory = (forSeconds: number) => {
