@@ -67,6 +67,7 @@ export interface Connection {
     write(bytes: Uint8Array, onDone?: () => void): boolean;
     writeNow(bytes: Uint8Array): boolean;
     sendFile?(head: Uint8Array, part: FilePart): number;
+    sendFileInBackground?(head: Uint8Array, part: FilePart): Promise<number>;
     readonly pendingBytes: number;
     pause(): void;
     resume(): void;

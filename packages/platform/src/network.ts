@@ -85,7 +85,6 @@ export interface Connection {
   /**
    * Like `sendFile`, but uses another thread where that helps, and so also sends what is not in the page cache. Until it resolves,
    * write nothing else and keep the file open.
-   * @internal
    */
   sendFileInBackground?(head: Uint8Array, part: FilePart): Promise<number>
   /** Number of bytes that the kernel has not accepted yet. */
