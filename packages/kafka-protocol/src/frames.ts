@@ -36,7 +36,7 @@ const requestHeader = {
   clientId: string({ since: 1, nullableSince: 1, default: null, neverFlexible: true }),
 }
 
-/** What follows the correlation id in a flexible response header. A constant, because codecs are cached by their fields. */
+/** The rest of a flexible response header, after the correlation id. A constant, because codecs are cached by their fields. */
 const onlyTaggedFields = {}
 
 export interface DecodedRequest {

@@ -14,7 +14,13 @@ import {
 } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { Disk, DiskFile } from '../disk.ts'
-import { hasColdReads, mayReadInEventLoop, mayWriteInEventLoop, noteRead, writeInEventLoop } from './disk-speed.ts'
+import {
+  hasColdReads,
+  mayReadInEventLoop,
+  mayWriteInEventLoop,
+  noteRead,
+  writeInEventLoop,
+} from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { isInPageCache } from './page-cache.ts'
