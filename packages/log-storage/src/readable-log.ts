@@ -148,8 +148,10 @@ export class ReadableLog {
     const { segments } = this.#catalogue
     for (let i = Math.max(0, this.#catalogue.indexOf(offset)); i < segments.length; i++) {
       if (segments[i]!.baseOffset >= upTo) return null
-      // Retention may have removed the segment in the meantime.
       const files = this.#files.get(segments[i]!)
+      // Compaction or a move may have replaced the segment in the meantime, and its records must not be skipped.
+      if (files === undefined && segments !== this.#catalogue.segments)
+        return this.slice(offset, maxBytes, upTo)
       const slice = files === undefined ? null : await files.slice(offset, maxBytes, upTo)
       if (slice !== null) return slice
     }
@@ -161,11 +163,11 @@ export class ReadableLog {
     await this.#writer.idle()
     const { logStartOffset } = this
     let found: TimestampedOffset | null = null
-    await this.#visit(logStartOffset, async files => {
+    const isComplete = await this.#visit(logStartOffset, async files => {
       found = await files.findTimestamp(timestampMs, logStartOffset)
       return found === null
     })
-    return found
+    return isComplete ? found : this.offsetForTimestamp(timestampMs)
   }
 
   /** Returns the largest timestamp in the log and the first record that has it. */
@@ -196,21 +198,27 @@ export class ReadableLog {
    */
   async abortedTransactions(fromOffset: number, upTo: number): Promise<AbortedTransaction[]> {
     const found: AbortedTransaction[] = []
-    await this.#visit(fromOffset, files => files.collectAborted(fromOffset, upTo, found))
-    return found
+    const isComplete = await this.#visit(fromOffset, files => files.collectAborted(fromOffset, upTo, found))
+    return isComplete ? found : this.abortedTransactions(fromOffset, upTo)
   }
 
-  /** Visits the segments, beginning with the one for `offset`, while `visit` returns true. */
-  async #visit(offset: number, visit: (files: SegmentFiles) => Promise<boolean>): Promise<void> {
-    for (const info of this.#catalogue.segments.slice(Math.max(0, this.#catalogue.indexOf(offset)))) {
+  /**
+   * Visits the segments, beginning with the one for `offset`, while `visit` returns true. Resolves to false if a segment was replaced
+   * before its turn: the caller must start again.
+   */
+  async #visit(offset: number, visit: (files: SegmentFiles) => Promise<boolean>): Promise<boolean> {
+    const { segments } = this.#catalogue
+    for (const info of segments.slice(Math.max(0, this.#catalogue.indexOf(offset)))) {
       const files = this.#files.get(info)
+      if (files === undefined && segments !== this.#catalogue.segments) return false
       if (files === undefined) continue
       await files.hold()
       try {
-        if (!(await visit(files))) return
+        if (!(await visit(files))) break
       } finally {
         files.release()
       }
     }
+    return true
   }
 }
