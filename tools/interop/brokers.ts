@@ -24,6 +24,7 @@ export class BrokerProcess implements AsyncDisposable {
   readonly #zookeeperConnect: string
   #child: ChildProcess | null = null
   #output = ''
+  #wasKilled = false
 
   private constructor(id: number, port: number, zookeeperConnect: string, more: readonly string[]) {
     this.id = id
@@ -63,14 +64,23 @@ export class BrokerProcess implements AsyncDisposable {
     return this.#start(pathOf('../../bin/kafka-server-start.sh'), [])
   }
 
-  startApache(peer: PeerName = 'apache-3.9'): Promise<void> {
+  async startApache(peer: PeerName = 'apache-3.9'): Promise<void> {
+    if (this.#wasKilled) await this.#untilUnregistered()
     const log = `-Dlog4j.configuration=file:${pathOf('log4j.properties')}`
     return this.#start('java', [...shortLived, '-Xmx384m', log, '-cp', classpath(peer), 'kafka.Kafka'])
+  }
+
+  /** Apache's brokers exit if an earlier registration is still there. After a fast failover, clients do not wait for its expiry. */
+  async #untilUnregistered(): Promise<void> {
+    await using zookeeper = this.openZooKeeper()
+    const isGone = async () => (await zookeeper.exists(`/brokers/ids/${this.id}`)) === null
+    await until(isGone, () => `broker ${this.id} is still registered`)
   }
 
   /** Starts the process and waits for the log line that reports its start. */
   async #start(command: string, options: readonly string[]): Promise<void> {
     this.#output = ''
+    this.#wasKilled = false
     const child = spawn(command, [...options, this.#settingsFile])
     this.#child = child
     let hasStarted = false
@@ -99,6 +109,7 @@ export class BrokerProcess implements AsyncDisposable {
   }
 
   kill(): Promise<void> {
+    this.#wasKilled = true
     return this.#end('SIGKILL')
   }
 

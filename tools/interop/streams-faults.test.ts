@@ -14,7 +14,7 @@ import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-cli
 import { Chance } from '@vivarium/simulator'
 import { int64 } from '@vivarium/streams'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
-import { BrokerProcess, openZooKeeper, until } from './brokers.ts'
+import { BrokerProcess, until } from './brokers.ts'
 import { without } from './peers.ts'
 import { pathOf } from './programs.ts'
 
@@ -131,14 +131,7 @@ for (const { guarantee, kind } of scenarios) {
       ]
       brokers.push(stack.use(await BrokerProcess.configure(id, zookeeperConnect, more)))
     }
-    await using names = openZooKeeper(zookeeperConnect)
-    const start = async (broker: BrokerProcess) => {
-      if (kind === 'our') return broker.startOurs()
-      // Apache's brokers exit if their earlier registration is still there.
-      const isGone = async () => (await names.exists(`/brokers/ids/${broker.id}`)) === null
-      await until(isGone, () => `broker ${broker.id} is still registered`)
-      return broker.startApache()
-    }
+    const start = (broker: BrokerProcess) => (kind === 'our' ? broker.startOurs() : broker.startApache())
     await Promise.all(brokers.map(start))
     const bootstrapServers = brokers.map(({ address }) => address).join(',')
     await using cluster = new Cluster({ bootstrapServers })
