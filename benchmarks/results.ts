@@ -50,7 +50,7 @@ export interface Row {
   unit: string
   /** The median of each side. */
   values: Readonly<Record<string, number>>
-  /** Median over all rounds of Vivarium's value divided by the best value of the others. NaN if there are none. */
+  /** Median of the rounds' ratios: Vivarium's value to the best other side's. NaN if only Vivarium was measured. */
   ratio: number
   isMoreBetter: boolean
 }
