@@ -2,6 +2,7 @@ import type { Compact, Inspect, ObjectStore } from '@vivarium/log-storage'
 import type { Clock, Disk, Log, Network, Random } from '@vivarium/platform'
 import type { BrokerChannels } from './cluster/broker-channels.ts'
 import type { Controller } from './controller/controller.ts'
+import type { PendingFailovers } from './failover/pending-failovers.ts'
 import type { GroupCoordinator } from './groups/coordinator.ts'
 import type { Sharing } from './groups/share/delivery/sharing.ts'
 import type { ShareStateCoordinator } from './groups/share/state/coordinator.ts'
@@ -55,6 +56,11 @@ export interface Broker extends BrokerWorld {
   readonly metadata: MetadataCache
   /** Holds client requests until the broker has the cluster metadata. */
   readonly earlyRequests: EarlyRequests
+  /**
+   * Holds Metadata requests while a crashed broker is being replaced.
+   * @internal
+   */
+  readonly failovers: PendingFailovers
   /** Features that are enabled because every live broker supports them. */
   readonly features: ClusterFeatures
   readonly replicas: ReplicaManager

@@ -24,6 +24,7 @@ import { BrokerChannels } from './cluster/broker-channels.ts'
 import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
+import { PendingFailovers } from './failover/pending-failovers.ts'
 import { Refutation } from './failover/refutation.ts'
 import { GroupCoordinator } from './groups/coordinator.ts'
 import { Sharing } from './groups/share/delivery/sharing.ts'
@@ -80,6 +81,8 @@ export class KafkaBroker implements Broker {
   readonly zookeeper: ZooKeeperSession
   readonly metadata: MetadataCache = new MetadataCache()
   readonly earlyRequests: EarlyRequests
+  /** @internal */
+  readonly failovers: PendingFailovers
   readonly features: ClusterFeatures
   readonly configs: EntityConfigs
   readonly security: Security
@@ -138,6 +141,7 @@ export class KafkaBroker implements Broker {
       metrics: this.metrics,
     })
     this.earlyRequests = new EarlyRequests({ ...world, hasTopics: () => hasLedTopics(this.zookeeper) })
+    this.failovers = new PendingFailovers(this.clock, this.metadata)
     this.features = new ClusterFeatures(this)
     this.configs = new EntityConfigs(this)
     this.fetchSessions = new FetchSessions(values['max.incremental.fetch.session.cache.slots'], bound =>

@@ -3,7 +3,7 @@ import type { Broker } from '../broker.ts'
 import type { Peer } from '../metadata/cluster-features.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { loadSuspicion } from './stored-suspicion.ts'
-import { afterRefusal } from './verdicts.ts'
+import { afterRefusal, minObservers } from './verdicts.ts'
 
 /** A broker that shuts down gracefully has usually removed its registration before the first attempt. */
 const reconnecting = { initialMs: 25, maxMs: 1_000 }
@@ -35,6 +35,7 @@ export class CrashDetector {
   stop(): void {
     this.#isStopped = true
     this.#update()
+    this.#broker.failovers.clear()
   }
 
   #update(): void {
@@ -79,12 +80,16 @@ class PeerWatch {
   }
 
   async #run(): Promise<void> {
-    const { clock } = this.#broker
+    const { clock, failovers, features } = this.#broker
     const { signal } = this.#stopping
     for (let retries = 0; !signal.aborted; retries++) {
       const beganMs = clock.monotonicMs()
       const outcome = await this.#stayConnected()
-      if (outcome === 'closed' && clock.monotonicMs() - beganMs >= stableMs) retries = 0
+      if (outcome === 'closed' && clock.monotonicMs() - beganMs >= stableMs) {
+        retries = 0
+        // The other peers and this broker are the possible observers.
+        if (!signal.aborted && features.peers.size >= minObservers) failovers.add(this.peer.id)
+      }
       const isUrgent = outcome === 'refused' && !signal.aborted && (await this.#report())
       await sleep(clock, isUrgent ? probeMs : backoff(reconnecting, retries), signal)
     }
@@ -92,7 +97,7 @@ class PeerWatch {
 
   /** Resolves when the connection has ended, or could not be opened. */
   async #stayConnected(): Promise<'closed' | 'refused' | 'unreachable'> {
-    const { security, settings } = this.#broker
+    const { security, settings, failovers } = this.#broker
     const timeoutMs = settings.values['socket.connection.setup.timeout.ms']
     let connection: Connection
     try {
@@ -104,6 +109,7 @@ class PeerWatch {
       return isRefusal(error as Error) ? 'refused' : 'unreachable'
     }
     this.#connection = connection
+    failovers.delete(this.peer.id)
     await new Promise(resolve => {
       connection.onClose = resolve
       if (this.#stopping.signal.aborted) connection.destroy()

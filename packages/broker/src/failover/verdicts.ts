@@ -6,7 +6,7 @@ import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'
 
 /** How many brokers must have been refused. */
-const minObservers = 2
+export const minObservers = 2
 
 /** How long a suspected broker has to refute. */
 export const gracePeriodMs = 200

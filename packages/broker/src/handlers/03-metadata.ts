@@ -19,7 +19,8 @@ export const permission: Permission = { inHandler: ['Describe Topic', 'Create To
  *  v12   topics can be asked for by id (KIP-516)
  */
 export default handler(metadata, [0, 12], async (request, context, broker) => {
-  const { apiVersion } = context
+  const { apiVersion, listenerName } = context
+  const former = broker.failovers.isEmpty ? [] : await afterFailover(broker, listenerName)
   const wantsAll = request.topics === null || (apiVersion === 0 && request.topics.length === 0)
   const invalid = apiVersion < 12 && request.topics?.some(isUnreadable) === true
   const { client } = context
@@ -41,9 +42,10 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
     else topics.push(await byName(broker, context, name, request, allowance))
   }
   return {
-    brokers: broker.metadata
-      .brokers(context.listenerName)
-      .map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
+    brokers: [
+      ...broker.metadata.brokers(listenerName),
+      ...former.filter(({ id }) => !broker.metadata.isAlive(id)),
+    ].map(({ id, host, port, rack }) => ({ nodeId: id, host, port, rack })),
     clusterId: broker.clusterId,
     controllerId: broker.metadata.controllerId ?? -1,
     topics,
@@ -52,6 +54,16 @@ export default handler(metadata, [0, 12], async (request, context, broker) => {
       : {}),
   }
 })
+
+/**
+ * Waits for the new leaders, and returns the brokers that were alive before. The response still lists them: librdkafka forgets a new
+ * leader for up to a second if the same response removes the old one.
+ */
+async function afterFailover({ metadata: cache, failovers }: Broker, listenerName: string) {
+  const before = cache.brokers(listenerName)
+  await failovers.next()
+  return before
+}
 
 type Request = { allowAutoTopicCreation: boolean; includeTopicAuthorizedOperations: boolean }
 

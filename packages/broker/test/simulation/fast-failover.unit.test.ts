@@ -1,8 +1,9 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { buildBatch, errorCode, produce } from '@vivarium/kafka-protocol'
+import { buildBatch, errorCode, metadata, produce } from '@vivarium/kafka-protocol'
 import type { Machine } from '@vivarium/simulator'
 import { during, type SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
+import { maxPendingMs } from '../../src/failover/pending-failovers.ts'
 import { Duplicates } from './duplicates.ts'
 import { type ClusterWithTopic, clusterWithOrders } from './orders.ts'
 
@@ -65,6 +66,19 @@ async function writeAll({ world, client, others }: Scene): Promise<number> {
   return world.nowMs - beganMs
 }
 
+/** Asks another broker about the victim's partition, as a client does whose connection to the victim has just broken. */
+async function askForLeader({ world, client, victim, others }: Scene) {
+  await world.pass(10)
+  const beganMs = world.nowMs
+  const request = { topics: [{ name: 'orders' }], allowAutoTopicCreation: false }
+  const response = await during(world, 'it answers', client.ask(others[0]!.id, metadata, 12, request))
+  return {
+    leader: response!.topics[0]!.partitions[victim.id - 1]!.leaderId,
+    brokers: response!.brokers.map(({ nodeId }) => nodeId).sort(),
+    waitedMs: world.nowMs - beganMs,
+  }
+}
+
 function rejectConnections({ world, victim }: Scene, from: readonly SimulatedBroker[]): void {
   for (const { host } of from) world.network.reject(host, victim.host)
 }
@@ -95,6 +109,17 @@ for (const isController of [false, true]) {
       await world.until('it is in sync again', 3_000, () => stateOf(made).isr.length === 3)
       assert.ok(victim.broker!.epoch > epoch)
     }
+  })
+
+  test(`a client that asks for metadata just after ${who} is killed learns the new leader, and only later that the old one is gone`, async () => {
+    const made = await scene(3, { isController })
+    const survivors = made.others.map(({ id }) => id)
+    made.victim.kill()
+    const first = await askForLeader(made)
+    assert.ok(survivors.includes(first.leader), `leader ${first.leader}`)
+    assert.deepEqual(first.brokers, [1, 2, 3])
+    assert.ok(first.waitedMs < 500, `${first.waitedMs} ms`)
+    assert.deepEqual((await askForLeader(made)).brokers, survivors)
   })
 
   test(`${who} that is fenced while it runs refuses acks=1, and rejoins with a new epoch`, async () => {
@@ -128,6 +153,18 @@ test('a firewall that rejects connections to a running broker moves no leader', 
       Array.from(immunities, ([, ms]) => Number(ms) / sessionTimeoutMs),
       [1, 2, 4],
     )
+  }
+})
+
+test('a suspicion that leads to no failover delays metadata once, for at most a second', async () => {
+  const made = await scene(5)
+  rejectConnections(made, made.others)
+  const first = await askForLeader(made)
+  assert.equal(first.leader, made.victim.id)
+  assert.ok(first.waitedMs < maxPendingMs + 50, `${first.waitedMs} ms`)
+  for (let again = 0; again < 10; again++) {
+    assert.ok((await askForLeader(made)).waitedMs < 50)
+    await made.world.pass(500)
   }
 })
 
