@@ -34,6 +34,7 @@ export interface Broker extends BrokerWorld {
     readonly zookeeper: ZooKeeperSession;
     readonly metadata: MetadataCache;
     readonly earlyRequests: EarlyRequests;
+    readonly failovers: PendingFailovers;
     readonly features: ClusterFeatures;
     readonly replicas: ReplicaManager;
     readonly tiered: TieredStorage | null;
@@ -205,6 +206,8 @@ export interface PartitionStateZnode {
     leaderRecoveryState: number;
     eligibleLeaders: readonly number[];
     controllerEpoch: number;
+}
+export declare class PendingFailovers {
 }
 export interface Permission {
     readonly needs?: readonly Right[];

@@ -176,8 +176,8 @@ export declare class LogCatalogue {
 export interface LogContext extends LogWorld {
     pages: PageCache;
     openFiles: OpenFiles;
-    epochTurns: Semaphore;
-    rollTurns: Semaphore;
+    epochTurns: $platform.Semaphore;
+    rollTurns: $platform.Semaphore;
     saveRecoveryPoints(): Promise<void>;
     saveStartOffsets(): Promise<void>;
     saveCleanedOffsets(): Promise<void>;
@@ -491,13 +491,6 @@ export declare class SegmentInfo {
     get oldestMs(): number;
 }
 export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>;
-export declare class Semaphore {
-    constructor(max: number);
-    get isFull(): boolean;
-    /** @deprecated */
-    get areTaken(): boolean;
-    run<T>(task: () => Promise<T>): Promise<T>;
-}
 export declare class Throttle {
     constructor(clock: $platform.Clock, bytesPerSecond: () => number);
     take(bytes: number): Promise<void>;

@@ -271,6 +271,13 @@ export interface Receiver {
 }
 export type Sample = readonly [labels: Labels, value: number];
 export type Sections = ReadonlyMap<string, readonly JaasEntry[]>;
+export declare class Semaphore {
+    constructor(max: number);
+    get isFull(): boolean;
+    /** @deprecated */
+    get areTaken(): boolean;
+    run<T>(task: () => Promise<T>): Promise<T>;
+}
 export interface SslValues {
     get(name: string): string | null;
     explain(name: string): {

@@ -1,3 +1,8 @@
+export {
+  Semaphore,
+  /** @deprecated Use `Semaphore`. */
+  Semaphore as Turns,
+} from '@vivarium/platform'
 export type { AbortedTransaction } from './aborted-transactions.ts'
 export type { AppendResult } from './append-checks.ts'
 export type { Compact } from './compaction/compaction.ts'
@@ -45,9 +50,4 @@ export {
   storeSegment,
 } from './remote/segment-objects.ts'
 export type { SegmentInfo, TimestampedOffset } from './segment-info.ts'
-export {
-  Semaphore,
-  /** @deprecated Use `Semaphore`. */
-  Semaphore as Turns,
-} from './semaphore.ts'
 export type { LocalRetention, TopicLogConfig } from './topic-log-config.ts'

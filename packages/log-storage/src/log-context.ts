@@ -1,8 +1,7 @@
-import type { Clock, Disk, Log } from '@vivarium/platform'
+import type { Clock, Disk, Log, Semaphore } from '@vivarium/platform'
 import type { PageCache } from './index-file.ts'
 import type { Inspect } from './inspection/inspection.ts'
 import type { OpenFiles } from './open-files.ts'
-import type { Semaphore } from './semaphore.ts'
 
 export interface LogWorld {
   disk: Disk

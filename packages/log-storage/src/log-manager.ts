@@ -1,4 +1,4 @@
-import { background, type Timer } from '@vivarium/platform'
+import { background, Semaphore, type Timer } from '@vivarium/platform'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
@@ -8,7 +8,6 @@ import { LogDirectory } from './log-directory.ts'
 import { LogDirectoryError } from './log-error.ts'
 import { OpenFiles } from './open-files.ts'
 import type { PartitionLog } from './partition-log.ts'
-import { Semaphore } from './semaphore.ts'
 import type { TopicLogConfig } from './topic-log-config.ts'
 
 /** Intervals of the log manager's tasks. The comments name Kafka's settings. */

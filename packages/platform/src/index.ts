@@ -46,6 +46,7 @@ export { type Property, parseProperties } from './properties.ts'
 export { Quantiles } from './quantiles.ts'
 export type { Random } from './random.ts'
 export { type BackoffPolicy, backoff, sleep } from './retry.ts'
+export { Semaphore } from './semaphore.ts'
 export {
   type DirectorySetting,
   explainDiskError,

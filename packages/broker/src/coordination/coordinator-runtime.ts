@@ -114,8 +114,8 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
   }
 
   /**
-   * Whether a list of this coordinator's keys may be incomplete. That includes the time in which a dead broker still leads a
-   * partition: clients no longer ask it, and the controller is about to move that partition.
+   * Whether a list of this coordinator's groups or transactions may be incomplete. That includes the time in which a dead broker
+   * still leads a partition: clients no longer ask it, and the controller is about to move that partition.
    */
   get isLoading(): boolean {
     const { metadata } = this.#broker

@@ -1,5 +1,6 @@
 import { errorCode, type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
-import { type PartitionLog, Semaphore, type TimestampedOffset } from '@vivarium/log-storage'
+import type { PartitionLog, TimestampedOffset } from '@vivarium/log-storage'
+import { Semaphore } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 import { handler } from '../requests/handler.ts'
 import { eachTopic, type Permission } from '../requests/permissions.ts'

@@ -7,7 +7,7 @@ import {
   type StopReplicaResponse,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
-import { Semaphore } from '@vivarium/log-storage'
+import { Semaphore } from '@vivarium/platform'
 import { LateRequests } from '../requests/late-requests.ts'
 import type { Isolation } from './isolation.ts'
 import type { LostRecords } from './lost-records.ts'

@@ -5,8 +5,8 @@ import {
   type RemoteSegment,
   readSegment,
   type SegmentName,
-  Semaphore,
 } from '@vivarium/log-storage'
+import { Semaphore } from '@vivarium/platform'
 
 const concurrency = 8
 

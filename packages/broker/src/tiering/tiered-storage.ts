@@ -6,9 +6,8 @@ import {
   type PartitionLog,
   persistent,
   RemoteReader,
-  Semaphore,
 } from '@vivarium/log-storage'
-import { background, type Timer } from '@vivarium/platform'
+import { background, Semaphore, type Timer } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'

@@ -2,12 +2,15 @@ import { access, constants, readFile, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import type { DatabaseSync } from 'node:sqlite'
 import { type FileLock, FileLockedError } from '../disk.ts'
+import { backoff, sleep } from '../retry.ts'
+import { nodeClock } from './clock.ts'
+import { nodeRandom } from './random.ts'
 
 /** SQLITE_BUSY: somebody else has locked the file. */
 const busy = 5
 /** SQLite locks in steps, so two that try at the same moment can both fail. `isLocked` is in the way for a moment, too. */
 const retries = 3
-const minBackoffMs = 10
+const retrying = { initialMs: 20, maxMs: 100 }
 
 /** Locks that are held. Without a reference, the garbage collector would close the database and release its lock. */
 const held = new Set<DatabaseSync>()
@@ -32,7 +35,7 @@ export async function lockFile(path: string): Promise<FileLock> {
   let database = tryLock(sqlite, path)
   for (let retry = 0; database === null; retry++) {
     if (retry === retries) throw new FileLockedError(path, await holderOf(path))
-    await new Promise(resolve => setTimeout(resolve, minBackoffMs * (1 + 2 * Math.random())))
+    await sleep(nodeClock, backoff(retrying, retry, nodeRandom))
     database = tryLock(sqlite, path)
   }
   held.add(database)

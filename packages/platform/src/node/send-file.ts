@@ -1,4 +1,4 @@
-import { Fifo } from '../fifo.ts'
+import { Semaphore } from '../semaphore.ts'
 import { mayReadInEventLoop, noteRead } from './disk-speed.ts'
 import { isInPageCache } from './page-cache.ts'
 import { systemCalls } from './system-calls.ts'
@@ -56,10 +56,7 @@ function sendHead(socket: number, head: Uint8Array): number {
 /** A smaller part is sent sooner than another thread could start. */
 const minBackgroundBytes = 256 * 1024
 /** Half of Node's thread pool, so that readers of old records leave threads for writes. */
-const maxInBackground = 2
-
-let inBackground = 0
-const waiting = new Fifo<() => void>()
+const threads = new Semaphore(2)
 
 /**
  * Like `sendFile`, but in the thread pool if the part must be read from a disk, or if it is large and a thread is free. The file must
@@ -68,24 +65,21 @@ const waiting = new Fifo<() => void>()
 export async function sendFileInBackground(socket: number, head: Uint8Array, file: Part): Promise<number> {
   const calls = systemCalls()
   if (calls === null) return 0
-  if (file.length < minBackgroundBytes || inBackground === maxInBackground) {
+  if (file.length < minBackgroundBytes || threads.isFull) {
     const sentBytes = sendFile(socket, head, file)
     if (sentBytes > 0) return sentBytes
   }
   // The socket may be closed in the meantime, and its number given to another client's connection.
   const duplicate = calls.duplicate(socket)
   if (duplicate < 0) return 0
-  if (inBackground < maxInBackground) inBackground++
-  else await new Promise<void>(resolve => waiting.push(resolve))
   try {
-    const sentOfHead = sendHead(duplicate, head)
-    if (sentOfHead < head.length) return sentOfHead
-    const count = await calls.sendfileInBackground(duplicate, file.descriptor, file.position, file.length)
-    return head.length + Math.max(0, count)
+    return await threads.run(async () => {
+      const sentOfHead = sendHead(duplicate, head)
+      if (sentOfHead < head.length) return sentOfHead
+      const count = await calls.sendfileInBackground(duplicate, file.descriptor, file.position, file.length)
+      return head.length + Math.max(0, count)
+    })
   } finally {
     closeSync(duplicate)
-    const next = waiting.shift()
-    if (next === undefined) inBackground--
-    else next()
   }
 }

@@ -1,4 +1,4 @@
-import { Fifo } from '@vivarium/platform'
+import { Fifo } from './fifo.ts'
 
 /** A FIFO semaphore: runs a limited number of tasks concurrently, and queues the others. */
 export class Semaphore {
