@@ -9,6 +9,7 @@ import { during, type SimulatedCluster } from '../../../test-support/src/simulat
 import type { SharePartition } from '../../src/groups/share/delivery/share-partition.ts'
 import { ClusterClient } from './client.ts'
 import { recordsOf } from './replicas.ts'
+import { unfencedWrites } from './share-state-log.ts'
 
 const groupId = 'workers'
 const topic = 'events'
@@ -320,6 +321,6 @@ export class Jobs {
       )
     for (const worker of this.#workers) worker.stop()
     await during(world, 'the workers have ended', this.#work)
-    return this.#ledger.problems
+    return [...this.#ledger.problems, ...(await unfencedWrites(this.#cluster))]
   }
 }

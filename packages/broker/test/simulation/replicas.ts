@@ -79,7 +79,8 @@ function tieredStorageOf(brokers: readonly SimulatedBroker[], log: Log): Tiered 
     .broker!.tiered
 }
 
-async function readAll(brokers: readonly SimulatedBroker[], log: Log, start: number): Promise<Buffer> {
+/** Reads a log from `start` to its end, from remote storage where necessary. */
+export async function readAll(brokers: readonly SimulatedBroker[], log: Log, start: number): Promise<Buffer> {
   const pieces: Buffer[] = []
   const options = { maxBytes: 100_000, wantsAborted: false }
   const readRemote = (at: number) =>

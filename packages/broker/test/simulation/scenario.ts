@@ -44,6 +44,7 @@ const recoveryMs = 60_000
  *
  * - Every acknowledged record is on every replica, in order, unless retention, compaction or a request has demanded its deletion.
  * - Every consumer, consumer group and share group finishes, and skips nothing.
+ * - No leader has changed the state of a share group after its successor has read it.
  * - No broker has exited, and no directory or partition has gone offline, without an I/O error.
  * - No broker has taken a role before its registration, which tells the controller whether it has lost records.
  * - No second broker with the same id has replaced a registration.
