@@ -4,6 +4,7 @@ import type { VisibleLog } from './logs.ts'
 import { copiesTopic } from './site.ts'
 
 const copiedTopic = 'orders'
+export const copyingGroup = 'copy'
 
 /** A program that copies records from one topic to another, exactly once. */
 export const copying: Program = async process => {
@@ -14,7 +15,7 @@ export const copying: Program = async process => {
     transactionTimeoutMs: 3_000,
   })
   await using consumer = new GroupConsumer(cluster, {
-    groupId: 'copy',
+    groupId: copyingGroup,
     topics: [copiedTopic],
     startAt: 'earliest',
     commitIntervalMs: 50,

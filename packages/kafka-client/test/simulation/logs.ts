@@ -1,11 +1,13 @@
-import { BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
+import { BatchCursor, decodeRecords, decodeStored, offsetCommitKey } from '@vivarium/kafka-protocol'
 import type { Partition } from '../../../broker/src/replication/partition.ts'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { copiesTopic, type Site, topics } from './site.ts'
 
 /** A record as stored in the log. */
 interface Stored {
+  key: Buffer | null
   value: string
+  isTransactional: boolean
   /** Whether its transaction was committed; true without one. */
   isCommitted: boolean
 }
@@ -28,6 +30,17 @@ export async function logsOf(site: Site): Promise<{ logs: VisibleLog[]; aborted:
     placesOf(site).every(([topic, partition]) => leaderOf(site, topic, partition) !== undefined),
   )
   return during(site.world, 'the logs are read', read(site))
+}
+
+/** The groups that have committed an offset outside of a transaction. */
+export async function groupsWithPlainCommits(site: Site): Promise<Set<string>> {
+  const leader = () => leaderOf(site, '__consumer_offsets', 0)
+  await site.world.until('the offsets have a leader', 10_000, () => leader() !== undefined)
+  const records = await during(site.world, 'the offsets are read', recordsOf(leader()!))
+  const commits = records.filter(
+    ({ key, isTransactional }) => !isTransactional && key!.readInt16BE(0) <= offsetCommitKey.versions[1],
+  )
+  return new Set(commits.map(({ key }) => decodeStored(offsetCommitKey, key!).value.group))
 }
 
 async function read(site: Site): Promise<{ logs: VisibleLog[]; aborted: string[] }> {
@@ -73,7 +86,12 @@ async function recordsOf({ log }: Partition): Promise<Stored[]> {
         open.delete(producerId)
         continue
       }
-      const stored = content.map(({ value }) => ({ value: String(value), isCommitted: !isTransactional }))
+      const stored = content.map(({ key, value }) => ({
+        key,
+        value: String(value),
+        isTransactional,
+        isCommitted: !isTransactional,
+      }))
       records.push(...stored)
       if (isTransactional) open.set(producerId, [...(open.get(producerId) ?? []), ...stored])
     }

@@ -6,10 +6,10 @@ import { ended, Host, Process, type Program } from '../../../test-support/src/si
 import { Site as AnySite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
 import { createTopics } from '../../src/index.ts'
 import { consuming, HandledRecords } from './consuming.ts'
-import { copying, wrongCopies } from './copying.ts'
+import { copying, copyingGroup, wrongCopies } from './copying.ts'
 import { disturb, killMembers, restart, type Scene } from './faults.ts'
 import { FollowedRecords } from './following.ts'
-import { logsOf } from './logs.ts'
+import { groupsWithPlainCommits, logsOf } from './logs.ts'
 import { narrowTopic, producing, SentRecords } from './producing.ts'
 import { copiesTopic, Site, topics } from './site.ts'
 import { Transactions, transacting } from './transacting.ts'
@@ -156,5 +156,8 @@ async function checkCopies({ site, copiers }: Scene): Promise<void> {
     if (world.nowMs > deadlineMs) return void site.problems.push(...wrong)
     await world.pass(500)
   }
+  // Such a commit can overwrite the offsets of a later transaction, but seldom does, so the copies would not show it.
+  if ((await groupsWithPlainCommits(site)).has(copyingGroup))
+    site.problems.push('a program that copies exactly once committed offsets outside of its transactions')
   await ended(site, copiers)
 }
