@@ -17,7 +17,9 @@ test('eight brokers on three machines never share one for two replicas, and clie
 }, async () => {
   await using cluster = await InspectableCluster.start(0)
   await Promise.all(
-    Array.from({ length: 8 }, (_, id) => cluster.startBroker(id, [`listeners=PLAINTEXT://${hostOf(id)}:0`])),
+    Array.from({ length: 8 }, (_, id) =>
+      cluster.startBroker(id, [`listeners=PLAINTEXT://${hostOf(id)}:0`, 'controlled.shutdown.enable=false']),
+    ),
   )
   const brokers = [...cluster.brokers.values()]
   await until(
