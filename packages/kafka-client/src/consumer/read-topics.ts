@@ -105,8 +105,9 @@ async function* readBytes(
     reader.wake()
   })
   try {
+    // Cached metadata may lack added partitions, and the watch reports only those that are added after its first look.
+    await (untilEnd ? cluster.refresh(names) : watch.counts())
     const starts = await startingOffsets(cluster, from, isReadCommitted)
-    if (!untilEnd) await watch.counts()
     const open = new Map<string, number>()
     for (const { topic, partition, offset, end } of starts) {
       known.set(topic, Math.max(known.get(topic) ?? 0, partition + 1))
