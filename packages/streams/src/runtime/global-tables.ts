@@ -11,6 +11,8 @@ export class GlobalTables {
   readonly #nodes: readonly Node[]
   readonly task: Task
   readonly #isReadCommitted: boolean
+  /** Number of partitions that are being read, by topic. */
+  readonly #counts = new Map<string, number>()
   #isClosed = false
 
   constructor(
@@ -35,6 +37,7 @@ export class GlobalTables {
     const names = this.#nodes.flatMap(({ source }) => source?.topics ?? [])
     if (names.length === 0) return
     const topics = await Promise.all(names.map(name => this.#cluster.topic(name)))
+    for (const { name, partitions } of topics) this.#counts.set(name, partitions.length)
     const all = topics.flatMap(({ name, partitions }) =>
       partitions.map((_, partition) => ({ topic: name, partition })),
     )
@@ -66,6 +69,16 @@ export class GlobalTables {
         if (end !== undefined && records.nextOffset >= end) open.delete(`${topic} ${partition}`)
       }
       if (open.size === 0) ready()
+      this.#readAddedPartitions()
+    }
+  }
+
+  /** Relies on the instance's `TopicWatch`, which keeps the metadata of all source topics current. */
+  #readAddedPartitions(): void {
+    for (const [topic, before] of this.#counts) {
+      const count = Math.max(before, this.#cluster.known(topic)?.partitions.length ?? 0)
+      for (let partition = before; partition < count; partition++) this.#reader.add({ topic, partition }, 0)
+      this.#counts.set(topic, count)
     }
   }
 
