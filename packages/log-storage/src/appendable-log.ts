@@ -259,7 +259,7 @@ export class AppendableLog extends ReadableLog {
     if (this.#unstoredEpochStart !== Number.POSITIVE_INFINITY) this.#storeEpochsLater()
     active.append(batch)
     active.info.changedMs = nowMs
-    const aborted = this.producers.update(batch)
+    const aborted = this.producers.update(batch, nowMs)
     if (aborted !== null) active.noteAborted(aborted)
   }
 

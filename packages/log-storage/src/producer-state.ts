@@ -24,6 +24,8 @@ interface Producer {
   /** The five newest, oldest first. Only these can be retried, because a producer has at most five requests in flight. */
   batches: AppendedBatch[]
   lastTimestampMs: number
+  /** When its last batch was appended, by this broker's clock; −1 if the state was restored from disk. */
+  appendedMs: number
   /** Epoch of the coordinator that wrote the last marker; −1 before the first. */
   coordinatorEpoch: number
   /** Offset at which the open transaction began; −1 if there is none. */
@@ -56,6 +58,8 @@ interface AwaitedAdmission {
 }
 
 const keptBatches = 5
+/** Far above the usual `delivery.timeout.ms`, yet short enough that a replica which copies old records drops their producers soon. */
+const retryWindowMs = 3_600_000
 const commit = 1
 
 /**
@@ -195,7 +199,7 @@ export class ProducerState {
   /**
    * Updates the state after the batch at `cursor` was appended. Returns the aborted transaction if the batch is an abort marker.
    */
-  update(cursor: BatchCursor): AbortedTransaction | null {
+  update(cursor: BatchCursor, appendedMs = -1): AbortedTransaction | null {
     const { producerId, producerEpoch } = cursor
     if (producerId < 0) return null
     const known = this.#producers.get(producerId)
@@ -206,11 +210,13 @@ export class ProducerState {
             epoch: producerEpoch,
             batches: [],
             lastTimestampMs: -1,
+            appendedMs,
             coordinatorEpoch: known?.coordinatorEpoch ?? -1,
             transactionStart: known?.transactionStart ?? -1,
           }
     if (producer !== known) this.#producers.set(producerId, producer)
     producer.lastTimestampMs = cursor.maxTimestampMs
+    producer.appendedMs = appendedMs
     if (cursor.isControl) return this.#endTransaction(cursor, producer)
     // A batch that compaction has emptied still has its sequence numbers.
     producer.batches.push({
@@ -260,10 +266,16 @@ export class ProducerState {
     }))
   }
 
-  /** Expires producers that have written nothing for `expirationMs` and have no open transaction. */
+  /**
+   * Expires producers whose last record is `expirationMs` old and that have no open transaction. A producer of old records, such as a
+   * backfill, is kept while it may retry its last batches.
+   */
   expire(nowMs: number, expirationMs: number): void {
-    for (const [id, { lastTimestampMs, transactionStart }] of this.#producers)
-      if (transactionStart < 0 && nowMs - lastTimestampMs >= expirationMs) this.#producers.delete(id)
+    const graceMs = Math.min(expirationMs, retryWindowMs)
+    for (const [id, { lastTimestampMs, appendedMs, transactionStart }] of this.#producers) {
+      const isIdle = nowMs - lastTimestampMs >= expirationMs && nowMs - appendedMs >= graceMs
+      if (isIdle && transactionStart < 0) this.#producers.delete(id)
+    }
     for (const [id, awaited] of this.#awaited) {
       if (awaited.isOld) this.#awaited.delete(id)
       awaited.isOld = true
@@ -326,6 +338,7 @@ export class ProducerState {
         epoch,
         batches,
         lastTimestampMs: timestampMs,
+        appendedMs: -1,
         coordinatorEpoch,
         transactionStart,
       })

@@ -139,6 +139,17 @@ test('producers expire, except those with an open transaction', () => {
   )
 })
 
+test('a producer of old records is kept for an hour after its last write, so that its retries are not appended again', () => {
+  const [hourMs, dayMs] = [3_600_000, 86_400_000]
+  const nowMs = 30 * dayMs
+  const state = new ProducerState()
+  state.update(batch({ offset: 5, timestampMs: 1 }), nowMs)
+  state.expire(nowMs + hourMs - 1, dayMs)
+  assert.deepEqual(state.check(batch({ timestampMs: 1 }), 'client'), { firstOffset: 5, timestampMs: 1 })
+  state.expire(nowMs + hourMs, dayMs)
+  assert.equal(state.size, 0)
+})
+
 test('a snapshot keeps what the next batch is compared with, and a damaged one is refused', () => {
   const state = new ProducerState()
   state.update(batch({ id: 0, offset: 9, sequence: 2 ** 31 - 1, count: 2, epoch: 4, timestampMs: 5 }))

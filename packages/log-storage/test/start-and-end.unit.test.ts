@@ -88,7 +88,7 @@ test('crash recovery reads only the batches since the last roll to restore its p
   await directory.run(log.flush())
   const snapshots = [...directory.machine.disk.image().keys()].filter(path => path.endsWith('.snapshot'))
   assert.equal(snapshots.length, log.segmentCount - 1, 'one for each roll')
-  log.producers.expire(1_000_000_000, 1)
+  log.producers.expire(Number.MAX_SAFE_INTEGER, 1)
   assert.equal(log.producers.size, 0)
 })
 

@@ -17,6 +17,10 @@ test('a monitor that restarts while its last batch waits for a follower publishe
   await live(216_068_895)
 })
 
+test('a monitor whose clock is a day behind publishes no log entry twice when it retries', async () => {
+  await live(51_882_011)
+})
+
 test('every planted bug still applies to the code', () => {
   assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })
