@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { execFileSync, spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdirSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, symlinkSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { parseProperties } from '@vivarium/platform'
@@ -11,9 +11,11 @@ import { overriding } from '../src/commands/up/plan/settings-text.ts'
 import { becomeSupervisor, isSupervisor } from '../src/local-cluster/processes.ts'
 import { runCommand } from './run-command.ts'
 
+const idle = 'setInterval(() => {}, 1000)'
+
 test('a program that has inherited the id of a dead supervisor is not signalled, whatever its command line', async t => {
   await using folder = await temporaryFolder()
-  const stranger = spawn(process.execPath, ['--eval', 'setInterval(() => {}, 1000)', 'compose', 'up'])
+  const stranger = spawn(process.execPath, ['--eval', idle, 'compose', '/srv/vivarium/main.ts', 'up'])
   t.after(() => stranger.kill('SIGKILL'))
   await once(stranger, 'spawn')
   const entry = { supervisorPid: stranger.pid, startedAt: '', processes: [] }
@@ -27,6 +29,27 @@ test('a program that has inherited the id of a dead supervisor is not signalled,
   assert.deepEqual(
     [isSupervisor(folder.path, process.pid), isSupervisor(folder.path, stranger.pid!)],
     [true, false],
+  )
+})
+
+test('a supervisor without a lock file is known by the servers that it runs on the directory', {
+  skip: process.platform !== 'linux' && 'needs /proc',
+}, async t => {
+  await using folder = await temporaryFolder()
+  const [own, other, link] = ['own', 'other', 'link'].map(name => join(folder.path, name))
+  for (const directory of [own!, other!]) mkdirSync(join(directory, 'config'), { recursive: true })
+  symlinkSync(own!, link!)
+  // The server exits with its input, and so with its supervisor.
+  const program = `require('node:child_process')
+    .spawn(process.execPath, ['--eval', 'console.log(); process.stdin.resume()', process.env.CONFIG])
+    .stdout.pipe(process.stdout)`
+  const env = { ...process.env, CONFIG: join(own!, 'config', 'server-1.cfg') }
+  const supervisor = spawn(process.execPath, ['--eval', program, '/bin/vivarium', 'up'], { env })
+  t.after(() => supervisor.kill('SIGKILL'))
+  await once(supervisor.stdout, 'data')
+  assert.deepEqual(
+    [own, link, other].map(directory => isSupervisor(directory!, supervisor.pid!)),
+    [true, true, false],
   )
 })
 

@@ -1,7 +1,7 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { writeWhole } from '../write-whole.ts'
-import { commandOf, exists, isSupervisor } from './processes.ts'
+import { exists, isServerOf, isSupervisor } from './processes.ts'
 
 const roles = ['server', 'broker', 'registry', 'monitor', 'dashboard'] as const
 
@@ -78,8 +78,9 @@ export function readClusterFile(dataDirectory: string): ClusterFile | null {
 export function processesLeftBehind(dataDirectory: string): string[] {
   const cluster = lastCluster(dataDirectory)
   if (cluster === null || isSupervisor(dataDirectory, cluster.supervisorPid)) return []
-  const isOurs = (pid: number) => commandOf(pid).some(word => word.startsWith(join(dataDirectory, 'config')))
-  return cluster.processes.filter(({ pid }) => pid !== null && isOurs(pid)).map(({ name }) => name)
+  return cluster.processes
+    .filter(({ pid }) => pid !== null && isServerOf(dataDirectory, pid))
+    .map(({ name }) => name)
 }
 
 /** The entry in the directory, even if its supervisor has exited; null if there is no readable entry. */

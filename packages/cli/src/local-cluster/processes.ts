@@ -1,6 +1,6 @@
 // Tells whether the process ids in `cluster.json` still mean what they meant. After a kill or a reboot, other programs get them.
-import { closeSync, existsSync, openSync, readdirSync, readFileSync, rmSync } from 'node:fs'
-import { join } from 'node:path'
+import { closeSync, existsSync, openSync, readdirSync, readFileSync, realpathSync, rmSync } from 'node:fs'
+import { basename, dirname, isAbsolute, join } from 'node:path'
 import { isLocked } from '@vivarium/platform/internal'
 import { nodeDisk } from '@vivarium/platform/node'
 
@@ -24,8 +24,15 @@ export function isSupervisor(dataDirectory: string, pid: number): boolean {
   if (isHolder !== null) return isHolder
   // The supervisor is another user's, or of a version without that lock. Without /proc, trust only an id that we cannot signal anyway.
   if (!existsSync('/proc/self')) return access === 'denied'
-  const command = commandOf(pid)
-  return command.includes('up') && command.some(word => /vivarium|\/(cli\.mjs|main\.ts|bin\.js)$/.test(word))
+  // Its own command line proves nothing: any program can have "vivarium" in its path, and another cluster has the same one.
+  return childrenOf(pid).some(child => isServerOf(dataDirectory, child))
+}
+
+/** Whether a process runs with a configuration file of this data directory, under any spelling of its path. False without /proc. */
+export function isServerOf(dataDirectory: string, pid: number): boolean {
+  const folder = dirname(readProc(pid, 'cmdline').split('\0').at(-2) ?? '')
+  if (!isAbsolute(folder) || basename(folder) !== 'config' || !existsSync(folder)) return false
+  return realpathSync(dirname(folder)) === realpathSync(dataDirectory)
 }
 
 export function exists(pid: number): boolean {
@@ -46,13 +53,18 @@ function accessTo(pid: number): 'granted' | 'denied' | 'none' {
   }
 }
 
-/** The command line that started a process, as words; empty if the process has exited, and without /proc. */
-export function commandOf(pid: number): string[] {
+function childrenOf(parent: number): number[] {
+  const pids = readdirSync('/proc').map(Number).filter(Number.isInteger)
+  return pids.filter(pid => readProc(pid, 'status').includes(`\nPPid:\t${parent}\n`))
+}
+
+/** Reads a file of a process in /proc. It is empty if the process has exited or is hidden from this user, and without /proc. */
+function readProc(pid: number, name: 'cmdline' | 'status'): string {
   try {
-    return readFileSync(`/proc/${pid}/cmdline`, 'utf8').split('\0')
+    return readFileSync(`/proc/${pid}/${name}`, 'utf8')
   } catch (error) {
     const { code = '' } = error as NodeJS.ErrnoException
-    if (code === 'ENOENT' || code === 'ESRCH') return []
+    if (['ENOENT', 'ESRCH', 'EACCES', 'EPERM'].includes(code)) return ''
     throw error
   }
 }
