@@ -5,7 +5,7 @@
 root=${self%/bin/*}
 node=$root/node_modules/node/bin/node
 if [ ! -x "$node" ]; then
-  echo "Vivarium is not installed yet. Run this first: cd $root && npm run setup" >&2
+  echo "Vivarium is not installed yet. Run this first: cd \"$root\" && npm run setup" >&2
   exit 1
 fi
 # Limits the heap for new objects to 4 MB instead of 16: as fast for these servers, and an idle cluster needs a third less memory.
@@ -58,4 +58,17 @@ start_server() {
     exit 0
   fi
   exec "$node" $node_flags "$main" "$@"
+}
+
+# stop_servers PACKAGE TITLE
+# Signals this user's servers of one kind, from any clone. Only a file that Node runs counts, not one that an editor has open.
+stop_servers() {
+  server="(^|[ /])node( --[^ ]+| file:[^ ]+)+ (/.*/|[^ ]*)(packages/$1/src/main[.]ts|servers/$1[.]mjs) "
+  # Without -ww, ps cuts its lines to the width of the terminal.
+  pids=$(ps -ww -u "$(id -u)" -o pid= -o args= | server=$server awk '$0 ~ ENVIRON["server"] { print $1 }')
+  if [ -z "$pids" ]; then
+    echo "No $2 server to stop"
+    exit 1
+  fi
+  kill -s "${SIGNAL:-TERM}" $pids
 }

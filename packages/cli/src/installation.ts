@@ -2,6 +2,7 @@ import { existsSync, readFileSync } from 'node:fs'
 import { delimiter, dirname, join, resolve } from 'node:path'
 import { getRawAsset, isSea } from 'node:sea'
 import { fileURLToPath } from 'node:url'
+import { isWindows } from '@vivarium/platform/internal'
 
 // Installed packages hold compiled files. A clone runs the sources (.ts), or bundles of them (.mjs) at the same directory depth.
 const kind = isSea() ? 'executable' : import.meta.url.endsWith('.js') ? 'package' : 'clone'
@@ -41,15 +42,22 @@ export const typed: { up: string; upWith: string; vivarium: string; setup: strin
 /** The name under which a package or an executable is called. */
 function own(): string {
   const program = process.argv[1] ?? ''
-  if (kind === 'executable') return /(^|\/)vivarium[^/]*$/.test(program) ? program : process.execPath
+  if (kind === 'executable') return quoted(/(^|\/)vivarium[^/]*$/.test(program) ? program : process.execPath)
   const isFound = (process.env.PATH ?? '').split(delimiter).includes(dirname(program))
   return isFound && process.env.npm_command !== 'exec' ? 'vivarium' : 'npx vivarium'
 }
 
-/** The vivarium command for scripts in any directory. */
-export const commandLine: string =
+/** The words of the vivarium command for scripts in any directory. */
+export const commandWords: readonly string[] =
   kind === 'clone'
-    ? join(clone, 'bin', 'vivarium')
+    ? [join(clone, 'bin', 'vivarium')]
     : kind === 'package'
-      ? `${process.execPath} ${process.argv[1]}`
-      : process.execPath
+      ? [process.execPath, process.argv[1]!]
+      : [process.execPath]
+
+/** Quotes a path for the shell, if necessary. */
+export function quoted(path: string): string {
+  // Only double quotes work in both cmd and PowerShell, and no path there contains one.
+  if (isWindows) return /^[\w.\\/:-]+$/.test(path) ? path : `"${path}"`
+  return /^[\w./:@%+=-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
+}

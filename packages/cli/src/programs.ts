@@ -18,9 +18,11 @@ export function serverArguments(name: string, isGuarded = false): string[] {
   return [...flags, ...guard, mainOf(name)]
 }
 
-/** The part of a command line by which a server of this installation is known. */
-export function serverMark(name: string): string {
-  return isSea() ? `${process.execPath} serve ${name}` : mainOf(name)
+/** Whether a command line runs a server of this installation. That of an editor which has the server's file open does not. */
+export function isServerCommand(line: string, name: string): boolean {
+  if (isSea()) return line.startsWith(`${process.execPath} serve ${name} `)
+  const end = line.indexOf(` ${mainOf(name)} `)
+  return end > 0 && /(^|\/)node[^ /]*( -\S+( [^-\s]\S*)?)*$/.test(line.slice(0, end))
 }
 
 /** The file to run for a package: its bundle if bin/runtime.sh found a current one, otherwise its source. */

@@ -160,7 +160,7 @@ test('every tool prints JSON on request', async () => {
 
 test('every shell gets a script that names the tools', async () => {
   for (const shell of ['bash', 'zsh', 'fish'])
-    assert.match(await output('completion', shell), /vivarium complete .*kafka-topics\.sh/s)
+    assert.match(await output('completion', shell), /vivarium'? complete .*kafka-topics\.sh/s)
 })
 
 test('top shows brokers, topics by rate and groups in 80 columns', async () => {

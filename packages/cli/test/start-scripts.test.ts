@@ -1,5 +1,6 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawn, spawnSync } from 'node:child_process'
+import { once } from 'node:events'
 import {
   cpSync,
   mkdirSync,
@@ -14,6 +15,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
+import { isServerCommand, serverArguments } from '../src/programs.ts'
 
 const root = fileURLToPath(new URL('../../..', import.meta.url))
 const source = 'packages/zookeeper-server/src/main.ts'
@@ -25,7 +27,7 @@ const after = new Date('2026-01-01T13:00:00Z')
 
 /** Creates a clone after its setup, with a server that prints from which file it was started. */
 function clone(t: TestContext): { at(path: string): string; start(): string } {
-  const folder = mkdtempSync(join(tmpdir(), 'vivarium-clone-'))
+  const folder = mkdtempSync(join(tmpdir(), "vivarium's clone (é)-"))
   t.after(() => rmSync(folder, { recursive: true, force: true }))
   const at = (path: string) => join(folder, path)
   cpSync(join(root, 'bin'), at('bin'), { recursive: true })
@@ -59,6 +61,41 @@ test('without a bundle, the sources are run', t => {
   const { at, start } = clone(t)
   rmSync(dirname(at(bundle)), { recursive: true })
   assert.equal(start(), source)
+})
+
+test('a stop script signals the server, and no other program that has its file on the command line', {
+  skip: spawnSync('ps').error && 'needs ps',
+}, async t => {
+  const { at } = clone(t)
+  // Other servers of this user get the signal too, and ignore it.
+  const program = "process.on('SIGURG', () => process.exit(7)); process.stdin.resume(); console.log()"
+  writeFileSync(at(bundle), program)
+  utimesSync(at(bundle), setupTime, setupTime)
+  const server = spawn(at('bin/zookeeper-server-start.sh'), ['zoo.cfg'])
+  const editor = spawn('sh', ['-c', 'trap "exit 7" URG; echo; read line; exit 0', at(bundle), 'zoo.cfg'])
+  t.after(() => [server, editor].map(child => child.kill('SIGKILL')))
+  await Promise.all([server, editor].map(child => once(child.stdout, 'data')))
+  const exits = Promise.all([server, editor].map(async child => (await once(child, 'exit'))[0]))
+  execFileSync(at('bin/zookeeper-server-stop.sh'), { env: { ...process.env, SIGNAL: 'URG', COLUMNS: '20' } })
+  editor.stdin.end()
+  assert.deepEqual(await exits, [7, 0])
+})
+
+test('the stop commands of a package tell a server from a program that only names its file', () => {
+  const args = serverArguments('broker', true)
+  const isBroker = (...words: string[]) =>
+    isServerCommand([...words, 'server.properties'].join(' '), 'broker')
+  assert.ok(isBroker('/opt/my tools/node', ...args))
+  assert.ok(!isBroker('vim', args.at(-1)!))
+  assert.ok(!isBroker('node', 'lint.js', args.at(-1)!))
+})
+
+test('the completion script finds the command, whatever the path of the clone', {
+  skip: spawnSync('bash', ['--version']).error && 'needs bash',
+}, () => {
+  const script =
+    'eval "$(bin/vivarium completion bash)"; COMP_LINE="vivarium doc" COMP_POINT=12 _vivarium; echo $COMPREPLY'
+  assert.equal(execFileSync('bash', ['-c', script], { cwd: root, encoding: 'utf8' }), 'doctor\n')
 })
 
 test('vivarium prints its version and a list of commands', () => {

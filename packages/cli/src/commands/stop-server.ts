@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { isWindows } from '@vivarium/platform/internal'
 import type { Command } from '../io.ts'
-import { serverMark } from '../programs.ts'
+import { isServerCommand } from '../programs.ts'
 
 /** Stops all servers of one kind that this user runs from this installation. */
 export function stopServer(title: string, server: string): Command {
@@ -14,8 +14,7 @@ export function stopServer(title: string, server: string): Command {
       )
       return 1
     }
-    const mark = ` ${serverMark(server)} `
-    const pids = running().flatMap(({ pid, line }) => (` ${line} `.includes(mark) ? [pid] : []))
+    const pids = running().flatMap(({ pid, line }) => (isServerCommand(line, server) ? [pid] : []))
     if (pids.length === 0) {
       io.stdout.write(`No ${title} server to stop\n`)
       return 1
@@ -29,7 +28,7 @@ export function stopServer(title: string, server: string): Command {
 /** This user's processes with their command lines. Small systems have no `ps`, but Linux always lists processes in /proc. */
 function running(): { pid: number; line: string }[] {
   if (!existsSync('/proc/self/cmdline')) {
-    const text = execFileSync('ps', ['-u', String(process.getuid!()), '-o', 'pid=,args='], {
+    const text = execFileSync('ps', ['-ww', '-u', String(process.getuid!()), '-o', 'pid=,args='], {
       encoding: 'utf8',
     })
     return [...text.matchAll(/^\s*(\d+) (.*)$/gm)].map(([, pid, line]) => ({ pid: Number(pid), line: line! }))

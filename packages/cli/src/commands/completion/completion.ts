@@ -1,4 +1,4 @@
-import { commandLine } from '../../installation.ts'
+import { commandWords, quoted } from '../../installation.ts'
 import { UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { scripts } from './scripts.ts'
@@ -23,7 +23,7 @@ export const completion = (commands: readonly string[]) =>
     if (!Object.hasOwn(scripts, shell))
       throw new UsageError(`Name your shell: ${Object.keys(scripts).join(', ')}`)
     const apache = commands.filter(name => /^(kafka-|zk[A-Z])/.test(name)).map(name => `${name}.sh`)
-    const script = scripts[shell]!(commandLine, ['vivarium', ...apache, 'zkCli.sh'])
+    const script = scripts[shell]!(commandWords.map(quoted).join(' '), ['vivarium', ...apache, 'zkCli.sh'])
     out.result({ shell, script }, script)
     return 0
   })

@@ -1,11 +1,16 @@
 import { existsSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import { decodeText } from '@vivarium/platform'
-import { defaultConfigDirectory, installedAlertsFile, readInstalled, typed } from '../../installation.ts'
+import {
+  defaultConfigDirectory,
+  installedAlertsFile,
+  quoted,
+  readInstalled,
+  typed,
+} from '../../installation.ts'
 import { ToolError } from '../../tool/tool-error.ts'
 import { writeWhole } from '../../write-whole.ts'
 import type { BaseConfigs } from './plan/cluster.ts'
-import { quoted } from './running-cluster.ts'
 
 const names = ['zoo.cfg', 'server.properties', 'alerts.json'] as const
 

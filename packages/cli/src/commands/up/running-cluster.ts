@@ -1,8 +1,7 @@
 import { resolve } from 'node:path'
 import { nearest } from '@vivarium/platform'
-import { isWindows } from '@vivarium/platform/internal'
 import type { ClientTls } from '@vivarium/zookeeper-client'
-import { defaultDataDirectory, typed } from '../../installation.ts'
+import { defaultDataDirectory, quoted, typed } from '../../installation.ts'
 import { type ClusterFile, readClusterFile } from '../../local-cluster/cluster-file.ts'
 import { clientFilesIn } from '../../local-cluster/protection-files.ts'
 import type { Options } from '../../tool/options.ts'
@@ -81,11 +80,4 @@ async function leaderOf(cluster: ClusterFile, tls: ClientTls): Promise<Process |
     if (mode === 'leader' || mode === 'standalone') return p
   }
   return null
-}
-
-/** Quotes a path for the shell, if necessary. */
-export function quoted(path: string): string {
-  // Only double quotes work in both cmd and PowerShell, and no path there contains one.
-  if (isWindows) return /^[\w.\\/:-]+$/.test(path) ? path : `"${path}"`
-  return /^[\w./:@%+=-]+$/.test(path) ? path : `'${path.replaceAll("'", `'\\''`)}'`
 }

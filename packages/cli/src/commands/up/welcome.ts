@@ -1,10 +1,10 @@
 import { existsSync, readFileSync } from 'node:fs'
-import { typed } from '../../installation.ts'
+import { quoted, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
 import { peopleTable, shownPath } from '../../people-table.ts'
 import type { Plan, UpOptions } from './plan/planned.ts'
 import { asksForToken, dashboardToken } from './plan/watchers.ts'
-import { dataFlag, quoted } from './running-cluster.ts'
+import { dataFlag } from './running-cluster.ts'
 
 /** The processes with their addresses, ids and log files. */
 export function addressTable(
