@@ -16,6 +16,7 @@ import {
   prometheusText,
   readJvmFlags,
 } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import {
   diskBytes,
   fileSink,
@@ -53,6 +54,7 @@ function die(error: Error): never {
 process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
+  bypassProxy()
   const [configFile, ...rest] = process.argv.slice(2)
   const overrides = rest.filter((_, index) => index % 2 === 1)
   if (

@@ -1,4 +1,5 @@
 import { nearest } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import { commands, findCommand, groups } from './commands/index.ts'
 import type { CommandIo } from './io.ts'
 import { version } from './version.ts'
@@ -19,6 +20,7 @@ process.stdout.on('error', error => {
   throw error
 })
 
+bypassProxy()
 process.exitCode = await main(process.argv.slice(2))
 
 async function main([name, ...argv]: string[]): Promise<number> {

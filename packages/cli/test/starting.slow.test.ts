@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, test } from 'node:test'
@@ -12,20 +12,29 @@ import { freeBasePort } from '../../test-support/src/free-ports.ts'
 import type { PlannedPort, PlannedProcess } from '../src/commands/up/plan/planned.ts'
 import { portProblem } from '../src/commands/up/ports.ts'
 import { missingPage } from '../src/commands/up/welcome.ts'
+import { read } from './ledger.ts'
 import { runCommand } from './run-command.ts'
+import { RunningCluster, runTool } from './running-cluster.ts'
 
 const vivarium = fileURLToPath(new URL('../../../bin/vivarium', import.meta.url))
 const folder = mkdtempSync(join(tmpdir(), 'vivarium-starting-'))
 after(() => rmSync(folder, { recursive: true, force: true }))
 
 /** Starts the smallest cluster. `output` contains its output so far. */
-async function start(...more: string[]) {
+function start(...more: string[]) {
+  return startIn(process.cwd(), ...more)
+}
+
+async function startIn(cwd: string, ...more: string[]) {
   const base = await freeBasePort()
   const ports = ['--zookeeper-port', base, '--kafka-port', base + 10, '--dashboard-port', base + 20].map(
     String,
   )
   const size = ['--servers', '1', '--brokers', '1', '--no-monitor']
-  const child = spawn(vivarium, ['up', ...size, ...ports, ...more], { stdio: ['ignore', 'pipe', 'pipe'] })
+  const child = spawn(vivarium, ['up', ...size, ...ports, ...more], {
+    cwd,
+    stdio: ['ignore', 'pipe', 'pipe'],
+  })
   let output = ''
   for (const stream of [child.stdout, child.stderr])
     stream.on('data', text => {
@@ -181,4 +190,37 @@ test('options that send two processes to one port are refused', async () => {
     (await portProblem('127.0.0.1', [planned('server-2', one), planned('broker-0', other)]))!,
     /^server-2 \(option --zookeeper-port\) and broker-0 \(option --kafka-port\) would share port 2182\. Fix: /,
   )
+})
+
+test('a cluster starts in a folder with a comma in its path, and elsewhere such a data directory is refused', async t => {
+  const clone = join(folder, 'Smith, Jones')
+  mkdirSync(clone)
+  const inside = await startIn(clone, '--data', 'data', '--no-dashboard', '--no-registry')
+  t.after(() => inside.child.kill('SIGINT') && inside.ended)
+  await inside.says('Ready after')
+  assert.ok(existsSync(join(clone, 'data', 'broker-0', 'meta.properties')))
+  const outside = await start('--data', join(clone, 'other'))
+  assert.equal((await outside.ended)[0], 1)
+  assert.match(outside.output(), /a comma separates the directories in log.dirs. Fix: /)
+})
+
+test('the processes of a cluster reach each other directly, even if Node is told to use a proxy', async t => {
+  const proxied: string[] = []
+  const proxy = createServer(socket =>
+    socket.once('data', head => proxied.push(`${head}`) && socket.destroy()),
+  )
+  await once(proxy.listen(0, '127.0.0.1'), 'listening')
+  t.after(() => proxy.close())
+  const url = `http://127.0.0.1:${(proxy.address() as AddressInfo).port}`
+  t.mock.property(process, 'env', {
+    ...process.env,
+    NODE_USE_ENV_PROXY: '1',
+    http_proxy: url,
+    no_proxy: 'example.com',
+    NO_PROXY: '',
+  })
+  await using cluster = await RunningCluster.start('--servers', '1')
+  await read(cluster, 'kafka-metrics', samples => samples.length >= 2)
+  await runTool('vivarium', 'doctor', '--bootstrap-server', `${cluster.bootstrapServers}`)
+  assert.deepEqual(proxied, [])
 })

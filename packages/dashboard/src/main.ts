@@ -1,4 +1,5 @@
 import { background, ConfigError, createLog, kafkaLayout } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import { fileSink, nodeClock, nodeDisk, nodeNetwork, nodeRandom, stopOnSignal } from '@vivarium/platform/node'
 import { readConfig } from './server/config.ts'
 import { Dashboard } from './server/dashboard.ts'
@@ -23,6 +24,7 @@ function die(error: Error): never {
 process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
+  bypassProxy()
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log }
   const dashboard = new Dashboard(await readConfig(nodeDisk, configFile!), world)
   stopOnSignal(() => dashboard.stop(), die)

@@ -1,4 +1,5 @@
 import { background, ConfigError, createLog, decodeText, kafkaLayout, sleep } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import {
   fileSink,
   nodeClock,
@@ -40,6 +41,7 @@ function die(error: Error): never {
 process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
+  bypassProxy()
   const config = await readConfig(nodeDisk, configFile!)
   if (option === '--replay') return testRules(config, Number(rest[0]), await readAlerts(config, rest[1]))
   if (option === '--test-alerts') return testAlerts(config, await readAlerts(config, rest[0]))

@@ -1,4 +1,5 @@
 import { background, ConfigError, createLog, kafkaLayout, readJvmFlags } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import {
   contextOptions,
   fileSink,
@@ -31,6 +32,7 @@ function die(error: Error): never {
 process.on('uncaughtException', die)
 
 async function main(): Promise<void> {
+  bypassProxy()
   const { properties } = readJvmFlags(process.env, ['KAFKA_OPTS', 'SCHEMA_REGISTRY_OPTS'])
   const { settings, warnings } = await readSettings(nodeDisk, configFile!, contextOptions, properties)
   for (const warning of warnings) log.warn(warning)

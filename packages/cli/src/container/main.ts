@@ -4,6 +4,7 @@ import { existsSync, mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { hostname } from 'node:os'
 import { delimiter, dirname, resolve } from 'node:path'
 import { fileURLToPath } from 'node:url'
+import { bypassProxy } from '@vivarium/platform/internal'
 import { type Container, EnvironmentError } from './environment.ts'
 import { roleOf, roles } from './roles.ts'
 
@@ -33,6 +34,7 @@ async function roleOrRun([command, ...args]: string[]): Promise<string | undefin
   if (name === 'zkServer' && args.join() === 'start-foreground') return 'zookeeper'
   if (name === 'zkServer' || name === 'cub') {
     const { cub, serverStatus } = await import('./health-checks.ts')
+    bypassProxy()
     try {
       if (name === 'cub') await cub(args)
       else if (args[0] === 'status') console.log(await serverStatus(container))

@@ -21,4 +21,5 @@ export {
   maxKerberosTokenBytes,
 } from './gssapi/sasl.ts'
 export { rotatingSink } from './log-sink.ts'
+export { bypassProxy } from './proxy.ts'
 export { isWindows, retryWhileBusySync } from './windows.ts'

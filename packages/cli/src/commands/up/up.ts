@@ -4,6 +4,7 @@ import { dirname, join } from 'node:path'
 import { styleText } from 'node:util'
 import { adminSecurity } from '@vivarium/broker/protected-cluster'
 import { background, sleep } from '@vivarium/platform'
+import { bypassProxy } from '@vivarium/platform/internal'
 import { nodeClock, onStopSignal } from '@vivarium/platform/node'
 import { dashboardPage, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
@@ -42,6 +43,7 @@ export const run = tool(upSpec, async (given, io, out) => {
     restartDelayMs,
     readyTimeoutMs,
   } = readUpOptions(given)
+  bypassProxy(chosen.host)
   const base = readBaseConfigs(configDirectory, text => io.stderr.write(`${text}\n`))
   await claimDirectory(chosen.dataDirectory)
   await awaitFormerRun(chosen.dataDirectory, text => io.stderr.write(`${text}\n`))

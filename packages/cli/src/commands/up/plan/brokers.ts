@@ -1,4 +1,6 @@
+import { relative } from 'node:path'
 import { protectedBrokerSettings } from '@vivarium/broker/protected-cluster'
+import { ToolError } from '../../../tool/tool-error.ts'
 import type { StoredProtection } from '../protection.ts'
 import {
   metricsPortDistance,
@@ -26,7 +28,7 @@ export function planBrokers(options: UpOptions, base: string, zookeeperConnect: 
       ...(protection === null
         ? { listeners: `PLAINTEXT://${host}:${port}` }
         : protectedSettings(protection, `${host}:${port}`)),
-      'log.dirs': at(name),
+      'log.dirs': withoutComma(at(name)),
       'vivarium.http.host': host,
       'vivarium.http.port': String(metricsPort),
       'zookeeper.connect': zookeeperConnect,
@@ -66,4 +68,13 @@ function protectedSettings({ protection, files }: StoredProtection, address: str
     'zookeeper.ssl.truststore.location': files.authority,
     'zookeeper.set.acl': 'true',
   }
+}
+
+/** `log.dirs` is a list, and has no escape for a comma. Brokers run in this process's working directory, so a relative path may avoid it. */
+function withoutComma(path: string): string {
+  const spelling = [path, relative('.', path)].find(one => !one.includes(','))
+  if (spelling !== undefined) return spelling
+  throw new ToolError(
+    `A broker cannot keep its data in ${path}, because a comma separates the directories in log.dirs. Fix: choose another directory with --data`,
+  )
 }

@@ -1,0 +1,17 @@
+const proxyVariables = ['http_proxy', 'HTTP_PROXY', 'https_proxy', 'HTTPS_PROXY']
+const loopback = ['localhost', '127.0.0.1', '::1', '[::1]']
+
+/**
+ * Adds this machine and `hosts` to NO_PROXY, for this process and its children. With NODE_USE_ENV_PROXY, Node would send even requests
+ * for localhost to the proxy. Only programs call this: a library leaves the choice to its user.
+ */
+export function bypassProxy(...hosts: string[]): void {
+  const { env } = process
+  const listed = (env.no_proxy || env.NO_PROXY || '').split(',').filter(host => host !== '')
+  if (!proxyVariables.some(name => env[name]) || listed.includes('*')) return
+  env.no_proxy = env.NO_PROXY = [...new Set([...listed, ...loopback, ...hosts])].join()
+  const http = process.getBuiltinModule('node:http')
+  // The global agents have read the list already. Node 24 can replace them from 24.14 on.
+  if ((http.globalAgent as { options?: { proxyEnv?: object } }).options?.proxyEnv)
+    http.setGlobalProxyFromEnv?.()
+}
