@@ -1,6 +1,7 @@
 import { UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { tool } from '../tool/tool.ts'
+import { javaDate } from '../zk-shell/format.ts'
 import { readSnapshot, type Snapshot, type SnapshotNode } from '../zookeeper-files/snapshot.ts'
 import { byPath, childrenOf } from '../zookeeper-files/znode-tree.ts'
 
@@ -63,14 +64,6 @@ function statLines({ stat, data }: SnapshotNode, showsData: boolean): string {
   return Object.entries(lines)
     .map(([name, value]) => `  ${name} = ${value}\n`)
     .join('')
-}
-
-/** Formats a time as Java does: `Sun Nov 22 12:58:02 UTC 2026`. */
-function javaDate(ms: bigint): string {
-  const date = new Date(Number(ms))
-  const zone = new Intl.DateTimeFormat('en-US', { timeZoneName: 'short' }).formatToParts(date).at(-1)!.value
-  const [weekday, month, day, year, time] = date.toString().split(' ')
-  return `${weekday} ${month} ${day} ${time} ${zone} ${year}`
 }
 
 /** Sizes as nested arrays: a directory is `[itself, ...children]`. */
