@@ -3,11 +3,13 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { existsSync, statSync } from 'node:fs'
 import { availableParallelism } from 'node:os'
 import { Command, Option } from 'commander'
-import { runTests, withLag } from './tests/run-tests.ts'
+import { withLag } from './tests/environment.ts'
+import { needsOwnReport, splitArguments } from './tests/node-flags.ts'
+import { maxFilesInDetail, runInDetail, runWithSummary } from './tests/run-tests.ts'
 import { type Tier, testFilesIn, tierOf, tiers } from './tests/tiers.ts'
 
 const program = new Command('npm test --')
-  .argument('[paths...]', 'test files, or folders to search for them', ['packages', 'examples', 'tools'])
+  .argument('[paths...]', 'test files, or folders to search for them (default: packages examples tools)')
   .option('--quick', 'only the unit tests and the house rules, and the linter on uncommitted files')
   .addOption(
     new Option('--tier <names...>', 'the tiers to take from folders')
@@ -15,15 +17,19 @@ const program = new Command('npm test --')
       .default(['unit', 'integration']),
   )
   .option('--lag', 'delay connections and stall processes at random: a test that fails then has a race')
+  .allowUnknownOption()
   .addHelpText(
     'after',
-    `\nTiers:\n${Object.entries(tiers)
+    `\nOther flags go to \`node --test\`: --test-name-pattern, --watch, --experimental-test-coverage, --inspect-brk …\n\nTiers:\n${Object.entries(
+      tiers,
+    )
       .map(([name, about]) => `  ${name.padEnd(13)}${about}`)
       .join('\n')}`,
   )
   .parse()
 const { quick, tier, lag } = program.opts<{ quick?: true; tier: Tier[]; lag?: true }>()
-const paths: string[] = program.processedArgs[0]
+const { flags, paths } = splitArguments(program.args)
+if (paths.length === 0) paths.push('packages', 'examples', 'tools')
 
 const missing = paths.filter(path => !existsSync(path))
 if (missing.length > 0) program.error(`There is no file or folder ${missing.join(', ')}.`)
@@ -34,21 +40,22 @@ const files = paths.flatMap(path =>
 if (files.length === 0) program.error(`${paths.join(', ')} has no tests of the tier ${wanted.join(' or ')}.`)
 
 const { unit = [], other = [] } = Object.groupBy(files, file => (tierOf(file) === 'unit' ? 'unit' : 'other'))
-const codes: number[] = []
-if (quick) codes.push(lintUncommitted())
+const isLight = other.every(file => tierOf(file) === 'integration')
+// Commands start faster from bundles. A few files do not repay the seconds that bundling takes after an edit.
+if (other.length > 10 || !isLight) execFileSync(process.execPath, ['tools/setup.mjs'], { stdio: 'inherit' })
+
+// A test with one server waits about half of its time. Browsers, installations and whole clusters need a core each.
+const concurrency = `--test-concurrency=${availableParallelism() * (isLight ? 2 : 1)}`
+const inOwnProcesses = { flags: [concurrency, ...flags], files: other, env: lag ? withLag : {} }
 // Unit tests use no real time, so lag would change nothing.
-if (unit.length > 0) codes.push(await runTests(['--test-isolation=none'], unit))
-if (other.length > 0) {
-  // Commands start faster from bundles. A few files do not repay the seconds that bundling takes after an edit.
-  if (other.length > 10 || other.some(file => tierOf(file) !== 'integration'))
-    execFileSync(process.execPath, ['tools/setup.mjs'], { stdio: 'inherit' })
-  // A test with one server waits about half of its time. Browsers, installations and whole clusters need a core each.
-  const concurrency = availableParallelism() * (other.every(file => tierOf(file) === 'integration') ? 2 : 1)
-  codes.push(
-    await runTests([`--test-concurrency=${concurrency}`], other, lag ? withLag(process.env) : process.env),
-  )
-}
-process.exitCode = Math.max(...codes)
+const inOneProcess = { flags: ['--test-isolation=none', ...flags], files: unit }
+
+const lintCode = quick ? lintUncommitted() : 0
+const code =
+  files.length <= maxFilesInDetail || flags.some(needsOwnReport)
+    ? await runInDetail({ ...inOwnProcesses, files })
+    : await runWithSummary([inOneProcess, inOwnProcesses].filter(run => run.files.length > 0))
+process.exitCode = Math.max(lintCode, code)
 
 function lintUncommitted(): number {
   const list = (...args: string[]) => execFileSync('git', args, { encoding: 'utf8' }).split('\0')

@@ -3,7 +3,8 @@
 // `--core` runs only the scenarios named `*.core.test.ts`. `--download` runs no tests.
 import { globSync } from 'node:fs'
 import { parseArgs } from 'node:util'
-import { runTests, withLag } from '../tests/run-tests.ts'
+import { withLag } from '../tests/environment.ts'
+import { maxFilesInDetail, runInDetail, runWithSummary } from '../tests/run-tests.ts'
 import { classpath, corePeers, fetchPeer, peerNames, whatIs, without } from './peers.ts'
 
 const { positionals: wanted, values } = parseArgs({
@@ -39,7 +40,7 @@ const shared =
       ]
 const files = [...scenarios.filter((_, i) => wanted.length === 0 || wanted.includes(names[i]!)), ...shared]
 const env = {
-  ...(values.lag ? withLag(process.env) : process.env),
+  ...(values.lag && withLag),
   APACHE_ZOOKEEPER_CLASSPATH: classpath('apache-3.9'),
 }
 // The suites of Curator and kazoo mostly wait, so they run together. Other files run one at a time, because each starts a cluster and
@@ -47,8 +48,8 @@ const env = {
 const byConcurrency = Map.groupBy(files, path => (path.endsWith('-suite.test.ts') ? 2 : 1))
 for (const [concurrency, group] of byConcurrency) {
   // `--test-force-exit` ends a file whose failed test left something running.
-  const options = [`--test-concurrency=${concurrency}`, '--test-force-exit']
-  const code = await runTests(options, group, env)
+  const run = { flags: [`--test-concurrency=${concurrency}`, '--test-force-exit'], files: group, env }
+  const code = await (group.length > maxFilesInDetail ? runWithSummary([run]) : runInDetail(run))
   process.exitCode ||= code
 }
 if (missing.length > 0)

@@ -1,52 +1,94 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { join } from 'node:path'
+import { createInterface } from 'node:readline'
+import { testEnvironment } from './environment.ts'
+import { Report, type Result } from './report.ts'
+import { resultMark } from './reporter.ts'
 
-/** The cache of `bin/runtime.sh`. Without it, each test file spends a second on compiling the sources that it imports. */
-const compiled = join(import.meta.dirname, '..', '..', 'node_modules', '.cache', 'compiled')
+/** One call of `node --test`. */
+export interface Run {
+  flags: readonly string[]
+  files: readonly string[]
+  /** Additional environment variables. */
+  env?: NodeJS.ProcessEnv
+}
 
 /** Runs with more files than this list files instead of tests. */
-const maxFilesInDetail = 3
+export const maxFilesInDetail = 3
 const tickMs = 1_000
 /** A gap this long between two ticks means that the machine was suspended; a busy machine causes shorter ones. */
 const suspendedMs = 15_000
 
-/** Runs `node --test`, and returns its exit code. A test that hangs fails after ten minutes. */
-export async function runTests(
-  options: readonly string[],
-  files: readonly string[],
-  env: NodeJS.ProcessEnv = process.env,
-): Promise<number> {
-  const reporter = files.length > maxFilesInDetail ? import.meta.resolve('./reporter.ts') : 'spec'
+/** Carries out the runs at the same time, prints one report of them all, and returns the exit code. */
+export function runWithSummary(runs: readonly Run[]): Promise<number> {
+  return namingSuspension(async () => {
+    const fileCount = runs.flatMap(({ files }) => files).length
+    console.log(`Running ${fileCount} test files …`)
+    const report = new Report(fileCount)
+    await Promise.all(runs.map(run => collect(run, result => process.stdout.write(report.add(result)))))
+    process.stdout.write(report.summary())
+    return report.isSuccess ? 0 : 1
+  })
+}
+
+/** Carries out a run with Node's own report, which lists each test, and returns the exit code. */
+export function runInDetail(run: Run): Promise<number> {
+  return namingSuspension(async () => {
+    const child = start(run)
+    child.stdout.pipe(process.stdout)
+    const [code] = await once(child, 'close')
+    return code ?? 1
+  })
+}
+
+async function collect(run: Run, onResult: (result: Result) => void): Promise<void> {
+  const child = start({
+    ...run,
+    flags: [`--test-reporter=${import.meta.resolve('./reporter.ts')}`, ...run.flags],
+  })
+  const seen = new Set<Result['type']>()
+  createInterface(child.stdout).on('line', line => {
+    const [printed, json] = line.split(resultMark)
+    if (printed !== '') console.log(printed)
+    if (json === undefined) return
+    const result: Result = JSON.parse(json)
+    seen.add(result.type)
+    onResult(result)
+  })
+  const [code, signal] = await once(child, 'close')
+  if (seen.has('end') && (code === 0 || seen.has('failed'))) return
+  const how = `${signal ?? `exit code ${code}`}${seen.has('end') ? '' : ' before its last test'}`
+  onResult({ type: 'failed', file: '', text: `✖ Error: node --test ended with ${how}` })
+}
+
+/** Output goes through a pipe, so that no test can tell whether it runs in a terminal. A test that hangs fails after ten minutes. */
+function start({ flags, files, env }: Run) {
+  const isDebugged = flags.some(flag => flag.startsWith('--inspect'))
   const args = [
     ...process.execArgv,
+    `--import=${import.meta.resolve('./resolver.mjs')}`,
     '--test',
-    '--test-timeout=600000',
-    `--test-reporter=${reporter}`,
-    ...options,
+    ...(isDebugged ? [] : ['--test-timeout=600000']),
+    ...flags,
     ...files,
   ]
-  const child = spawn(process.execPath, args, {
-    stdio: 'inherit',
-    env: { NODE_COMPILE_CACHE: compiled, ...env },
+  return spawn(process.execPath, args, {
+    stdio: ['ignore', 'pipe', 'inherit'],
+    env: { ...testEnvironment(process.env), ...env },
   })
+}
 
+async function namingSuspension(run: () => Promise<number>): Promise<number> {
   let lastMs = performance.now()
   let longestGapMs = 0
   const ticks = setInterval(() => {
     longestGapMs = Math.max(longestGapMs, performance.now() - lastMs)
     lastMs = performance.now()
   }, tickMs)
-  const [code] = await once(child, 'exit')
-  clearInterval(ticks)
+  const code = await run().finally(() => clearInterval(ticks))
   if (code !== 0 && longestGapMs > suspendedMs)
     console.error(
       `This machine was suspended for ${Math.round(longestGapMs / 1_000)} s, which expires sessions and timeouts in tests.`,
     )
-  return (code as number | null) ?? 1
-}
-
-/** Makes all Node processes of the tests load `lag.mjs`. */
-export function withLag(env: NodeJS.ProcessEnv): NodeJS.ProcessEnv {
-  return { ...env, NODE_OPTIONS: `${env.NODE_OPTIONS ?? ''} --import=${import.meta.resolve('./lag.mjs')}` }
+  return code
 }

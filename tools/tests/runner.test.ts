@@ -1,0 +1,62 @@
+import assert from 'node:assert/strict'
+import { execFile } from 'node:child_process'
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
+
+const passing = {
+  'a.unit.test.ts': "test('tea', () => {}); test('coffee', { skip: 'no beans' }, () => {})",
+  'b.unit.test.ts': "test('juice', () => {})",
+  'c.test.ts': "test('green tea', () => {})",
+  'd.test.ts': "test('water', () => {})",
+}
+
+/** Runs `npm test` on a folder with these files. */
+async function npmTest(files: Record<string, string>, flags: string[] = [], more: NodeJS.ProcessEnv = {}) {
+  await using folder = await temporaryFolder()
+  writeFileSync(join(folder.path, 'package.json'), '{ "type": "module" }')
+  for (const [name, code] of Object.entries(files))
+    writeFileSync(join(folder.path, name), `import { test } from 'node:test'\n${code}`)
+  // With this variable, Node would take the run for a part of the present one.
+  const env = { ...process.env, NODE_TEST_CONTEXT: undefined, ...more }
+  const args = ['--conditions=source', 'tools/test.ts', ...flags, folder.path]
+  return await new Promise<{ code: unknown; output: string; totals: string }>(resolve =>
+    execFile(process.execPath, args, { env }, (error, output) =>
+      resolve({ code: error?.code ?? 0, output, totals: output.trimEnd().split('\n').at(-1)! }),
+    ),
+  )
+}
+
+test('each file is reported when it ends, and the last line has the totals of all tiers', async () => {
+  const { code, output, totals } = await npmTest(passing)
+  assert.deepEqual(output.match(/^✔ +\d+ %/gm), ['✔  25 %', '✔  50 %', '✔  75 %', '✔ 100 %'])
+  assert.deepEqual([code, totals], [0, '4 passed, 0 failed, 1 skipped'])
+})
+
+test('a failed test, a file that cannot be loaded and a unit test that ends its process all count as failures', async () => {
+  const { code, output, totals } = await npmTest({
+    'a.unit.test.ts': "test('exits', () => process.exit(0))",
+    'b.test.ts': "throw new Error('no kettle')",
+    'c.test.ts': "test('spills', () => { throw new Error('too hot') })",
+    'd.test.ts': passing['d.test.ts'],
+  })
+  for (const cause of [/before its last test/, /no kettle/, /c\.test\.ts:2: spills\nError: too hot/])
+    assert.match(output, cause)
+  assert.deepEqual([code, totals], [1, '1 passed, 3 failed, 0 skipped'])
+})
+
+test('other flags go to Node, and a filter that leaves no test is an error', async () => {
+  const some = await npmTest(passing, ['--test-name-pattern', 'tea'])
+  assert.deepEqual([some.code, some.totals], [0, '2 passed, 0 failed, 0 skipped'])
+  const none = await npmTest(passing, ['--test-name-pattern=beer'])
+  assert.equal(none.code, 1)
+  assert.match(none.output, /No test matches/)
+  assert.match((await npmTest(passing, ['--experimental-test-coverage'])).output, /start of coverage report/)
+})
+
+test('tests see the user’s time zone, but not the user’s settings for our programs', async () => {
+  const shown = 'console.log([process.env.TZ, process.env.KAFKA_OPTS, process.env.VIVARIUM_CLUSTER].join())'
+  const env = { TZ: 'Asia/Shanghai', KAFKA_OPTS: '-Xmx1g', VIVARIUM_CLUSTER: 'production' }
+  assert.match((await npmTest({ 'a.test.ts': shown }, [], env)).output, /^Asia\/Shanghai,,$/m)
+})
