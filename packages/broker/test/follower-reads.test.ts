@@ -6,6 +6,8 @@ import { InspectableCluster } from '../../test-support/src/inspectable-cluster.t
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
+/** A follower learns of new partitions and of the high watermark only between two fetches. */
+const shortFetches = 'replica.fetch.wait.max.ms=50'
 
 /** `replicas`: the first one is the preferred leader. */
 async function createTopic(cluster: InspectableCluster, name: string, replicas: number[]): Promise<void> {
@@ -68,7 +70,7 @@ async function fetched(
 }
 
 test('a consumer of two topics continues when the leader of one moves to another broker', async () => {
-  await using cluster = await InspectableCluster.start(2)
+  await using cluster = await InspectableCluster.start(2, [shortFetches])
   await createTopic(cluster, 'stays', [0, 1])
   await createTopic(cluster, 'moves', [1, 0])
   await cluster.stopBroker(1)
@@ -91,6 +93,8 @@ test('a consumer of two topics continues when the leader of one moves to another
     clientId: 'reader',
     groupId: 'readers',
     bootstrapBrokers: cluster.bootstrap,
+    retries: 50,
+    retryDelay: 100,
   })
   const stream = await consumer.consume({
     topics: ['stays', 'moves'],
@@ -121,7 +125,7 @@ test('a consumer of two topics continues when the leader of one moves to another
 })
 
 test('since Fetch 11, consumers can read from followers, up to the follower’s high watermark', async () => {
-  await using cluster = await InspectableCluster.start(2)
+  await using cluster = await InspectableCluster.start(2, [shortFetches])
   await createTopic(cluster, 'orders', [0, 1])
   await send(cluster, 0, 'orders', 'a')
   const options = { topic: 'orders', offset: 0, version: 11 }
@@ -143,7 +147,7 @@ test('since Fetch 11, consumers can read from followers, up to the follower’s 
 
 test('a leader sends consumers to the follower in their rack', async () => {
   const selector = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
-  await using cluster = await InspectableCluster.start(1, [selector])
+  await using cluster = await InspectableCluster.start(1, [selector, shortFetches])
   await cluster.startBroker(1, ['broker.rack=east'])
   await createTopic(cluster, 'orders', [0, 1])
   await send(cluster, 0, 'orders', 'a')

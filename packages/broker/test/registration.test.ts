@@ -7,6 +7,7 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
+import { sourceFlags } from '../../test-support/src/server-process.ts'
 
 const main = fileURLToPath(new URL('../src/main.ts', import.meta.url))
 
@@ -18,7 +19,7 @@ class BrokerProcess implements AsyncDisposable {
   readonly #outcome: Promise<'started' | 'ended'>
 
   constructor(settingsFile: string) {
-    this.#child = spawn(process.execPath, ['--conditions=source', main, settingsFile])
+    this.#child = spawn(process.execPath, [...sourceFlags, main, settingsFile])
     const { stdout } = this.#child
     this.#exit = new Promise(resolve => this.#child.once('exit', resolve))
     this.#outcome = new Promise(resolve => {

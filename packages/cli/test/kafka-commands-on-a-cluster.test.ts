@@ -7,6 +7,7 @@ import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { Cluster, describeGroup, GroupConsumer } from '@vivarium/kafka-client'
 import { freePort } from '../../test-support/src/free-ports.ts'
+import { sourceFlags } from '../../test-support/src/server-process.ts'
 import { until } from '../../test-support/src/until.ts'
 import { runCommand } from './run-command.ts'
 
@@ -51,7 +52,7 @@ function start(packageName: string, configName: string, lines: string[]): void {
   const config = join(folder, configName)
   writeFileSync(config, `${lines.join('\n')}\n`)
   const main = fileURLToPath(new URL(`../../${packageName}/src/main.ts`, import.meta.url))
-  children.push(spawn(process.execPath, ['--conditions=source', main, config], { stdio: 'ignore' }))
+  children.push(spawn(process.execPath, [...sourceFlags, main, config], { stdio: 'ignore' }))
 }
 
 /** Runs `kafka-<name>` with `--bootstrap-server` and the options in `line`. */
@@ -192,7 +193,8 @@ test('a misspelt topic in a file of offsets is named, and no offset is reset', a
   await kafka('topics', '--create --topic orders --partitions 1 --replication-factor 1')
   const file = join(folder, 'offsets.csv')
   writeFileSync(file, 'orders,0,0\nordres,0,0\n')
-  const reset = await kafka('consumer-groups', `--reset-offsets --group typo --from-file ${file} --execute`)
+  const options = ['--reset-offsets', '--group', 'typo', '--from-file', file, '--execute']
+  const reset = await runCommand('kafka-consumer-groups', ['--bootstrap-server', bootstrap, ...options])
   assert.equal(reset.exitCode, 1)
   assert.match(reset.stdout + reset.stderr, /Topic 'ordres' does not exist/)
   assert.match((await kafka('consumer-groups', '--describe --group typo')).stdout, /does not exist/)

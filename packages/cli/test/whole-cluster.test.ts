@@ -166,7 +166,7 @@ async function readWithPlatformatic(
     // By default, it gives up if the group coordinator of a new cluster is not ready after three seconds.
     retries: 60,
   })
-  const stream = await consumer.consume({ topics: [topic], mode: 'earliest' })
+  const stream = await consumer.consume({ topics: [topic], mode: 'earliest', maxWaitTime: 200 })
   const values: LogRecord[] = []
   for await (const { value } of stream) {
     values.push(JSON.parse(value.toString()))

@@ -10,8 +10,13 @@ test('a broker that hangs is slow at first, then down, until it answers again', 
   await using cluster = await startCluster({ brokers: 3 })
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   await client.refresh([])
-  // Node's timers count whole milliseconds, so they can fire up to one early.
-  const clock: Clock = { ...nodeClock, after: (delayMs, task) => nodeClock.after(delayMs + 2, task) }
+  const speed = 10
+  const clock: Clock = {
+    ...nodeClock,
+    monotonicMs: () => nodeClock.monotonicMs() * speed,
+    // Node's timers count whole milliseconds, so they can fire up to one early.
+    after: (delayMs, task) => nodeClock.after(delayMs / speed + 2, task),
+  }
   const watch = new BrokerWatch(client, clock)
   const ids = [...client.brokers.keys()]
   const hanging = ids[0]!

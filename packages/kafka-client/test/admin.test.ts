@@ -1,8 +1,10 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
+import { nodeClock } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
+import { missingMs } from '../src/cluster/log-offsets.ts'
 import {
   type Acl,
   addPartitions,
@@ -49,6 +51,7 @@ before(async () => {
   servers = await InspectableCluster.start(2, [
     'authorizer.class.name=kafka.security.authorizer.AclAuthorizer',
     'super.users=User:ANONYMOUS',
+    'replica.fetch.wait.max.ms=100',
     'transaction.state.log.replication.factor=1',
     'transaction.state.log.min.isr=1',
   ])
@@ -122,7 +125,9 @@ test('records are deleted by a client that does not know the leader yet, or only
   await createTopics(cluster, [{ name: 'shortened', partitions: 1, replicationFactor: 2 }])
   await using producer = new Producer(cluster)
   await producer.send(['a', 'b', 'c'].map(value => ({ topic: 'shortened', value })))
-  await using other = new Cluster({ bootstrapServers: servers.bootstrap, retryForMs: 10_000 })
+  let aheadMs = 0
+  const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
+  await using other = new Cluster({ bootstrapServers: servers.bootstrap, retryForMs: 10_000, clock })
   const place = { topic: 'shortened', partition: 0 }
   await deleteRecordsBefore(other, [{ ...place, offset: 1 }])
   const [topic] = await cluster.refresh(['shortened'])
@@ -137,7 +142,9 @@ test('records are deleted by a client that does not know the leader yet, or only
   assert.deepEqual(await offsetsOf(cluster, [place], 'earliest'), [{ ...place, offset: 2 }])
   // Records of the other partitions are deleted nevertheless.
   const missing = { topic: 'shortened', partition: 7, offset: 0 }
-  await assert.rejects(deleteRecordsBefore(other, [missing, { ...place, offset: 3 }]), error => {
+  const deleting = deleteRecordsBefore(other, [missing, { ...place, offset: 3 }])
+  aheadMs += missingMs
+  await assert.rejects(deleting, error => {
     assert.ok(error instanceof PartitionsError)
     assert.match(error.message, /no partition 7 of topic shortened, which has 1/)
     assert.deepEqual(

@@ -50,6 +50,14 @@ async function committed(groupId: string): Promise<number> {
   return places.reduce((sum, { offset }) => sum + offset, 0)
 }
 
+async function untilCommitted(groupId: string, count: number): Promise<void> {
+  await until(async () => (await committed(groupId)) >= count, `${groupId} does not commit ${count} records`)
+}
+
+async function untilEmpty(groupId: string): Promise<void> {
+  await until(async () => (await servers.groups()).find(({ id }) => id === groupId)?.state === 'Empty')
+}
+
 async function read(topic: string): Promise<{ value: string; headers: Record<string, string> }[]> {
   const found: { value: string; headers: Record<string, string> }[] = []
   const from = [{ topic, last: Number.POSITIVE_INFINITY }]
@@ -180,11 +188,11 @@ test('with a transactional producer, each record has its effect exactly once, ev
     return { running, consumer, exactlyOnce }
   }
   const first = start('a')
-  while ((await committed('paid')) === 0);
+  await untilCommitted('paid', 1)
   const second = start('b')
-  while ((await committed('paid')) < 300);
+  await untilCommitted('paid', 300)
   await first.consumer.close()
-  while ((await committed('paid')) < 600);
+  await untilCommitted('paid', 600)
   await second.consumer.close()
   await Promise.all([first.running, second.running])
   const invoices = await valuesOf('invoices', numbers.length - 1)
@@ -215,7 +223,7 @@ test('with a transactional producer, no late commit moves the group back, and it
   const options = { groupId: 'late', topics: ['late'], startAt: 'earliest', heartbeatMs: 20 } as const
   const consumer = new GroupConsumer(client, options)
   const running = consumer.eachRecord(() => {}, { exactlyOnce })
-  while ((await committed('late')) < 5);
+  await untilCommitted('late', 5)
   release.resolve()
   await Promise.all(late)
   assert.equal(await committed('late'), 5)
@@ -224,7 +232,7 @@ test('with a transactional producer, no late commit moves the group back, and it
 
   const newGroup = new GroupConsumer(client, { ...options, groupId: 'late-start', startAt: 'latest' })
   const waiting = newGroup.eachRecord(() => {}, { exactlyOnce })
-  while ((await committed('late-start')) < 5);
+  await untilCommitted('late-start', 5)
   await newGroup.close()
   await waiting
 })
@@ -267,7 +275,7 @@ test('exactly once goes on after a commit whose answer did not arrive in time', 
   const running = consumer.eachRecord(({ value }) => exactlyOnce.send([{ topic: 'sure', value }]), {
     exactlyOnce,
   })
-  while ((await committed('unsure')) < numbers.length);
+  await untilCommitted('unsure', numbers.length)
   await consumer.close()
   await running
   assert.deepEqual(await valuesOf('sure', numbers.length), numbers)
@@ -290,7 +298,7 @@ test('exactly once leaves out no record if the group removes a member that is at
     },
     { exactlyOnce },
   )
-  while ((await committed('removed')) < numbers.length);
+  await untilCommitted('removed', numbers.length)
   await consumer.close()
   await running
   assert.deepEqual(await valuesOf('kept', numbers.length), numbers)
@@ -315,7 +323,7 @@ for (const [name, options] of Object.entries(protocols))
     })
     // A group is also empty while its first member joins.
     await until(() => seen.includes('2'))
-    while ((await servers.groups()).find(({ id }) => id === topic)?.state !== 'Empty');
+    await untilEmpty(topic)
     assert.equal(await committed(topic), 4)
     goOn()
     await running
@@ -335,9 +343,9 @@ test('exactly once, a program that hangs gives up its partitions at once, and it
     },
     { exactlyOnce },
   )
-  while ((await servers.groups()).find(({ id }) => id === 'frozen')?.state !== 'Empty');
+  await untilEmpty('frozen')
   goOn()
-  while ((await committed('frozen')) < numbers.length);
+  await untilCommitted('frozen', numbers.length)
   await consumer.close()
   await running
   assert.deepEqual(sorted(await valuesOf('thawed', numbers.length)), numbers)

@@ -7,6 +7,7 @@ import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import {
   Cluster,
+  committedOffsets,
   createTopics,
   deleteRecordsBefore,
   GroupConsumer,
@@ -113,6 +114,9 @@ test('a consumer reads from the replica in its own rack, and from the leader whe
     'broker.rack=west',
     'offsets.topic.replication.factor=1',
   ])
+  // The group's coordinator must not be the broker that stops.
+  await using early = new Cluster({ bootstrapServers: servers.bootstrap })
+  await committedOffsets(early, 'east', null)
   await servers.startBroker(1, ['broker.rack=east'])
   const bytesFrom = new Map<number, number>()
   const network: Network = {

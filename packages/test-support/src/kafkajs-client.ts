@@ -61,7 +61,11 @@ export async function readTopic(
   isEnough: (values: readonly string[]) => boolean,
 ): Promise<readonly string[]> {
   const values: string[] = []
-  const consumer = connect(brokers).consumer({ groupId: `kafkajs-${process.pid}-${++groups}` })
+  // A consumer disconnects only when its last fetch has returned, by default after 5 s.
+  const consumer = connect(brokers).consumer({
+    groupId: `kafkajs-${process.pid}-${++groups}`,
+    maxWaitTimeInMs: 200,
+  })
   await consumer.connect()
   try {
     await consumer.subscribe({ topic, fromBeginning: true })

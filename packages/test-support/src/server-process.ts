@@ -4,6 +4,12 @@ import { fileURLToPath } from 'node:url'
 
 const keptOutput = 200_000
 
+/** The flags with which Node runs our sources. They include the test runner's resolver, which shortens each start. */
+export const sourceFlags: readonly string[] = [
+  '--conditions=source',
+  ...process.execArgv.filter(flag => flag.startsWith('--import=')),
+]
+
 /** A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
 export class ServerProcess {
   readonly #child: ChildProcess
@@ -24,7 +30,7 @@ export class ServerProcess {
     env?: NodeJS.ProcessEnv,
   ): ServerProcess {
     const main = fileURLToPath(new URL(`../../${program}/src/main.ts`, import.meta.url))
-    return new ServerProcess(process.execPath, ['--conditions=source', main, configFile], env)
+    return new ServerProcess(process.execPath, [...sourceFlags, main, configFile], env)
   }
 
   /** The tail of the server's output. */

@@ -55,6 +55,7 @@ export class StoredCluster implements AsyncDisposable {
         // Retention would delete the records, which are as old as the release that wrote them.
         'log.retention.ms=-1',
         'offsets.retention.minutes=2147483647',
+        'group.initial.rebalance.delay.ms=0',
         'offsets.topic.num.partitions=1',
         'offsets.topic.replication.factor=2',
         'transaction.state.log.num.partitions=1',
