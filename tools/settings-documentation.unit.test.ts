@@ -69,7 +69,7 @@ function reasonTable(settings: readonly { name: string; reason: string }[]): str
 }
 
 test('every setting is used in the code, or its description says why it has no effect', () => {
-  const code = globSync(fileURLToPath(new URL('../packages/*/src/**/*.ts', import.meta.url)))
+  const code = globSync('packages/*/src/**/*.ts')
     .filter(file => /(broker|platform|zookeeper-client|zookeeper-server).src/.test(file))
     .filter(file => !/(settings(-keys|\/keys|\/remote-storage-keys)|access\/keys)\.ts$/.test(file))
     .map(file => readFileSync(file, 'utf8'))

@@ -133,12 +133,12 @@ for (const kind of ['Vivarium', 'Apache'] as const) {
       async () => (await server.mode(1)) !== null,
       () => server.output(1),
     )
-    const flags = [loginFlag, '-Dzookeeper.fips-mode=false']
+    const flags = [loginFlag.replaceAll('"', ''), '-Dzookeeper.fips-mode=false']
     const argv = ['-server', `127.0.0.1:${securePort}`, '-zk-tls-config-file', tlsFile, 'whoami']
     const shell = 'org.apache.zookeeper.ZooKeeperMainWithTlsSupportForKafka'
     const apaches = await runProgram('java', [...flags, '-cp', classpath('apache-3.9'), shell, ...argv])
     assert.match(apaches.stdout, /x509: CN=client\n(ip: .*\n)?sasl: anna/, apaches.stderr)
-    const env = { ...process.env, KAFKA_OPTS: flags.join(' ') }
+    const env = { ...process.env, KAFKA_OPTS: flags.map(flag => `"${flag}"`).join(' ') }
     const own = await runProgram('bin/zkCli.sh', argv, { env })
     assert.match(own.stdout, /x509: CN=client\n(ip: .*\n)?sasl: anna/, own.stderr)
   })

@@ -27,7 +27,7 @@ test('a broker authenticates to ZooKeeper with its JAAS file, and protects its z
   const brokerWith = async (login: string, flags = '') => {
     const jaas = join(folder.path, 'jaas.conf')
     await writeFile(jaas, login)
-    const options = `-Djava.security.auth.login.config=${jaas} ${flags}`
+    const options = `-Djava.security.auth.login.config="${jaas}" ${flags}`
     const { properties } = readJvmFlags({ KAFKA_OPTS: options }, ['KAFKA_OPTS'])
     const settings = await readSettings(nodeDisk, file, [], properties)
     return new KafkaBroker(settings, world, error => {

@@ -43,7 +43,7 @@ test('tools use the login in the section KafkaClient of the file that KAFKA_OPTS
     ['security.protocol', 'SASL_PLAINTEXT'],
     ['sasl.mechanism', 'PLAIN'],
   ])
-  using _ = setVariable('KAFKA_OPTS', `-Djava.security.auth.login.config=${file}`)
+  using _ = setVariable('KAFKA_OPTS', `-Djava.security.auth.login.config="${file}"`)
   await writeFile(
     file,
     `// ours\nKafkaClient { ${module} required username="bob" /* b */ password="b=o;b"; };`,

@@ -81,7 +81,7 @@ test('the shell logs in with the JAAS file that the environment names, as Apache
     return rm(folder, { recursive: true })
   })
   const file = join(folder, 'jaas.conf')
-  process.env.CLIENT_JVMFLAGS = `-Djava.security.auth.login.config=${file}`
+  process.env.CLIENT_JVMFLAGS = `-Djava.security.auth.login.config="${file}"`
   const withPassword = async (password: string, ...words: string[]) => {
     await writeFile(file, `Client { ${digest} username=anna password="${password}"; };`)
     return zkCli(['-server', ensemble.connect, ...words])

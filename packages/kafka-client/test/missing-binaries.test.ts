@@ -1,7 +1,6 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
 import { test } from 'node:test'
-import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
 
 // npm does not install them on rare platforms, or if a lock file comes from another machine.
@@ -14,10 +13,8 @@ test('without the binaries of snappy, lz4 and crc32, a client works, and a batch
     const [{ value }] = decodeRecords(batch)
     const problems = [2, 3].map(type => { try { compress(type, batch) } catch (error) { return error.message } })
     console.log(JSON.stringify([batch.readUInt32BE(17), String(value), ...problems]))`
-  const paths = ['../src/index.ts', '../../kafka-protocol/src/index.ts'].map(path =>
-    fileURLToPath(new URL(path, import.meta.url)),
-  )
-  const args = ['--conditions=source', '--input-type=module', '--eval', program, ...paths]
+  const urls = ['../src/index.ts', '../../kafka-protocol/src/index.ts'].map(path => import.meta.resolve(path))
+  const args = ['--conditions=source', '--input-type=module', '--eval', program, ...urls]
   const env = { ...process.env, NAPI_RS_NATIVE_LIBRARY_PATH: '/missing' }
   const { stdout } = await promisify(execFile)(process.execPath, args, { env, timeout: 60_000 })
   const [crc, value, ...problems] = JSON.parse(stdout)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 const module = import.meta.resolve('../src/node/index.ts')
 /** Takes a while to stop: until its input ends. */
 const program = `
-  import { stopOnSignal } from '${module}'
+  import { stopOnSignal } from ${JSON.stringify(module)}
   const closed = new Promise(resolve => process.stdin.on('end', resolve).resume())
   stopOnSignal(signal => (console.log(signal), closed), error => { throw error })
   console.log('started')`

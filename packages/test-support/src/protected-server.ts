@@ -53,7 +53,7 @@ export async function writeProtection(folder: string): Promise<Protection> {
       'ssl.trustStore.location': trusted,
     },
     login,
-    loginFlag: `-Djava.security.auth.login.config=${loginFile}`,
+    loginFlag: `-Djava.security.auth.login.config="${loginFile}"`,
     tls: { ca: authority.certificate, cert: client.certificate, key: client.key },
     tlsFile: await file('zookeeper-client.properties', tlsLines.join('\n')),
     tlsLines,

@@ -125,7 +125,8 @@ export class Processes implements AsyncDisposable {
   }
 
   start(id: number): void {
-    const env = this.#jvmFlags.length > 0 ? { SERVER_JVMFLAGS: this.#jvmFlags.join(' ') } : {}
+    const env =
+      this.#jvmFlags.length > 0 ? { SERVER_JVMFLAGS: this.#jvmFlags.map(flag => `"${flag}"`).join(' ') } : {}
     this.#add(id, ServerProcess.start('zookeeper-server', this.#configFile(id), env))
   }
 

@@ -44,8 +44,8 @@ test('the flags of Apache’s clients define the credentials and TLS', async () 
   const flags = [
     loginFlag,
     '-Dzookeeper.client.secure=true',
-    `-Dzookeeper.ssl.keyStore.location=${keyStore}`,
-    `-Dzookeeper.ssl.trustStore.location=${trustStore}`,
+    `-Dzookeeper.ssl.keyStore.location="${keyStore}"`,
+    `-Dzookeeper.ssl.trustStore.location="${trustStore}"`,
   ]
   assert.ok((await whoIs(secureAddress, await access(flags.join(' ')))).includes('x509:CN=client'))
 })
@@ -89,7 +89,7 @@ test('a client whose properties are unusable reports an error before it connects
   const kerberos = join(server.folder, 'kerberos.conf')
   await writeFile(kerberos, 'Client { com.sun.security.auth.module.Krb5LoginModule required; };')
   await assert.rejects(
-    access(`-Djava.security.auth.login.config=${kerberos}`),
+    access(`-Djava.security.auth.login.config="${kerberos}"`),
     /section Client of .* has neither a keytab nor a ticket cache/,
   )
 })

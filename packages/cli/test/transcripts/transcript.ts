@@ -2,6 +2,9 @@ import assert from 'node:assert/strict'
 import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 
+// The tools print local times, and the transcripts were recorded in UTC.
+process.env.TZ = 'UTC'
+
 /** How a command ended. */
 export interface Outcome {
   exitCode: number
@@ -69,7 +72,7 @@ async function play(line: string, places: Places, run: Runner): Promise<string> 
     writeFileSync(join(places.DIR!, name!), content.join(' '))
     return ''
   }
-  const [name, ...argv] = filledIn(words.join(' '), places).split(' ')
+  const [name, ...argv] = words.map(word => filledIn(word, places))
   const { exitCode, stdout, stderr } = await run(name!, argv)
   const failure = exitCode === 0 ? '' : `exit ${exitCode}\n`
   return `${comparable(stdout, places)}${comparable(stderr, places)}${failure}`
@@ -81,7 +84,7 @@ function filledIn(text: string, places: Places): string {
 
 /** Values that differ from run to run, and the words that replace them. */
 const differing: readonly (readonly [RegExp, string])[] = [
-  [/\/\S*\/vivarium-\w+\//g, 'CLUSTER/'],
+  [/\/[^"\n]*\/vivarium-\w+\//g, 'CLUSTER/'],
   [/(TopicId|Cluster ID): \S{22}/g, '$1: ID'],
   [/\b1[789]\d{11}\b/g, 'TIME'],
   [/\d{4}-\d\d-\d\d \d\d:\d\d:\d\d:\d{3}/g, 'TIME'],
