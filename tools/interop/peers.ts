@@ -54,6 +54,15 @@ const sources = {
         'org.apache.kafka:kafka-clients:4.4.0',
       ]),
   },
+  'mirror-maker': {
+    what: 'MirrorMaker of Apache Kafka 4.1.0',
+    fetch: (into: string) =>
+      fetchJars(into, [
+        'org.apache.kafka:connect-mirror:4.1.0',
+        'org.apache.kafka:connect-runtime:4.1.0',
+        'org.slf4j:slf4j-simple:1.7.36',
+      ]),
+  },
   'kafka-streams': {
     what: 'Kafka Streams 3.9.1 with its test driver',
     fetch: (into: string) =>
