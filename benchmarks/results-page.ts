@@ -8,14 +8,22 @@ interface Section {
   readonly rows: readonly Cells[]
 }
 
-/** The rows of the summary. The README shows the same. */
-const headlines: Readonly<Record<string, string>> = {
-  'one server: reads, pipelined': 'ZooKeeper reads, one server',
-  'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
-  'three brokers, acks=all, 16 KB batches': 'Kafka writes, three brokers, `acks=all`, 16 KB batches',
-  'memory after the load (PSS), three brokers': 'memory of three brokers after that load',
-  'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
-  'produce with TLS, 1 MB batches': 'Kafka writes with TLS, one broker, 1 MB batches',
+/** The rows of the summary, which the README shows too. Each covers all variants of its workload, so that none can be picked. */
+const headlines: Readonly<Record<string, RegExp>> = {
+  'ZooKeeper reads, one server': /^one server: reads, pipelined$/,
+  'ZooKeeper writes, three servers': /^three servers: writes through the leader, pipelined$/,
+  'one ZooKeeper write at a time, 99th percentile': /^three servers: one write at a time, 99th/,
+  'Kafka writes, one broker, batches of 16 KB to 1 MB': /^produce, \d+ .B batches$/,
+  'the same with TLS': /^produce with TLS, \d+ .B batches$/,
+  'Kafka writes, one broker, four compression codecs': /^produce, 128 KB in \w+$/,
+  'Kafka writes, three brokers, `acks=all`, 16 KB to 1 MB': /^three brokers, acks=all, \d+ .B batches$/,
+  'their 99th percentile': /^three brokers, acks=all, .*: 99th/,
+  'memory of three brokers after that load': /^memory after the load \(PSS\), three brokers$/,
+  'Kafka fetches of 64 KB, 1 MB and cold history': /^(fetch, \d+ .B|cold history: read)$/,
+  'Kafka fetches with TLS, 64 KB and 1 MB': /^fetch with TLS, \d+ .B$/,
+  'commit of a transaction, median': /^commit, median$/,
+  'stall of writes after `kill -9` of a broker (after a hang or power loss: 18 s on both sides)':
+    /^failover, kill -9/,
 }
 
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
@@ -56,6 +64,7 @@ All figures come from ${run.machine}.
   text, and \`--save\` updates this page.
 - The sides run in turn on the same machine, which also runs the load generators. Each value is the median of all rounds. \`ratio\` is
   Vivarium's value divided by Apache's: the median of the ratios of all rounds.
+- The summary gives the range over all variants of a workload. Its ratios are those of the printed values, and bold where Apache wins a variant.
 - In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time,
   unless a row names a shorter warm-up.
 - Rows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.
@@ -89,12 +98,32 @@ function sectionsOf(page: string): Map<string, Section> {
 }
 
 function summaryOf(sections: readonly Section[]): string {
-  const all = new Map(sections.flatMap(({ rows }) => rows).map(row => [row.workload, row]))
-  const rows = Object.entries(headlines).flatMap(([workload, title]) => {
-    const row = all.get(workload)
-    return row ? [{ workload: title, unit: row.unit!, Vivarium: row.Vivarium!, Apache: row.Apache! }] : []
-  })
-  return tableOf(rows)
+  const all = sections.flatMap(({ rows }) => rows)
+  return tableOf(
+    Object.entries(headlines).flatMap(([workload, pattern]) => {
+      const rows = all.filter(row => pattern.test(row.workload!))
+      return rows.length === 0 ? [] : [{ workload, ...rangesOf(rows) }]
+    }),
+  )
+}
+
+/** Merges rows into one with the range of each column. The ratio is bold if Apache wins any of them. */
+function rangesOf(rows: readonly Cells[]): Cells {
+  const numberOf = (cell: string) => Number(cell.replaceAll(',', ''))
+  const range = (cells: readonly string[]) => {
+    const sorted = cells.toSorted((a, b) => numberOf(a) - numberOf(b))
+    return [...new Set([sorted[0], sorted.at(-1)])].join('–')
+  }
+  const better = rows[0]!['better is']!
+  const ratios = rows.map(row => numberOf(row.Vivarium!) / numberOf(row.Apache!))
+  const ratio = range(ratios.map(one => one.toFixed(2)))
+  return {
+    unit: rows[0]!.unit!,
+    Vivarium: range(rows.map(row => row.Vivarium!)),
+    Apache: range(rows.map(row => row.Apache!)),
+    ratio: ratios.some(one => (better === 'more' ? one < 1 : one > 1)) ? `**${ratio}**` : ratio,
+    'better is': better,
+  }
 }
 
 function tableOf(rows: readonly Cells[]): string {

@@ -123,6 +123,15 @@ test('packages import only lower layers, and declare what they import', () => {
   }
 })
 
+test('a package may import only from the rows above its own in ARCHITECTURE.md', () => {
+  const [, table] = /^\| layer .*?\n.*?\n(.*?)\n\n/ms.exec(textOf.get('ARCHITECTURE.md')!)!
+  const rows = table!.split('\n').map(row => / \| ([\w, -]+\w)/.exec(row)![1]!.split(', '))
+  const rowOf = (name: string) => rows.findIndex(row => row.includes(name))
+  assert.deepEqual(rows.flat().sort(), Object.keys(mayImport).sort())
+  for (const [own, imports] of Object.entries(mayImport))
+    for (const imported of imports) assert.ok(rowOf(imported) < rowOf(own), `${own} → ${imported}`)
+})
+
 test('tests of several packages share code through test-support', () => {
   // These files in tools/ run and record the tests of packages.
   for (const path of files.filter(p => /^(packages|benchmarks|examples)\/.*\.ts$/.test(p)))
@@ -289,7 +298,10 @@ test('documents, comments and messages use the field’s terms', () => {
 })
 
 test('subjects of unpublished commits have at most 72 characters', () => {
-  const log = (range: string) => spawnSync('git', ['log', '--format=%s', range], { encoding: 'utf8' })
+  const log = (range: string) =>
+    spawnSync('git', ['log', '--no-merges', '--no-show-signature', '--format=%s', range], {
+      encoding: 'utf8',
+    })
   const unpublished = log('@{upstream}..')
   // A branch without an upstream has its last commit checked.
   for (const subject of (unpublished.status === 0 ? unpublished : log('-1')).stdout.split('\n'))

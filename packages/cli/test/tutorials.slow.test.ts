@@ -30,7 +30,7 @@ async function readerOf(t: TestContext, commands: string[][]) {
       .replace(':9092', `:${cluster.kafkaPort}`)
       .replace(':2181', `:${cluster.zookeeperPort}`)
       .replace(' zk ', ` zk -server ${cluster.zookeeperConnect} `)
-      .replace(' kill ', ` kill --data ${cluster.folder} `)
+      .replace(' kill ', ` kill --data '${cluster.folder}' `)
       .replace(/^bin/, 'exec bin')
     const child = spawn('sh', ['-c', moved], {
       cwd: root,
@@ -52,21 +52,31 @@ async function readerOf(t: TestContext, commands: string[][]) {
   return { cluster, start, run }
 }
 
-test('the commands of the README work', async t => {
+type Reader = Awaited<ReturnType<typeof readerOf>>
+
+test('a reader tries the README, and then the tutorial on the same cluster', async t => {
   const commands = commandsIn('README.md', 'Try it')
-  const { cluster, start, run } = await readerOf(t, commands)
-  assert.match(await run(), /Created topic orders/)
+  const reader = await readerOf(t, commands)
+  await t.test('the commands of the README work', () => tryReadme(reader, commands))
+  await reader.cluster.until('the killed server is back', () =>
+    reader.cluster.output.includes('has been restarted'),
+  )
+  const steps = commandsIn('docs/first-steps.md', 'Tutorial')
+  commands.splice(0, commands.length, ...steps)
+  await t.test('each step of the tutorial shows what it says', () => followTutorial(reader, commands))
+})
+
+async function tryReadme({ cluster, start, run }: Reader, commands: string[][]): Promise<void> {
+  assert.match(await run(), /Created topic news/)
   await run()
   const consumer = start()
-  await cluster.until('the order is printed', () => consumer.output.includes('first order'))
+  await cluster.until('the record is printed', () => consumer.output.includes('first record'))
   await run()
   assert.match(await run(), /^Killed server-\d/)
   assert.deepEqual(commands, [])
-})
+}
 
-test('each step of the tutorial shows what it says', async t => {
-  const commands = commandsIn('docs/first-steps.md', 'Tutorial')
-  const { cluster, start, run } = await readerOf(t, commands)
+async function followTutorial({ cluster, start, run }: Reader, commands: string[][]): Promise<void> {
   const linesOf = (...terminals: { output: string }[]) =>
     terminals.flatMap(({ output }) => output.match(/.+/g) ?? [])
 
@@ -102,4 +112,4 @@ test('each step of the tutorial shows what it says', async t => {
   await watcher.closed
   assert.match(watcher.output, /NodeDataChanged/)
   assert.deepEqual(commands, [])
-})
+}
