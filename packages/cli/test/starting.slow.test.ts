@@ -64,9 +64,11 @@ test('Ctrl-C during a start stops all processes, without waiting until the clust
   assert.match(output(), /Stopped\. Your data is kept for the next start\./)
 })
 
-test('one process is restarted gracefully, also after somebody has stopped it', async () => {
-  const data = ['--data', join(folder, 'restarts')]
+test('one process is restarted gracefully, also after somebody has stopped it', async t => {
+  const data = ['--data', join(folder, 'my restarts')]
+  const typedData = `--data '${data[1]}'`
   const { child, says, ended, output } = await start(...data, '--no-dashboard')
+  t.after(() => child.kill('SIGINT'))
   await says('Ready after')
   const restarted = await runCommand('restart', ['broker-0', ...data])
   assert.equal(restarted.exitCode, 0, restarted.stderr)
@@ -74,17 +76,14 @@ test('one process is restarted gracefully, also after somebody has stopped it', 
   assert.match(output(), /broker-0 exited \(exit code 0\); restarting it now/)
   process.kill(Number(pid), 'SIGTERM')
   await says('not restarting it. To start it: ')
-  assert.ok(output().includes(`vivarium restart broker-0 ${data.join(' ')}.`))
+  assert.ok(output().includes(`vivarium restart broker-0 ${typedData}.`))
   assert.match((await runCommand('restart', ['broker-0', ...data])).stdout, /^broker-0 is running again/)
   assert.deepEqual(await runCommand('restart', ['broker-9', ...data]), {
     exitCode: 3,
     stdout: '',
     stderr: 'There is no process broker-9. Did you mean broker-0?\n',
   })
-  assert.match(
-    (await runCommand('complete', ['zsh', `vivarium kill ${data.join(' ')} b`])).stdout,
-    /^broker-0\n$/,
-  )
+  assert.match((await runCommand('complete', ['zsh', `vivarium kill ${typedData} b`])).stdout, /^broker-0\n$/)
   child.kill('SIGINT')
   await ended
 })

@@ -14,7 +14,7 @@ type Catalog = Pick<typeof import('../index.ts'), 'commands' | 'findCommand'>
 export const complete =
   (catalog: Catalog): Command =>
   async ([shell, line = ''], io) => {
-    const words = line.trimStart().split(/\s+/)
+    const words = shellWords(line)
     const last = words.at(-1)!
     try {
       const found = (await wordsFor(catalog, words)).filter(word => word.startsWith(last) || word === ':file')
@@ -26,6 +26,12 @@ export const complete =
     }
     return 0
   }
+
+/** Splits a line as a shell does. The last word is empty if the line ends with a space. */
+function shellWords(line: string): string[] {
+  const words = line.match(/(?:'[^']*'|"[^"]*"|\\.|\S)+|(?<=^|\s)$/g)!
+  return words.map(word => word.replace(/'([^']*)'|"([^"]*)"|\\(.)/g, '$1$2$3'))
+}
 
 async function wordsFor(
   { commands, findCommand }: Catalog,
