@@ -104,13 +104,13 @@ export class Kdc implements AsyncDisposable {
 
   /** Creates a principal, and returns the path of its keytab. */
   async add(principal: string): Promise<string> {
-    await this.#admin(principal, `addprinc -randkey +requires_preauth ${principal}`)
+    await this.#admin(principal, 'addprinc', '-randkey', '+requires_preauth', principal)
     return this.rekey(principal, join(this.folder, `${principal.replaceAll('/', '_')}.keytab`))
   }
 
   /** Gives a principal a new key, and adds that to a keytab. */
   async rekey(principal: string, keytab: string): Promise<string> {
-    await this.#admin(principal, `ktadd -k ${keytab} ${principal}`)
+    await this.#admin(principal, 'ktadd', '-k', keytab, principal)
     return keytab
   }
 
@@ -134,8 +134,8 @@ export class Kdc implements AsyncDisposable {
     if (process.hasExited) throw new Error(`the KDC does not start:\n${process.output}`)
   }
 
-  #admin(principal: string, query: string): Promise<void> {
-    return this.#run('/usr/sbin/kadmin.local', '-r', principal.split('@')[1] ?? realm, ...query.split(' '))
+  #admin(principal: string, ...query: string[]): Promise<void> {
+    return this.#run('/usr/sbin/kadmin.local', '-r', principal.split('@')[1] ?? realm, ...query)
   }
 
   async #run(program: string, ...words: string[]): Promise<void> {
