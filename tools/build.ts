@@ -13,7 +13,7 @@ function compile(folder: string): void {
   const source = join(root, 'packages', folder, 'src')
   const output = join(root, 'packages', folder, 'dist')
   // Keeps `dist/web`, the dashboard's web page, which `npm run setup` builds.
-  for (const name of globSync('*', { cwd: output, exclude: ['web'] }))
+  for (const name of globSync('*', { cwd: output }).filter(one => one !== 'web'))
     rmSync(join(output, name), { recursive: true })
   const configuration = {
     extends: join(root, 'tsconfig.json'),

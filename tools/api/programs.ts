@@ -11,12 +11,14 @@ const folder = join(import.meta.dirname, 'fixtures')
 
 /** Returns the compiler's errors. */
 export function compileReleasedPrograms(): string[] {
-  const files = globSync(join(folder, '*.json.gz')).flatMap(path => {
-    const programs: Record<string, string> = JSON.parse(gunzipSync(readFileSync(path)).toString())
-    return Object.entries(programs).map(
-      ([name, text]) => [`${basename(path, '.json.gz')}/${name}`, text] as const,
-    )
-  })
+  const files = globSync('*.json.gz', { cwd: folder })
+    .map(name => join(folder, name))
+    .flatMap(path => {
+      const programs: Record<string, string> = JSON.parse(gunzipSync(readFileSync(path)).toString())
+      return Object.entries(programs).map(
+        ([name, text]) => [`${basename(path, '.json.gz')}/${name}`, text] as const,
+      )
+    })
   const paths = publishedPackages().flatMap(one =>
     one.entries.map(({ name, source }) => [importName(one.folder, name), [join(root, source)]]),
   )

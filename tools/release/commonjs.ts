@@ -27,7 +27,7 @@ export async function addCommonJs(folder: string, entries: readonly string[]): P
     comments: { legal: true, annotation: false, jsdoc: false },
   })
   await bundle.close()
-  for (const path of globSync(join(folder, '**/*.d.ts')))
+  for (const path of globSync('**/*.d.ts', { cwd: folder }).map(name => join(folder, name)))
     writeFileSync(
       path.replace(/ts$/, 'cts'),
       readFileSync(path, 'utf8')

@@ -3,7 +3,7 @@
 // tests.
 import { execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
-import { globSync, mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { commitFolder } from './branch.ts'
 import { packClients } from './clients.ts'
@@ -81,7 +81,7 @@ function releaseNotes(): string {
 /** Lists the files with their sizes, and the packages within them. */
 function contents(names: readonly string[]): string {
   const megabytes = (path: string) => `${(statSync(path).size / 1e6).toFixed(1)} MB`
-  const licences = readFileSync(globSync(join(built, 'lib', 'THIRD-PARTY-LICENSES.txt'))[0]!, 'utf8')
+  const licences = readFileSync(join(built, 'lib', 'THIRD-PARTY-LICENSES.txt'), 'utf8')
   const included = [...licences.matchAll(/^(\S+ \d+\.\d+\.\d+\S*): (.*)$/gm)].map(
     ([, name, licence]) => `- ${name} (${licence})`,
   )

@@ -1,9 +1,10 @@
 import assert from 'node:assert/strict'
 import { execFile } from 'node:child_process'
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { mkdirSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { test } from 'node:test'
 import { temporaryFolder } from '../../packages/test-support/src/embedded-server.ts'
+import { testFilesIn } from './tiers.ts'
 
 const passing = {
   'a.unit.test.ts': "test('tea', () => {}); test('coffee', { skip: 'no beans' }, () => {})",
@@ -59,4 +60,17 @@ test('tests see the user’s time zone, but not the user’s settings for our pr
   const shown = 'console.log([process.env.TZ, process.env.KAFKA_OPTS, process.env.VIVARIUM_CLUSTER].join())'
   const env = { TZ: 'Asia/Shanghai', KAFKA_OPTS: '-Xmx1g', VIVARIUM_CLUSTER: 'production' }
   assert.match((await npmTest({ 'a.test.ts': shown }, [], env)).output, /^Asia\/Shanghai,,$/m)
+})
+
+test('the tests of installed packages and of interop are left out, also if the clone has brackets in its path', async t => {
+  await using folder = await temporaryFolder()
+  const clone = join(folder.path, '[work]')
+  for (const file of ['own.test.ts', 'interop/a.test.ts', 'node_modules/b/b.test.ts']) {
+    mkdirSync(dirname(join(clone, 'tools', file)), { recursive: true })
+    writeFileSync(join(clone, 'tools', file), '')
+  }
+  const before = process.cwd()
+  t.after(() => process.chdir(before))
+  process.chdir(clone)
+  assert.deepEqual(testFilesIn('tools'), [join('tools', 'own.test.ts')])
 })

@@ -1,4 +1,5 @@
 import { globSync } from 'node:fs'
+import { basename, dirname, join, resolve } from 'node:path'
 
 /** The name of a test file shows its tier: `backoff.unit.test.ts`. A file without such a word is in the tier `integration`. */
 export const tiers = {
@@ -18,5 +19,9 @@ export function tierOf(file: string): Tier {
 
 /** The test files below a folder, except those of `npm run interop`. */
 export function testFilesIn(folder: string): string[] {
-  return globSync(`${folder}/**/*.test.ts`, { exclude: ['**/node_modules', 'tools/interop'] }).sort()
+  // No path becomes part of a pattern, where brackets would be special. Node would prefix the patterns of `exclude` with one.
+  return globSync('**/*.test.ts', { cwd: folder, exclude: path => basename(path) === 'node_modules' })
+    .map(file => join(folder, file))
+    .filter(file => dirname(resolve(file)) !== resolve('tools', 'interop'))
+    .sort()
 }

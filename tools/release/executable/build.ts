@@ -97,7 +97,7 @@ function asOneFile(architecture: Architecture, modulesDir: string, assets: Map<s
           return importer === join(folder, 'threads.ts') ? null : join(folder, 'threads.ts')
         const path = join(modulesDir, 'node_modules', id)
         if (id.endsWith('/package.json')) return path
-        const [addon] = globSync('**/*.node', { cwd: path, exclude: ['musl*'] })
+        const [addon] = globSync('**/*.node', { cwd: path }).filter(file => !file.startsWith('musl'))
         return addon === undefined ? null : join(path, addon)
       },
     },
