@@ -83,7 +83,7 @@ const pure = [
   /^packages\/broker\/src\/controller\/(?!control-queues|controller\.ts|controller-election|event-queue|known-changes|znode-effects)/,
   /^packages\/broker\/src\/failover\/verdicts/,
   /^packages\/broker\/src\/replication\/(fetch-plan|fetch-sessions|replica-progress|replica-selector|truncation)/,
-  /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions)/,
+  /^packages\/kafka-client\/src\/consumer\/(membership\/(assignors|classic-membership)|progress\/positions|processing\/(partition-task|failures))/,
   /^packages\/monitor\/src\/(rules\/(?!hash)|alerts\/(causes|incidents))/,
   /^packages\/registry\/src\/(store|operations|schemas)\//,
 ]

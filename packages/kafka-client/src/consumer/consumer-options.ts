@@ -5,7 +5,7 @@ import { KafkaError } from '../common/errors.ts'
 import type { OptionNames } from '../common/options.ts'
 import type { TopicPartition } from '../common/records.ts'
 import { Decoder, isTypedTopic, type WithTopics } from '../formats/decoding.ts'
-import { type FetchOptions, fetchOptionNames } from './fetch-options.ts'
+import { type FetchOptions, fetchOptionNames, type ReaderOptions, readerOptionsOf } from './fetch-options.ts'
 import type { ConsumerEvent } from './group-events.ts'
 import { type AssignorName, assignors, type CustomAssignor } from './membership/assignors.ts'
 import type { GroupMemberOptions } from './membership/classic-member.ts'
@@ -59,6 +59,9 @@ export interface ConsumerSettings extends GroupConsumerOptions {
   rebalanceTimeoutMs: number
   /** Null if the topics are not typed. */
   decoder: Decoder | null
+  fetch: ReaderOptions
+  /** The start in a topic's partitions that have no valid committed offset. */
+  startOf(topic: string): 'earliest' | 'latest'
 }
 
 const optionNames: OptionNames<GroupConsumerOptions> = {
@@ -103,6 +106,8 @@ export function consumerSettingsOf(
   for (const at of options.startAtByTopic?.values() ?? [])
     checkChoice('startAtByTopic', at, ['earliest', 'latest'])
   const forWorkMs = Math.ceil((options.maxPollIntervalMs ?? defaultMaxPollIntervalMs) / shareForWork)
+  const decoder = Decoder.of(options.topics)
+  const { startAt = 'latest', startAtByTopic } = options
   return {
     ...options,
     topics: options.topics.map(topic => (isTypedTopic(topic) ? topic.name : topic)),
@@ -110,7 +115,9 @@ export function consumerSettingsOf(
       options.rebalanceTimeoutMs ?? Math.max(forWorkMs, minRebalanceTimeoutMs),
       2 ** 31 - 1,
     ),
-    decoder: Decoder.of(options.topics),
+    fetch: readerOptionsOf(options),
+    decoder,
+    startOf: topic => startAtByTopic?.get(topic) ?? decoder?.startOf(topic) ?? startAt,
   }
 }
 

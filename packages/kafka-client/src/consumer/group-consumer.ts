@@ -1,16 +1,22 @@
 import { AsyncLocalStorage } from 'node:async_hooks'
 import type { Cluster } from '../cluster/cluster.ts'
+import { TopicWatch } from '../cluster/topic-watch.ts'
 import { checkOffset } from '../common/checks.ts'
+import { Condition } from '../common/condition.ts'
 import type { PartitionLag } from '../common/diagnostics.ts'
 import { isRetriable, KafkaError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, ReceivedRecord, TopicPartition } from '../common/records.ts'
+import { TimeSlicer } from '../common/time-slicer.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
 import type { Decoder, WithTopics } from '../formats/decoding.ts'
 import { consumerSettingsOf, type GroupConsumerOptions } from './consumer-options.ts'
-import { GroupReader } from './group-reader.ts'
+import type { ConsumerContext } from './context.ts'
+import { Fetcher } from './fetcher.ts'
+import { GroupEvents } from './group-events.ts'
 import { joinClassicGroup } from './membership/classic-group.ts'
 import { ConsumerMember } from './membership/consumer-member.ts'
-import type { Work } from './poll-watchdog.ts'
+import { type Member, Rebalancer } from './membership/rebalancer.ts'
+import { PollWatchdog, type Work } from './poll-watchdog.ts'
 import {
   type Attempt,
   type BatchAttempt,
@@ -18,6 +24,8 @@ import {
   type ProcessingOptions,
 } from './processing/options.ts'
 import { type Processor, RecordLoop } from './processing/record-loop.ts'
+import { OffsetCommits } from './progress/offset-commits.ts'
+import { abortWork, nameOf, Positions } from './progress/positions.ts'
 import { undecodable } from './read-topics.ts'
 
 /** Time that `close` allows for the commit and for leaving the group, after its timeout. */
@@ -34,8 +42,10 @@ const calling = new AsyncLocalStorage<RecordLoop>()
  * offsets are then committed, at intervals and before partitions go to another member.
  */
 export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
-  readonly #cluster: Cluster
-  readonly #reader: GroupReader
+  readonly #context: ConsumerContext
+  readonly #commits: OffsetCommits
+  readonly #fetcher: Fetcher
+  readonly #member: Member
   #polled: Work | null = null
   #loop: RecordLoop | null = null
   /** Settles when the running loop ends. */
@@ -46,12 +56,41 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   constructor(cluster: Cluster, options: GroupConsumerOptions | WithTopics<GroupConsumerOptions, K, V>) {
     const settings = consumerSettingsOf(cluster, options)
-    this.#cluster = cluster
-    this.#reader = new GroupReader(cluster, settings, reader =>
+    const context: ConsumerContext = {
+      cluster,
+      options: settings,
+      events: new GroupEvents(cluster, settings.groupId),
+      positions: new Positions(),
+      topics: new TopicWatch(cluster, settings.topics, mustAssign => mustAssign && this.#member.rejoin()),
+      watchdog: new PollWatchdog(cluster.clock, hangs => this.#setStuck(hangs)),
+      timeSlicer: new TimeSlicer(cluster.clock),
+      changes: new Condition(cluster.clock),
+      isReadCommitted: settings.isReadCommitted === true,
+      isAllPaused: false,
+      isClosing: false,
+      membership: () => this.#member.membership,
+      fail: error => this.#fetcher.fail(error),
+    }
+    this.#context = context
+    this.#commits = new OffsetCommits(context)
+    this.#fetcher = new Fetcher(context, this.#commits)
+    const rebalancer = new Rebalancer(context, this.#fetcher, this.#commits)
+    this.#member =
       options.protocol === 'consumer'
-        ? new ConsumerMember(cluster, reader)
-        : joinClassicGroup(cluster, reader, settings),
-    )
+        ? new ConsumerMember(context, rebalancer)
+        : joinClassicGroup(context, rebalancer)
+    context.watchdog.limit(settings.maxPollIntervalMs)
+    this.#member.run().catch(context.fail)
+    cluster.closing.addEventListener('abort', this.#stop)
+  }
+
+  #setStuck(isStuck: boolean): void {
+    const { events, changes } = this.#context
+    if (isStuck) {
+      events.warn('the program has exceeded maxPollIntervalMs, so other members get its partitions')
+      this.#member.suspend()
+    } else this.#member.resume()
+    changes.notify()
   }
 
   /**
@@ -86,22 +125,35 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   async #run(process: Processor, isSingle: boolean, options: ProcessingOptions): Promise<void> {
     if (this.#loop !== null) throw new KafkaError('this consumer already gives its records to a function')
-    checkProcessingOptions(this.#cluster, options)
+    checkProcessingOptions(this.#context.cluster, options)
     this.#endPoll()
-    const loop = new RecordLoop(this.#cluster, this.#reader, process, isSingle, options)
+    const loop = new RecordLoop(this.#context, this.#fetcher, this.#commits, process, {
+      ...options,
+      isSingle,
+    })
     this.#loop = loop
     this.#running = calling.run(loop, () => loop.run())
     try {
       await this.#running
       await this.#leaving
     } catch (error) {
-      if (this.#leaving === null) await this.#reader.stepBack()
+      if (this.#leaving === null) await this.#suspend()
       throw error
     } finally {
-      await this.#reader.endTransactions()
+      await this.#commits.leaveTo(null)
       this.#loop = null
-      this.#reader.watch.limit(this.#reader.options.maxPollIntervalMs)
+      this.#context.watchdog.limit(this.#context.options.maxPollIntervalMs)
     }
+  }
+
+  /** Leaves the group until the next `poll` or loop. The program then receives again all records that it has not processed. */
+  async #suspend(): Promise<void> {
+    const { positions, options } = this.#context
+    for (const position of positions.held)
+      if (position.done !== position.next) this.#fetcher.giveBack(position, position.done)
+    positions.forgetWork()
+    if (options.commits !== false) await this.#commits.last()
+    this.#member.suspend()
   }
 
   /**
@@ -112,11 +164,12 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (this.#loop !== null)
       throw new KafkaError('this consumer gives its records to a function, not to poll')
     this.#endPoll()
-    await this.#reader.timeSlicer.next()
-    const batches = await this.#reader.take(timeoutMs)
-    if (batches.length > 0) this.#polled = this.#reader.watch.begin(batches.map(({ position }) => position))
+    await this.#context.timeSlicer.next()
+    const batches = await this.#fetcher.take(timeoutMs)
+    if (batches.length > 0)
+      this.#polled = this.#context.watchdog.begin(batches.map(({ position }) => position))
     const records = batches.length === 1 ? batches[0]!.records : batches.flatMap(batch => batch.records)
-    const { decoder } = this.#reader.options
+    const { decoder } = this.#context.options
     return (decoder === null ? records : await this.#decode(decoder, records)) as ReceivedRecord<K, V>[]
   }
 
@@ -134,10 +187,10 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
 
   /** Another call means that the program has processed the records of the last one. */
   #endPoll(): void {
-    if (this.#polled !== null) this.#reader.watch.end(this.#polled)
+    if (this.#polled !== null) this.#context.watchdog.end(this.#polled)
     this.#polled = null
-    this.#reader.finishAll()
-    this.#reader.comeBack()
+    this.#fetcher.finishAll()
+    this.#member.resume()
   }
 
   /**
@@ -150,49 +203,55 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     if (explicit === undefined && (offsets as Partial<PartitionOffset> | undefined)?.topic !== undefined)
       throw new KafkaError('commit takes an array such as [{ topic, partition, offset }]')
     for (const one of explicit ?? []) checkOffset('commit', one)
-    if (explicit === undefined && this.#loop === null && this.#reader.options.commits === false)
-      this.#reader.finishAll()
-    await this.#reader.commit(explicit)
+    if (explicit === undefined && this.#loop === null && this.#context.options.commits === false)
+      this.#fetcher.finishAll()
+    await this.#commits.now(explicit)
   }
 
   /** This member's id and generation, for `sendOffsets` of a transaction; null while the group rebalances. */
   get groupMetadata(): Membership | null {
-    return this.#reader.membership
+    return this.#member.membership
   }
 
   /** How far this consumer is behind in each of its partitions. */
   get lag(): PartitionLag[] {
-    return this.#reader.lag
+    return this.#fetcher.lag
   }
 
   /** Returns records of the last `poll` that were not processed, so that the group reads them again. */
   giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void {
     for (const [, list] of Map.groupBy(records, ({ topic, partition }) => `${topic} ${partition}`)) {
       const { topic, partition } = list[0]!
-      const position = this.#reader.positions.get(topic, partition)
+      const position = this.#context.positions.get(topic, partition)
       const offset = list.reduce((min, record) => Math.min(min, record.offset), Number.POSITIVE_INFINITY)
-      if (position !== undefined && offset < position.next) this.#reader.giveBack(position, offset)
+      if (position !== undefined && offset < position.next) this.#fetcher.giveBack(position, offset)
     }
   }
 
   /** The partitions that this consumer reads now. */
   get assignment(): TopicPartition[] {
-    return this.#reader.positions.owned.map(({ topic, partition }) => ({ topic, partition }))
+    return this.#context.positions.owned.map(nameOf)
   }
 
   /** Hands out no more records of these partitions until `resume`; by default of all, including those assigned later. */
   pause(partitions?: readonly TopicPartition[]): void {
-    this.#reader.setPaused(partitions, true)
+    this.#setPaused(partitions, true)
   }
 
   resume(partitions?: readonly TopicPartition[]): void {
-    this.#reader.setPaused(partitions, false)
+    this.#setPaused(partitions, false)
+  }
+
+  #setPaused(partitions: readonly TopicPartition[] | undefined, isPaused: boolean): void {
+    const { positions } = this.#context
+    if (partitions === undefined) this.#context.isAllPaused = isPaused
+    this.#fetcher.setPaused(partitions?.map(one => positions.assigned(one)) ?? positions.all, isPaused)
   }
 
   /** Continues at another offset of a partition. `Admin.listOffsets` finds the offset for a time. */
   seek(position: PartitionOffset): void {
     checkOffset('seek', position)
-    this.#reader.seek(position)
+    this.#fetcher.seek(this.#context.positions.assigned(position), position.offset)
   }
 
   /**
@@ -204,7 +263,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    */
   async close(options: CloseOptions = {}): Promise<void> {
     const timeoutMs = closeTimeoutOf(options)
-    if (this.#loop === null) this.#reader.finishAll()
+    if (this.#loop === null) this.#fetcher.finishAll()
     const leaving = this.#leave()
     if (timeoutMs < Number.POSITIVE_INFINITY) void this.#limit(leaving, timeoutMs)
     // The function may close the consumer, too, but must not wait for its own end.
@@ -212,14 +271,14 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
   }
 
   async #limit(leaving: Promise<void>, timeoutMs: number): Promise<void> {
-    const { clock } = this.#cluster
+    const { clock } = this.#context.cluster
     if (await settlesWithin(clock, leaving, timeoutMs)) return
     this.#loop?.abandon()
     if (await settlesWithin(clock, leaving, leaveGraceMs)) return
-    this.#reader.events.warn(
+    this.#context.events.warn(
       'close() has timed out before the commit was confirmed, so some records may be processed again',
     )
-    this.#reader.stop()
+    this.#stop()
     this.#cutOff.resolve()
   }
 
@@ -228,7 +287,7 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
    * error.
    */
   [Symbol.asyncDispose](): Promise<void> {
-    const { positions, options, events } = this.#reader
+    const { positions, options, events } = this.#context
     const isPolling = this.#leaving === null && this.#loop === null && options.commits !== false
     if (isPolling && positions.held.some(({ done, next }) => done !== next))
       events.warn(
@@ -246,6 +305,22 @@ export class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDisposable {
     this.#loop?.stop()
     // The caller of the loop gets its error.
     await this.#running?.catch(() => {})
-    await this.#reader.close()
+    this.#context.isClosing = true
+    this.#fetcher.interrupt()
+    await this.#member.close()
+    this.#stop()
+  }
+
+  /** Ends all timers and connections that would keep the process alive. */
+  readonly #stop = (): void => {
+    const { cluster, positions, watchdog, topics, changes, fail } = this.#context
+    cluster.closing.removeEventListener('abort', this.#stop)
+    if (cluster.isClosed) fail(new KafkaError('the client is closed'))
+    positions.all.forEach(abortWork)
+    this.#commits.stop()
+    watchdog.close()
+    topics.close()
+    this.#fetcher.close()
+    changes.notify()
   }
 }

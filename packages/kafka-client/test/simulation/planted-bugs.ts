@@ -31,14 +31,14 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     wrong: 'this.#schedule = false',
   },
   'does not commit where it starts': {
-    file: `${client}/consumer/group-reader.ts`,
-    right: 'if (open.length > 0 && this.options.commits !== false) this.#commits.inBackground()',
+    file: `${client}/consumer/membership/rebalancer.ts`,
+    right: 'if (open.length > 0 && options.commits !== false) this.#commits.inBackground()',
     wrong: '',
   },
   'repeats the work in hand after a rebalance': {
-    file: `${client}/consumer/group-reader.ts`,
-    right: 'this.#isClosing ||\n      this.#isTransactionStuck',
-    wrong: 'true ||\n      this.#isTransactionStuck',
+    file: `${client}/consumer/membership/rebalancer.ts`,
+    right: 'isClosing || this.#isTransactionStuck',
+    wrong: 'true || this.#isTransactionStuck',
   },
   'never notices added partitions': {
     file: `${client}/cluster/topic-watch.ts`,
@@ -84,7 +84,7 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   'commits records that nobody has handled when a block ends with an error': {
     file: `${client}/consumer/group-consumer.ts`,
     right: '[Symbol.asyncDispose](): Promise<void> {',
-    wrong: '[Symbol.asyncDispose](): Promise<void> {\n    this.#reader.finishAll()',
+    wrong: '[Symbol.asyncDispose](): Promise<void> {\n    this.#fetcher.finishAll()',
   },
   'skips the records of a fetch that is damaged': {
     file: `${client}/consumer/inbox.ts`,
@@ -103,7 +103,7 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   'goes on behind the records of an aborted transaction': {
     file: `${client}/consumer/processing/exactly-once.ts`,
-    right: 'await this.#insist(() => this.#reader.startOver())',
+    right: 'await this.#retry(() => this.#fetcher.rewindToCommitted())',
     wrong: '',
   },
   'commits offsets outside of its transactions, too': {

@@ -1,4 +1,3 @@
-import type { Cluster } from '../../cluster/cluster.ts'
 import {
   decodeAssignment,
   decodeHolding,
@@ -9,18 +8,19 @@ import {
   missing,
 } from '../../cluster/consumer-protocol.ts'
 import type { TopicPartition } from '../../common/records.ts'
-import type { ConsumerSettings } from '../consumer-options.ts'
-import type { GroupReader, Member } from '../group-reader.ts'
+import type { ConsumerContext } from '../context.ts'
 import { type Assignor, assignors, type CustomAssignor } from './assignors.ts'
 import { ClassicMember } from './classic-member.ts'
+import type { Member, Rebalancer } from './rebalancer.ts'
 
 /** Every member also offers these, so that it can join other clients, and a group can change its assignor while it runs. */
 const fallbacks = ['range', 'roundrobin', 'RoundRobinAssigner'] as const
 const javaAssignors: ReadonlySet<string> = new Set(['range', 'roundrobin', 'cooperative-sticky'])
 const nothingHeld = { owned: [], generationId: -1 }
 
-/** Makes a reader a member of a classic group, whose leading member assigns the partitions. */
-export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options: ConsumerSettings): Member {
+/** Makes a consumer a member of a classic group, whose leading member assigns the partitions. */
+export function joinClassicGroup(context: ConsumerContext, rebalancer: Rebalancer): Member {
+  const { cluster, options, positions, events, changes } = context
   const offered = new Map<string, Assignor | CustomAssignor>(
     (options.assignors ?? [options.assignor ?? 'range', ...fallbacks])
       .map(one => (typeof one === 'string' ? assignors[one] : one))
@@ -33,7 +33,7 @@ export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options:
   const subscriptionFor = (assignor: Assignor | CustomAssignor) => {
     if ('subscribe' in assignor) return assignor.subscribe(subscribed)
     return assignor.isCooperative
-      ? encodeCooperativeSubscription(subscribed, { owned: reader.positions.owned, generationId })
+      ? encodeCooperativeSubscription(subscribed, { owned: positions.owned, generationId })
       : encodeSubscription({ topics: subscribed, userData: null })
   }
 
@@ -42,17 +42,17 @@ export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options:
     const wanted = new Set(subscribed)
     const others = new Set(partitions.map(({ topic }) => topic)).difference(wanted)
     if (others.size > 0)
-      reader.events.warn(
+      events.warn(
         `nobody reads the partitions of ${[...others].join(', ')} that were assigned to this member, because it has not subscribed to them`,
       )
     return partitions.filter(({ topic }) => wanted.has(topic))
   }
 
-  const member = new ClassicMember(
+  const member: ClassicMember = new ClassicMember(
     cluster,
     {
       protocols: async () => {
-        subscribed = await reader.topics.names()
+        subscribed = await context.topics.names()
         const protocols = []
         for (const [name, assignor] of offered)
           protocols.push({ name, metadata: await subscriptionFor(assignor) })
@@ -69,7 +69,7 @@ export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options:
         const found = await cluster.refresh(topics)
         const counts = new Map(found.map(({ name, partitions }) => [name, partitions.length]))
         // A topic that is missing now needs another assignment when it appears.
-        reader.topics.assigned(new Map(topics.map(name => [name, counts.get(name) ?? 0])))
+        context.topics.assigned(new Map(topics.map(name => [name, counts.get(name) ?? 0])))
         if ('subscribe' in assignor)
           return [
             ...(await assignor.assign(
@@ -82,6 +82,7 @@ export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options:
         }))
       },
       assigned: async (bytes, membership, assignorName) => {
+        changes.notify()
         const all = decodeAssignment(bytes).partitions
         options.onEvent?.({
           type: 'joined',
@@ -94,32 +95,23 @@ export function joinClassicGroup(cluster: Cluster, reader: GroupReader, options:
         const assignor = offered.get(assignorName)!
         isCooperative = 'isCooperative' in assignor && assignor.isCooperative
         generationId = membership.generationId
-        if (!member.isLeader) reader.topics.assigned(new Map())
+        if (!member.isLeader) context.topics.assigned(new Map())
         // In the new generation, this member could overwrite the offsets of partitions that others have now.
-        if (!isCooperative) reader.keepOnly(partitions)
-        const leaving = missing(reader.positions.owned, partitions)
-        if (leaving.length > 0) await reader.release(leaving)
+        if (!isCooperative) rebalancer.keepOnly(partitions)
+        const leaving = missing(positions.owned, partitions)
+        if (leaving.length > 0) await rebalancer.release(leaving)
         // Offsets belong to the present topics, which may have been deleted and created again under the same names.
         await cluster.refresh([...new Set(partitions.map(({ topic }) => topic))])
-        await reader.assign(partitions, javaAssignors.has(assignorName))
+        await rebalancer.assign(partitions, javaAssignors.has(assignorName))
         return isCooperative && leaving.length > 0
       },
       release: async isLeaving => {
-        if (!isCooperative || isLeaving) await reader.release()
+        if (!isCooperative || isLeaving) await rebalancer.release()
       },
-      lost: async () => reader.lose(),
+      lost: async () => rebalancer.lose(),
       onEvent: options.onEvent,
     },
     options,
   )
-  return {
-    get membership() {
-      return member.membership
-    },
-    run: () => member.run(),
-    topicsChanged: () => member.rejoin(),
-    suspend: () => member.suspend(),
-    resume: () => member.resume(),
-    close: () => member.close(),
-  }
+  return member
 }

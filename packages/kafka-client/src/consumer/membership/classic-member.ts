@@ -3,6 +3,7 @@ import type { Timer } from '@vivarium/platform'
 import type { Cluster } from '../../cluster/cluster.ts'
 import type { Lane } from '../../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../../cluster/internals.ts'
+import { Condition } from '../../common/condition.ts'
 import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
 import type { ConsumerEvent } from '../group-events.ts'
@@ -60,13 +61,14 @@ export class ClassicMember {
   #isClosed = false
   /** Whether `close` has returned, so that the program expects no more calls. */
   #hasLeft = false
-  #wake: (() => void) | null = null
+  readonly #changes: Condition
   #running: Promise<void> | null = null
 
   constructor(cluster: Cluster, work: ClassicWork, options: GroupMemberOptions & { memberId?: string }) {
     this.#cluster = cluster
     this.#lane = internalsOf(cluster).pool.openLane('join')
     this.#work = work
+    this.#changes = new Condition(cluster.clock)
     this.#options = {
       groupId: options.groupId,
       sessionTimeoutMs: options.sessionTimeoutMs ?? 45_000,
@@ -103,24 +105,24 @@ export class ClassicMember {
 
   rejoin(): void {
     this.#mustRejoin = true
-    this.#wake?.()
+    this.#changes.notify()
   }
 
   /** Leaves the group until `resume`. */
   suspend(): void {
     this.#isSuspended = true
-    this.#wake?.()
+    this.#changes.notify()
   }
 
   resume(): void {
     if (!this.#isSuspended) return
     this.#isSuspended = false
-    this.#wake?.()
+    this.#changes.notify()
   }
 
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#wake?.()
+    this.#changes.notify()
     await untilLeft(this.#cluster, this.#running, this.#state.memberId !== '')
     this.#hasLeft = true
     internalsOf(this.#cluster).pool.closeLane(this.#lane)
@@ -131,7 +133,7 @@ export class ClassicMember {
       if (this.#isSuspended) {
         await this.#work.lost()
         await this.#leave()
-        await this.#until(() => this.#isClosed || !this.#isSuspended)
+        await this.#changes.until(() => this.#isClosed || !this.#isSuspended)
         continue
       }
       try {
@@ -162,11 +164,12 @@ export class ClassicMember {
       membership,
       this.#options,
       this.#work.onEvent,
+      this.#changes,
     )
     try {
       const isOver = await this.#work.assigned(assignment, membership, assignor)
       const isInterrupted = () => this.#isClosed || this.#mustRejoin || this.#isSuspended
-      if (!isOver) await Promise.race([heartbeats.rebalance, this.#until(isInterrupted)])
+      if (!isOver) await this.#changes.until(() => heartbeats.isRebalancing || isInterrupted())
       if (!heartbeats.isLost) await this.#work.release(this.#isClosed || this.#isSuspended)
       if (heartbeats.isLost || this.#isSuspended) {
         this.#membership = null
@@ -236,14 +239,6 @@ export class ClassicMember {
     return step === 'sync' || step === 'work'
   }
 
-  /** Waits until calls of this object's methods have made a condition true. */
-  async #until(isSo: () => boolean): Promise<void> {
-    while (!isSo())
-      await new Promise<void>(resolve => {
-        this.#wake = resolve
-      })
-  }
-
   async #leave(): Promise<void> {
     const { memberId } = this.#state
     const { groupId, groupInstanceId } = this.#options
@@ -270,11 +265,12 @@ class Heartbeats {
   readonly #state: ClassicMembership
   readonly #membership: Membership
   readonly #options: Required<GroupMemberOptions>
-  readonly #rebalance = Promise.withResolvers<void>()
+  readonly #changes: Condition
   readonly #onEvent: ClassicWork['onEvent']
   #timer: Timer | null = null
-  #isRebalancing = false
   #isOver = false
+  /** Whether the group rebalances or has removed this member. */
+  isRebalancing = false
   isLost = false
   /** An error that cannot be solved by trying again. */
   failure: Error | null = null
@@ -285,18 +281,15 @@ class Heartbeats {
     membership: Membership,
     options: Required<GroupMemberOptions>,
     onEvent: ClassicWork['onEvent'],
+    changes: Condition,
   ) {
+    this.#changes = changes
     this.#onEvent = onEvent
     this.#cluster = cluster
     this.#state = state
     this.#membership = membership
     this.#options = options
     this.#beatLater()
-  }
-
-  /** Resolves when the group rebalances or has removed this member. */
-  get rebalance(): Promise<void> {
-    return this.#rebalance.promise
   }
 
   stop(): void {
@@ -322,11 +315,11 @@ class Heartbeats {
       )
       if (this.#isOver) return
       const step = this.#state.heard(code)
-      if (!this.#isRebalancing)
+      if (!this.isRebalancing)
         this.#onEvent?.({ type: step === 'work' ? 'heartbeat' : 'rebalancing', membership: this.#membership })
       if (step !== 'work') {
-        this.#isRebalancing = true
-        this.#rebalance.resolve()
+        this.isRebalancing = true
+        this.#changes.notify()
       }
       if (step === 'lose') return this.#end()
     } catch (error) {
@@ -344,7 +337,8 @@ class Heartbeats {
 
   #end(): void {
     this.isLost = true
+    this.isRebalancing = true
     this.stop()
-    this.#rebalance.resolve()
+    this.#changes.notify()
   }
 }

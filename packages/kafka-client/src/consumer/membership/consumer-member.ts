@@ -4,8 +4,9 @@ import { missing } from '../../cluster/consumer-protocol.ts'
 import { logOf } from '../../cluster/internals.ts'
 import { ConnectionError, check, isRetriable, KafkaError } from '../../common/errors.ts'
 import type { Membership, TopicPartition } from '../../common/records.ts'
-import type { GroupReader, Member } from '../group-reader.ts'
+import type { ConsumerContext } from '../context.ts'
 import { untilLeft } from './leave-group.ts'
+import type { Member, Rebalancer } from './rebalancer.ts'
 
 type Assigned = readonly { topicId: string; partitions: readonly number[] }[]
 
@@ -23,7 +24,8 @@ const retryBackoffMs = 200
  */
 export class ConsumerMember implements Member {
   readonly #cluster: Cluster
-  readonly #reader: GroupReader
+  readonly #context: ConsumerContext
+  readonly #rebalancer: Rebalancer
   #memberId: string
   #epoch = joining
   #intervalMs = firstIntervalMs
@@ -41,14 +43,15 @@ export class ConsumerMember implements Member {
   #wake: (() => void) | null = null
   #running: Promise<void> | null = null
 
-  constructor(cluster: Cluster, reader: GroupReader) {
-    this.#cluster = cluster
-    this.#reader = reader
-    this.#memberId = randomUuid(count => cluster.random.bytes(count))
+  constructor(context: ConsumerContext, rebalancer: Rebalancer) {
+    this.#cluster = context.cluster
+    this.#context = context
+    this.#rebalancer = rebalancer
+    this.#memberId = randomUuid(count => context.cluster.random.bytes(count))
   }
 
   get membership(): Membership | null {
-    const { groupId, groupInstanceId = null } = this.#reader.options
+    const { groupId, groupInstanceId = null } = this.#context.options
     return this.#epoch <= joining
       ? null
       : { groupId, generationId: this.#epoch, memberId: this.#memberId, groupInstanceId }
@@ -59,7 +62,7 @@ export class ConsumerMember implements Member {
     return this.#running
   }
 
-  topicsChanged(): void {
+  rejoin(): void {
     this.#mustTell.topics = true
     this.#wake?.()
   }
@@ -67,9 +70,9 @@ export class ConsumerMember implements Member {
   suspend(): void {
     this.#isSuspended = true
     // Heartbeats continue in the meantime.
-    this.#releasing ??= this.#reader
+    this.#releasing ??= this.#rebalancer
       .release()
-      .catch((error: Error) => this.#reader.fail(error))
+      .catch(this.#context.fail)
       .then(() => {
         this.#isReleased = true
         this.#wake?.()
@@ -83,7 +86,7 @@ export class ConsumerMember implements Member {
   }
 
   async close(): Promise<void> {
-    await this.#reader.release()
+    await this.#rebalancer.release()
     this.#isClosed = true
     this.#wake?.()
     // The last commit has had its time, so it only has to leave.
@@ -129,8 +132,8 @@ export class ConsumerMember implements Member {
   }
 
   async #beat(): Promise<void> {
-    const { groupId, groupInstanceId = null, rackId = null, rebalanceTimeoutMs } = this.#reader.options
-    const topics = await this.#reader.topics.names()
+    const { groupId, groupInstanceId = null, rackId = null, rebalanceTimeoutMs } = this.#context.options
+    const topics = await this.#context.topics.names()
     const isJoining = this.#epoch === joining
     const tell = this.#mustTell
     this.#mustTell = { topics: false, owned: false }
@@ -160,10 +163,11 @@ export class ConsumerMember implements Member {
     check(code, `membership in group ${groupId}`, errorMessage)
     if (memberId !== null) this.#memberId = memberId
     this.#epoch = memberEpoch
-    this.#intervalMs = Math.min(heartbeatIntervalMs, this.#reader.options.heartbeatMs ?? heartbeatIntervalMs)
+    this.#context.changes.notify()
+    this.#intervalMs = Math.min(heartbeatIntervalMs, this.#context.options.heartbeatMs ?? heartbeatIntervalMs)
     if (assignment === null) return
     this.#target = assignment.topicPartitions
-    void this.#reconcile().catch((error: Error) => this.#reader.fail(error))
+    void this.#reconcile().catch(this.#context.fail)
   }
 
   /** Gives up and takes partitions until this member has the assigned ones. Heartbeats continue in the meantime. */
@@ -185,11 +189,11 @@ export class ConsumerMember implements Member {
 
   async #approach(target: Assigned): Promise<void> {
     const wanted = await this.#named(target)
-    const leaving = missing(this.#reader.positions.owned, wanted)
-    if (leaving.length > 0) await this.#reader.release(leaving)
+    const leaving = missing(this.#context.positions.owned, wanted)
+    if (leaving.length > 0) await this.#rebalancer.release(leaving)
     if (this.#target !== target || this.#releasing !== null) return
-    await this.#reader.assign(wanted)
-    if (this.#epoch === joining) this.#reader.lose()
+    await this.#rebalancer.assign(wanted)
+    if (this.#epoch === joining) this.#rebalancer.lose()
     if (this.#target !== target) return
     this.#target = null
     this.#owned = target
@@ -200,7 +204,7 @@ export class ConsumerMember implements Member {
   /** Converts the coordinator's topic ids to names. */
   async #named(target: Assigned): Promise<TopicPartition[]> {
     if (target.length === 0) return []
-    const found = await this.#cluster.refresh(await this.#reader.topics.names())
+    const found = await this.#cluster.refresh(await this.#context.topics.names())
     const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
     return target.flatMap(({ topicId, partitions }) => {
       const topic = names.get(topicId)
@@ -215,12 +219,12 @@ export class ConsumerMember implements Member {
     this.#epoch = joining
     this.#target = null
     this.#owned = []
-    this.#reader.lose()
+    this.#rebalancer.lose()
     this.#wake?.()
   }
 
   async #leave(): Promise<void> {
-    const { groupId, groupInstanceId = null } = this.#reader.options
+    const { groupId, groupInstanceId = null } = this.#context.options
     const epoch = this.#epoch
     this.#lose()
     if (epoch === joining || this.#cluster.isClosed) return

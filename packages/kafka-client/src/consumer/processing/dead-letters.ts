@@ -57,7 +57,7 @@ export class DeadLetters {
       if (isOversized || !isTooLarge(problem)) throw problem
       this.#oversized.add(name)
       if (!this.#isShared) return this.add(record, error, attempts)
-      // The refusal has spoilt the transaction, so the next one writes the shorter letter.
+      // The refusal aborts the transaction, so the next one writes the shorter letter.
       throw new KafkaError(`the dead letter of ${name} is too large`, { isRetriable: true, cause: problem })
     }
     this.#oversized.delete(name)

@@ -11,7 +11,9 @@ import {
   type TransactionalProducer,
   transactionStateOf,
 } from '../../producer/transactional-producer.ts'
-import type { GroupReader } from '../group-reader.ts'
+import type { ConsumerContext } from '../context.ts'
+import type { Fetcher } from '../fetcher.ts'
+import { isOutdated, type OffsetCommits } from '../progress/offset-commits.ts'
 import { offsetAt, type Position } from '../progress/positions.ts'
 
 /** Stands for no error, because programs can throw any value. */
@@ -19,16 +21,8 @@ const none = Symbol('no error')
 /** A transaction ends after this time, so that readers of committed records do not wait long. */
 const intervalMs = 100
 
-/**
- * Errors that mean that the group has rebalanced or the transaction has ended. The records are processed again, in a new
- * transaction.
- */
-const overtaken: ReadonlySet<number> = new Set([
-  errorCode.ILLEGAL_GENERATION,
-  errorCode.UNKNOWN_MEMBER_ID,
-  errorCode.REBALANCE_IN_PROGRESS,
-  errorCode.STALE_MEMBER_EPOCH,
-  errorCode.FENCED_MEMBER_EPOCH,
+/** Errors that mean that the transaction has ended. The records are processed again, in a new one. */
+const transactionEnded: ReadonlySet<number> = new Set([
   errorCode.INVALID_PRODUCER_EPOCH,
   errorCode.INVALID_TXN_STATE,
   errorCode.INVALID_PRODUCER_ID_MAPPING,
@@ -50,11 +44,13 @@ export interface TransactionListener {
 
 /**
  * Divides the work of a loop into transactions. Each contains the records that the program has sent, and the offsets of those
- * that it has processed. After an error the transaction is aborted, and the reader returns to the committed offsets.
+ * that it has processed. After an error the transaction is aborted, and the consumer returns to the committed offsets.
  */
 export class ExactlyOnce {
   readonly #cluster: Cluster
-  readonly #reader: GroupReader
+  readonly #context: ConsumerContext
+  readonly #fetcher: Fetcher
+  readonly #commits: OffsetCommits
   readonly #producer: TransactionalProducer
   readonly #state: TransactionState
   readonly #listener: TransactionListener
@@ -73,21 +69,25 @@ export class ExactlyOnce {
   ending: Promise<void> | null = null
 
   constructor(
-    cluster: Cluster,
-    reader: GroupReader,
+    context: ConsumerContext,
+    fetcher: Fetcher,
+    commits: OffsetCommits,
     producer: TransactionalProducer,
     listener: TransactionListener,
   ) {
     this.#listener = listener
     this.#state = transactionStateOf(producer)
-    this.#cluster = cluster
-    this.#reader = reader
+    this.#cluster = context.cluster
+    this.#context = context
+    this.#fetcher = fetcher
+    this.#commits = commits
     this.#producer = producer
   }
 
   async start(): Promise<void> {
     this.#state.isDrivenByConsumer = true
-    await this.#reader.transact(() => this.#commitRest())
+    this.#fetcher.readCommitted()
+    await this.#commits.leaveTo(() => this.#commitRest())
     await this.#producer.start()
   }
 
@@ -95,8 +95,8 @@ export class ExactlyOnce {
    * Whether this error is the reason to abort the open transaction, and was caused by processing the records: it neither
    * follows from another error, nor from a rebalance or a transaction that has ended.
    */
-  isSpoiltBy(error: unknown): boolean {
-    return this.#error === error && !canGoOn(error)
+  isCauseOfAbort(error: unknown): boolean {
+    return this.#error === error && !isRecoverable(error)
   }
 
   /** Runs a piece of work as part of the open transaction. Must not be called while the transaction ends. */
@@ -125,7 +125,7 @@ export class ExactlyOnce {
   /** Commits progress without work: the start in new partitions, and offsets after control records. */
   async #commitRest(): Promise<void> {
     await this.ending
-    if (this.#reader.uncommitted.length > 0) await this.end()
+    if (this.#commits.uncommitted().length > 0) await this.end()
   }
 
   /** The program will end. From now on, an error that lasts ends the loop. */
@@ -164,7 +164,7 @@ export class ExactlyOnce {
     this.#timer = null
     const slow = this.#slow.splice(0)
     // Errors thrown by a handler are counted by the record loop.
-    const isCounted = this.#error !== none && !canGoOn(this.#error)
+    const isCounted = this.#error !== none && !isRecoverable(this.#error)
     let problem: unknown = null
     if (this.#error === none && !this.#isAbandoned)
       try {
@@ -173,16 +173,16 @@ export class ExactlyOnce {
         problem = error
         logOf(this.#cluster).retrying(error as Error)
       }
-    await this.#insist(() => this.#abort())
+    await this.#retry(() => this.#abort())
     this.#error = none
     this.#processed.clear()
     if (!isCounted && !this.#isAbandoned)
       for (const { records, durationMs } of slow)
         this.#listener.timedOut(records, this.#timeoutOf(durationMs))
     // The commit may have reached the brokers although it failed here.
-    await this.#insist(() => this.#reader.startOver())
+    await this.#retry(() => this.#fetcher.rewindToCommitted())
     // Brokers report a timeout like a rival producer. The abort has shown that there is none.
-    if (problem !== null && !canGoOn(problem) && !(slow.length > 0 && isFencing(problem))) throw problem
+    if (problem !== null && !isRecoverable(problem) && !(slow.length > 0 && isFencing(problem))) throw problem
   }
 
   #timeoutOf(durationMs: number): KafkaError {
@@ -201,7 +201,7 @@ export class ExactlyOnce {
   }
 
   /** Retries work until the brokers are available again. */
-  async #insist(work: () => Promise<void>): Promise<void> {
+  async #retry(work: () => Promise<void>): Promise<void> {
     for (;;)
       try {
         return await work()
@@ -212,33 +212,33 @@ export class ExactlyOnce {
   }
 
   async #commit(): Promise<void> {
-    const hasRest = this.#reader.uncommitted.length > 0 && this.#reader.membership !== null
+    const hasRest = this.#commits.uncommitted().length > 0 && this.#context.membership() !== null
     if (this.#processed.size === 0 && !hasRest) return
-    const membership = await this.#reader.currentMembership()
+    const membership = await this.#commits.awaitMembership()
     const progress = this.#progress()
     if (membership === null || [...progress.keys()].some(({ state }) => state === 'gone'))
       throw new ServerError(
         errorCode.ILLEGAL_GENERATION,
-        `committing a transaction of group ${this.#reader.options.groupId}`,
+        `committing a transaction of group ${this.#context.options.groupId}`,
       )
     const offsets = [...progress].map(([position, offset]) => offsetAt(position, offset))
     const names = new Set(offsets.map(({ topic, partition }) => `${topic} ${partition}`))
-    const rest = this.#reader.uncommitted.filter(
-      position => !names.has(`${position.topic} ${position.partition}`),
-    )
+    const rest = this.#commits
+      .uncommitted()
+      .filter(position => !names.has(`${position.topic} ${position.partition}`))
     const all = [...offsets, ...rest]
     try {
       await this.#producer.sendOffsets(all, membership)
       await this.#producer.commit()
     } catch (error) {
-      this.#reader.events.committed(all, error as Error)
+      this.#context.events.committed(all, error as Error)
       throw error
     }
-    this.#reader.events.committed(all, null)
-    this.#reader.positions.committed(rest)
+    this.#context.events.committed(all, null)
+    this.#context.positions.committed(rest)
     for (const [position, next] of progress) {
       latest(position).committed = next
-      this.#reader.finish(position, next)
+      this.#fetcher.finish(position, next)
       this.#listener.committed(position, next)
     }
     this.#processed.clear()
@@ -264,6 +264,7 @@ function latest(position: Position): Position {
 }
 
 /** Whether the same records can be processed in another transaction. */
-function canGoOn(error: unknown): boolean {
-  return isRetriable(error) || (error instanceof ServerError && overtaken.has(error.code))
+function isRecoverable(error: unknown): boolean {
+  const hasEnded = error instanceof ServerError && transactionEnded.has(error.code)
+  return hasEnded || isOutdated(error) || isRetriable(error)
 }

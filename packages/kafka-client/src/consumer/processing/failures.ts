@@ -2,49 +2,49 @@ import { type BackoffPolicy, backoff } from '@vivarium/platform'
 import { NonRetriableError } from '../../common/errors.ts'
 import type { ReceivedRecord, TopicPartition } from '../../common/records.ts'
 
-/** Describes the next attempt with a record, based on earlier ones. */
-export interface Prospect {
+/** The effect of earlier attempts with a record on the next one. */
+interface RetryState {
   /** Failures with this record so far. */
   failures: number
   backoffMs: number
   /** Whether to process the record by itself, to find the one that makes a batch fail. */
-  isSingle: boolean
+  isIsolated: boolean
   /** The last error, if no further attempt follows. */
-  error: Error | null
+  finalError: Error | null
 }
 
-interface Trouble {
+interface PartitionFailures {
   /** By offset. With transactions, a record can fail while the dead letter of an earlier one is not committed yet. */
   readonly records: Map<number, { failures: number; error: Error }>
   /** Records before this offset are processed one by one. */
-  singleUntil: number
+  isolatedUntil: number
 }
 
 const maxBackoffMs = 60_000
-const fresh: Prospect = { failures: 0, backoffMs: 0, isSingle: false, error: null }
+const fresh: RetryState = { failures: 0, backoffMs: 0, isIsolated: false, finalError: null }
 
 /** Counts the failures with records, and decides when to stop trying. */
 export class Failures {
   readonly #retries: number
   readonly #backoff: BackoffPolicy
   /** By partition. */
-  readonly #troubles = new Map<string, Trouble>()
+  readonly #partitions = new Map<string, PartitionFailures>()
 
   constructor(retries: number, initialMs: number) {
     this.#retries = retries
     this.#backoff = { initialMs, maxMs: maxBackoffMs }
   }
 
-  prospectOf({ topic, partition, offset }: ReceivedRecord): Prospect {
-    if (this.#troubles.size === 0) return fresh
-    const trouble = this.#troubles.get(`${topic} ${partition}`)
-    const { failures = 0, error = null } = trouble?.records.get(offset) ?? {}
-    const isSingle = trouble !== undefined && offset < trouble.singleUntil
+  of({ topic, partition, offset }: ReceivedRecord): RetryState {
+    if (this.#partitions.size === 0) return fresh
+    const known = this.#partitions.get(`${topic} ${partition}`)
+    const { failures = 0, error = null } = known?.records.get(offset) ?? {}
+    const isIsolated = known !== undefined && offset < known.isolatedUntil
     return {
       failures,
       backoffMs: failures === 0 ? 0 : backoff(this.#backoff, failures - 1),
-      isSingle,
-      error: error !== null && this.#isFinal(failures, error) ? error : null,
+      isIsolated,
+      finalError: error !== null && this.#isFinal(failures, error) ? error : null,
     }
   }
 
@@ -55,27 +55,27 @@ export class Failures {
   /** Notes that processing these records of one partition has failed. Returns the number of that attempt. */
   add(records: readonly ReceivedRecord[], error: Error): number {
     const { topic, partition, offset } = records[0]!
-    const trouble: Trouble = this.#troubles.get(`${topic} ${partition}`) ?? {
+    const known: PartitionFailures = this.#partitions.get(`${topic} ${partition}`) ?? {
       records: new Map(),
-      singleUntil: 0,
+      isolatedUntil: 0,
     }
-    this.#troubles.set(`${topic} ${partition}`, trouble)
-    const failures = (trouble.records.get(offset)?.failures ?? 0) + 1
-    trouble.records.set(offset, { failures, error })
+    this.#partitions.set(`${topic} ${partition}`, known)
+    const failures = (known.records.get(offset)?.failures ?? 0) + 1
+    known.records.set(offset, { failures, error })
     if (this.#isFinal(failures, error) && records.length > 1) {
-      trouble.records.delete(offset)
-      trouble.singleUntil = records.at(-1)!.offset + 1
+      known.records.delete(offset)
+      known.isolatedUntil = records.at(-1)!.offset + 1
     }
     return failures
   }
 
   /** Marks all records before this offset as processed. */
   clear({ topic, partition }: TopicPartition, offset: number): void {
-    if (this.#troubles.size === 0) return
-    const trouble = this.#troubles.get(`${topic} ${partition}`)
-    if (trouble === undefined) return
-    for (const failed of trouble.records.keys()) if (failed < offset) trouble.records.delete(failed)
-    if (trouble.records.size === 0 && offset >= trouble.singleUntil)
-      this.#troubles.delete(`${topic} ${partition}`)
+    if (this.#partitions.size === 0) return
+    const known = this.#partitions.get(`${topic} ${partition}`)
+    if (known === undefined) return
+    for (const failed of known.records.keys()) if (failed < offset) known.records.delete(failed)
+    if (known.records.size === 0 && offset >= known.isolatedUntil)
+      this.#partitions.delete(`${topic} ${partition}`)
   }
 }

@@ -1,97 +1,88 @@
-import type { Cluster } from '../../cluster/cluster.ts'
 import { logOf } from '../../cluster/internals.ts'
 import { diagnostics, traceProcess } from '../../common/diagnostics.ts'
-import { asError, isRetriable, KafkaError } from '../../common/errors.ts'
+import { asError, isRetriable } from '../../common/errors.ts'
 import type { ReceivedRecord } from '../../common/records.ts'
 import { defaultMaxPollIntervalMs } from '../consumer-options.ts'
-import type { GroupReader } from '../group-reader.ts'
+import type { ConsumerContext } from '../context.ts'
+import type { Fetcher } from '../fetcher.ts'
 import type { Batch } from '../inbox.ts'
-import type { Position } from '../progress/positions.ts'
+import type { Work } from '../poll-watchdog.ts'
+import type { OffsetCommits } from '../progress/offset-commits.ts'
+import { abortWork, type Position } from '../progress/positions.ts'
 import { DeadLetters } from './dead-letters.ts'
 import { ExactlyOnce } from './exactly-once.ts'
-import { Failures, type Prospect } from './failures.ts'
+import { Failures } from './failures.ts'
 import type { BatchAttempt, ProcessingOptions } from './options.ts'
+import { type AttemptStep, PartitionTask, type TaskPolicy } from './partition-task.ts'
 import { type Loop, RunningAttempt } from './running-attempt.ts'
 
 export type Processor = (records: ReceivedRecord<unknown, unknown>[], attempt: BatchAttempt) => unknown
 
 const pollMs = 1_000
 const schemaRetryMs = 1_000
-const stepMs = 50
 
-/** Calls the program with a group's records, and handles order, progress, failures, and partitions that are given up. */
+/** Calls the program with a group's records. Runs a `PartitionTask` for each fetched batch, and carries out its steps. */
 export class RecordLoop {
-  readonly #cluster: Cluster
-  readonly #reader: GroupReader
+  readonly #context: ConsumerContext
+  readonly #fetcher: Fetcher
   readonly #process: Processor
-  /** Whether the program gets single records instead of batches. */
-  readonly #isSingle: boolean
   readonly #concurrency: number
-  readonly #failures: Failures
-  readonly #deadLetters: DeadLetters | null
-  readonly #transactions: ExactlyOnce | null
-  readonly #workers = new Set<Promise<void>>()
+  readonly #policy: TaskPolicy
+  readonly #deadLetters: DeadLetters | null = null
+  readonly #transactions: ExactlyOnce | null = null
   readonly #view: Loop
-  #onEnd: (() => void) | null = null
+  #runningTasks = 0
   #isStopping = false
   #isAbandoned = false
-  readonly #abandoned = Promise.withResolvers<void>()
   #failure: Error | null = null
 
   constructor(
-    cluster: Cluster,
-    reader: GroupReader,
+    context: ConsumerContext,
+    fetcher: Fetcher,
+    commits: OffsetCommits,
     process: Processor,
-    isSingle: boolean,
-    {
-      concurrency = 10,
-      retries = 5,
-      retryPauseMs = 1_000,
-      retryBackoffMs = retryPauseMs,
-      deadLetters,
-      exactlyOnce,
-    }: ProcessingOptions,
+    options: ProcessingOptions & Pick<TaskPolicy, 'isSingle'>,
   ) {
-    this.#cluster = cluster
-    this.#reader = reader
+    const { concurrency = 10, retries = 5, deadLetters, exactlyOnce = null, isSingle } = options
+    const failures = new Failures(retries, options.retryBackoffMs ?? options.retryPauseMs ?? 1_000)
+    this.#context = context
+    this.#fetcher = fetcher
     this.#process = process
-    this.#isSingle = isSingle
-    this.#view = {
-      reader,
-      isTransactional: exactlyOnce !== undefined,
-      mayGoOn: position => this.#mayGoOn(position),
-    }
     this.#concurrency = concurrency
-    this.#failures = new Failures(retries, retryBackoffMs)
-    this.#deadLetters =
-      deadLetters === undefined
-        ? null
-        : new DeadLetters(cluster, deadLetters, reader.options.groupId, exactlyOnce ?? null)
-    this.#transactions =
-      exactlyOnce === undefined
-        ? null
-        : new ExactlyOnce(cluster, reader, exactlyOnce, {
-            committed: (position, next) => this.#failures.clear(position, next),
-            timedOut: (records, error) => this.#count(records, error),
-            fail: error => this.#fail(error),
-          })
+    this.#policy = { failures, isSingle, hasDeadLetterQueue: deadLetters !== undefined }
+    this.#view = {
+      watchdog: context.watchdog,
+      timeSlicer: context.timeSlicer,
+      isTransactional: exactlyOnce !== null,
+      isActive: position => this.#isActive(position),
+      endOffsetOf: position => fetcher.endOffsetOf(position),
+    }
+    if (deadLetters !== undefined)
+      this.#deadLetters = new DeadLetters(context.cluster, deadLetters, context.options.groupId, exactlyOnce)
+    if (exactlyOnce !== null)
+      this.#transactions = new ExactlyOnce(context, fetcher, commits, exactlyOnce, {
+        committed: (position, next) => failures.clear(position, next),
+        timedOut: (records, error) => this.#countFailure(records, error),
+        fail: error => this.#fail(error),
+      })
   }
 
   /** Resolves after `stop`. Rejects if an error ends the loop. All records processed until then are committed. */
   async run(): Promise<void> {
-    this.#reader.watch.limit(this.#reader.options.maxPollIntervalMs ?? defaultMaxPollIntervalMs)
+    const { options, watchdog, changes } = this.#context
+    watchdog.limit(options.maxPollIntervalMs ?? defaultMaxPollIntervalMs)
     try {
       await this.#transactions?.start()
       await this.#deadLetters?.start()
       while (!this.#isOver) {
-        const free = this.#concurrency - this.#workers.size
-        if (free <= 0) await this.#nextEnd()
-        else for (const batch of await this.#reader.take(pollMs, free)) this.#start(batch)
+        const free = this.#concurrency - this.#runningTasks
+        if (free <= 0) await changes.until(() => this.#isOver || this.#runningTasks < this.#concurrency)
+        else for (const batch of await this.#fetcher.take(pollMs, free)) void this.#runTask(batch)
       }
     } catch (error) {
       this.#fail(error as Error)
     }
-    await Promise.race([Promise.all(this.#workers), this.#abandoned.promise])
+    await changes.until(() => this.#runningTasks === 0 || this.#isAbandoned)
     await this.#transactions?.end()
     this.#transactions?.detach()
     await this.#deadLetters?.close()
@@ -102,20 +93,19 @@ export class RecordLoop {
   stop(): void {
     this.#isStopping = true
     this.#transactions?.stop()
-    this.#reader.interrupt()
-    this.#onEnd?.()
+    this.#fetcher.interrupt()
   }
 
   /** After `stop`: aborts the signals of running handlers, and no longer waits for them. Their records do not count as processed. */
   abandon(): void {
-    if (this.#workers.size === 0) return
+    if (this.#runningTasks === 0) return
     this.#isAbandoned = true
-    this.#reader.events.warn(
-      `close() has timed out with ${this.#workers.size} handlers running; their records will be processed again`,
+    this.#context.events.warn(
+      `close() has timed out with ${this.#runningTasks} handlers running; their records will be processed again`,
     )
     this.#transactions?.abandon()
-    this.#reader.abortWork()
-    this.#abandoned.resolve()
+    this.#context.positions.all.forEach(abortWork)
+    this.#context.changes.notify()
   }
 
   get #isOver(): boolean {
@@ -124,172 +114,141 @@ export class RecordLoop {
 
   #fail(error: Error): void {
     this.#failure ??= error
-    this.#reader.interrupt()
+    this.#fetcher.interrupt()
   }
 
-  #start(batch: Batch): void {
-    const worker = this.#work(batch)
-      .catch(error => this.#fail(error))
-      .finally(() => {
-        this.#workers.delete(worker)
-        this.#onEnd?.()
-      })
-    this.#workers.add(worker)
-  }
-
-  /** Resolves when a worker ends. */
-  #nextEnd(): Promise<void> {
-    return new Promise(resolve => {
-      this.#onEnd = resolve
-    })
-  }
-
-  /** Processes the records of one partition in order, until the partition is given up. */
-  async #work({ position, records }: Batch): Promise<void> {
-    const work = this.#reader.watch.begin([position])
-    const end = position.next
-    // Most records need no decoding, tracing or transaction, and go straight to the handler.
-    const isPlain =
-      this.#transactions === null &&
-      this.#reader.options.decoder === null &&
-      !diagnostics.process.hasSubscribers
-    let next = position.done
+  async #runTask(batch: Batch): Promise<void> {
+    const { watchdog, changes } = this.#context
+    const work = watchdog.begin([batch.position])
+    this.#runningTasks++
     try {
-      for (let i = 0; i < records.length; ) {
-        this.#reader.watch.rest(work)
-        const turn = this.#reader.timeSlicer.next()
-        if (turn !== null) await turn
-        const first = records[i]!
-        const prospect = this.#failures.prospectOf(first)
-        const part = this.#isSingle || prospect.isSingle ? [first] : i === 0 ? records : records.slice(i)
-        const loading = prospect.error === null ? this.#reader.options.decoder?.prepare(part) : null
-        const isLoaded = !loading || (await this.#load(loading, part, position))
-        if (prospect.failures > 0) {
-          if (prospect.error === null) await this.#backOff(prospect.backoffMs, position)
-          // Commits the earlier records, so that they are not processed again if this one fails again.
-          await this.#transactions?.end()
-        }
-        while (this.#transactions?.ending) await this.#transactions.ending
-        if (!this.#mayGoOn(position)) return this.#reader.giveBack(position, next)
-        if (!isLoaded) continue
-        if (prospect.error !== null) this.#refuseHopeless(first)
-        work.idleParts = 0
-        const after = records[i + part.length]?.offset ?? end
-        const attempt = new RunningAttempt(this.#view, position, after, prospect.failures, work)
-        try {
-          const running =
-            isPlain && prospect.error === null
-              ? this.#process(part, attempt)
-              : this.#run(part, position, after, prospect, attempt)
-          // Awaiting only promises saves a turn of the event loop for each record of a synchronous function.
-          if (isThenable(running)) await running
-        } catch (error) {
-          if (this.#isAbandoned) return
-          if (this.#transactions !== null || !attempt.isAborted) await this.#failed(part, prospect, error)
-          continue
-        }
-        if (this.#isAbandoned) return
-        if (this.#transactions === null) {
-          if (attempt.isAborted) continue
-          const { processedOffset } = attempt
-          this.#reader.finish(position, processedOffset)
-          this.#failures.clear(position, processedOffset)
-          if (processedOffset < after) return this.#reader.giveBack(position, processedOffset)
-        }
-        // The dead letter has been reported, so the failure of a later record must not undo it.
-        if (prospect.error !== null) await this.#transactions?.end()
-        i += part.length
-        next = after
-      }
-    } finally {
-      this.#reader.watch.end(work)
+      const isDone = await this.#runSteps(batch, work).finally(() => watchdog.end(work))
+      if (isDone && this.#runningTasks === 1) await this.#transactions?.end()
+    } catch (error) {
+      this.#fail(error as Error)
     }
-    if (this.#workers.size === 1) await this.#transactions?.end()
+    this.#runningTasks--
+    changes.notify()
   }
 
-  /** Waits for the schemas of records. Returns false if that has failed. */
-  async #load(
-    loading: Promise<unknown>,
-    part: readonly ReceivedRecord[],
-    position: Position,
-  ): Promise<boolean> {
+  /** Resolves to whether all records are processed. Awaits only promises, which saves a microtask for each record of a synchronous handler. */
+  async #runSteps({ position, records }: Batch, work: Work): Promise<boolean> {
+    const { watchdog, timeSlicer, options } = this.#context
+    const task = new PartitionTask(this.#policy, records, position.done, position.next)
+    let hasSchemas = false
+    while (!task.isDone && !this.#isAbandoned) {
+      watchdog.rest(work)
+      const turn = timeSlicer.next()
+      if (turn !== null) await turn
+      while (this.#transactions?.ending) await this.#transactions.ending
+      const step = task.next(this.#isActive(position))
+      if (step.type === 'fail') throw step.error
+      if (step.type === 'release') {
+        this.#fetcher.giveBack(position, step.offset)
+        break
+      }
+      const loading = step.type === 'run' && !hasSchemas ? options.decoder?.prepare(step.records) : null
+      hasSchemas = false
+      if (step.type === 'retry') {
+        await this.#backOff(step.backoffMs, position)
+        // Commits the earlier records, so that they are not processed again if this one fails again.
+        await this.#transactions?.end()
+      } else if (loading) hasSchemas = await this.#loadSchemas(loading, step.records, position)
+      else {
+        const attempt = new RunningAttempt(this.#view, position, step.nextOffset, step.failures, work)
+        try {
+          const running = this.#attempt(step, position, attempt)
+          if (isThenable(running)) await running
+          this.#succeeded(task, step, position, attempt)
+        } catch (error) {
+          await this.#failed(task, step, attempt, error)
+        }
+      }
+    }
+    return task.isDone
+  }
+
+  /** Returns false if that has failed. */
+  async #loadSchemas(loading: Promise<unknown>, records: ReceivedRecord[], position: Position) {
     try {
       await loading
       return true
     } catch (error) {
-      if (!isRetriable(error)) this.#count(part, error as Error)
+      if (!isRetriable(error)) this.#countFailure(records, error as Error)
       else {
         // The registry is down, which says nothing about the records.
-        logOf(this.#cluster).retrying(error as Error)
+        logOf(this.#context.cluster).retrying(error as Error)
         await this.#backOff(schemaRetryMs, position)
       }
       return false
     }
   }
 
-  /** Calls the program with records, or turns them into dead letters. */
-  #run(
-    part: ReceivedRecord[],
-    position: Position,
-    next: number,
-    { error, failures }: Prospect,
-    attempt: RunningAttempt,
-  ): unknown {
-    const work = () =>
-      error === null ? this.#call(part, attempt) : this.#deadLetters!.add(part[0]!, error, failures)
-    if (this.#transactions === null) return work()
-    return this.#transactions.include(() => attempt.unlessAborted(work), part, position, next)
+  #attempt(step: AttemptStep, position: Position, attempt: RunningAttempt): unknown {
+    if (this.#transactions === null) return this.#call(step, attempt)
+    const work = () => attempt.unlessAborted(() => this.#call(step, attempt))
+    return this.#transactions.include(work, step.records, position, step.nextOffset)
   }
 
-  #call(records: ReceivedRecord[], attempt: BatchAttempt): unknown {
-    const { options, events } = this.#reader
-    const { decoder } = options
-    const run = () =>
-      this.#process(decoder === null ? records : records.map(record => decoder.decode(record)), attempt)
-    return diagnostics.process.hasSubscribers
-      ? traceProcess({ ...events.source, records, failures: attempt.failures, run })
-      : run()
+  /** Calls the handler with records, or writes a dead letter. */
+  #call(step: AttemptStep, attempt: BatchAttempt): unknown {
+    const { records, failures } = step
+    if (step.type === 'dead-letter') return this.#deadLetters!.add(records[0]!, step.error, failures)
+    if (!diagnostics.process.hasSubscribers) return this.#process(this.#decode(records), attempt)
+    const run = () => this.#process(this.#decode(records), attempt)
+    return traceProcess({ ...this.#context.events.source, records, failures, run })
   }
 
-  /** Handles an error. Throws it if there is no further attempt. */
-  async #failed(part: readonly ReceivedRecord[], before: Prospect, thrown: unknown): Promise<void> {
-    const error = asError(thrown)
-    const isInnocent = this.#transactions !== null && !this.#transactions.isSpoiltBy(thrown)
-    if (!isInnocent && before.error !== null) throw error
-    if (!isInnocent) this.#count(part, error)
+  #decode(records: ReceivedRecord[]): ReceivedRecord<unknown, unknown>[] {
+    const { decoder } = this.#context.options
+    return decoder === null ? records : records.map(record => decoder.decode(record))
+  }
+
+  #succeeded(task: PartitionTask, step: AttemptStep, position: Position, attempt: RunningAttempt): void {
+    if (this.#isDiscarded(attempt)) return
+    task.succeeded(step, attempt.processedOffset)
+    if (this.#transactions === null) {
+      this.#fetcher.finish(position, attempt.processedOffset)
+      this.#policy.failures.clear(position, attempt.processedOffset)
+    }
+    // The dead letter has been reported, so the failure of a later record must not undo it.
+    else if (step.type === 'dead-letter') void this.#transactions.end()
+  }
+
+  /** Throws if a dead letter cannot be written. */
+  async #failed(task: PartitionTask, step: AttemptStep, attempt: RunningAttempt, thrown: unknown) {
+    if (this.#isDiscarded(attempt)) return
+    task.failed()
+    if (this.#transactions?.isCauseOfAbort(thrown) ?? true) {
+      if (step.type === 'dead-letter') throw asError(thrown)
+      this.#countFailure(step.records, asError(thrown))
+    }
     await this.#transactions?.end()
-    this.#refuseHopeless(part[0]!)
   }
 
-  #count(records: readonly ReceivedRecord[], error: Error): void {
-    const attempt = this.#failures.add(records, error)
+  /** Whether the outcome of an attempt does not count. In a transaction, an aborted attempt fails instead. */
+  #isDiscarded(attempt: RunningAttempt): boolean {
+    return this.#isAbandoned || (this.#transactions === null && attempt.isAborted)
+  }
+
+  #countFailure(records: readonly ReceivedRecord[], error: Error): void {
+    const attempt = this.#policy.failures.add(records, error)
     const { topic, partition, offset } = records[0]!
     const subject = records.length === 1 ? 'the record' : `${records.length} records`
-    this.#reader.events.warn(
+    this.#context.events.warn(
       `attempt ${attempt} with ${subject} of ${topic}-${partition} at offset ${offset} has failed: ${error.message}`,
       error,
     )
   }
 
-  #refuseHopeless(record: ReceivedRecord): void {
-    const { error, failures } = this.#failures.prospectOf(record)
-    if (error === null || this.#deadLetters !== null) return
-    const { topic, partition, offset } = record
-    const times = failures === 1 ? '' : ` ${failures} times`
-    throw new KafkaError(
-      `processing the record of ${topic}-${partition} at offset ${offset} has failed${times}: ${error.message}`,
-      { cause: error },
-    )
-  }
-
-  #mayGoOn(position: Position): boolean {
+  #isActive(position: Position): boolean {
     return position.state === 'owned' && !position.isPaused && !this.#isOver
   }
 
   /** Waits before a retry, unless the partition is given up or paused. */
   async #backOff(ms: number, position: Position): Promise<void> {
-    for (let left = ms; left > 0 && this.#mayGoOn(position) && !this.#cluster.isClosed; left -= stepMs)
-      await this.#cluster.pause(Math.min(left, stepMs))
+    const { cluster, changes } = this.#context
+    if (ms > 0) await changes.until(() => !this.#isActive(position) || cluster.isClosed, ms)
   }
 }
 

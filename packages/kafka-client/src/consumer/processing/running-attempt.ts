@@ -1,15 +1,15 @@
 import { checkOffset } from '../../common/checks.ts'
 import { KafkaError } from '../../common/errors.ts'
-import type { GroupReader } from '../group-reader.ts'
+import type { ConsumerContext } from '../context.ts'
 import { hangs, type Work } from '../poll-watchdog.ts'
-import type { Position } from '../progress/positions.ts'
+import { type Position, signalOf } from '../progress/positions.ts'
 import type { BatchAttempt } from './options.ts'
 
 /** The loop as its attempts see it. */
-export interface Loop {
-  readonly reader: GroupReader
+export interface Loop extends Pick<ConsumerContext, 'watchdog' | 'timeSlicer'> {
   readonly isTransactional: boolean
-  mayGoOn(position: Position): boolean
+  isActive(position: Position): boolean
+  endOffsetOf(position: Position): number | null
 }
 
 /** Makes the signal only for programs that use it, because most records need none. */
@@ -24,6 +24,7 @@ export class RunningAttempt implements BatchAttempt {
   #signal: AbortSignal | null = null
 
   constructor(loop: Loop, position: Position, nextOffset: number, failures: number, work: Work) {
+    work.idleParts = 0
     this.#work = work
     this.#loop = loop
     this.nextOffset = nextOffset
@@ -33,16 +34,16 @@ export class RunningAttempt implements BatchAttempt {
   }
 
   get signal(): AbortSignal {
-    this.#signal ??= this.#loop.reader.signalOf(this.#position)
+    this.#signal ??= signalOf(this.#position)
     return this.#signal
   }
 
   get endOffset(): number {
-    return Math.max(this.#loop.reader.endOffsetOf(this.#position) ?? 0, this.nextOffset)
+    return Math.max(this.#loop.endOffsetOf(this.#position) ?? 0, this.nextOffset)
   }
 
   get isInterrupted(): boolean {
-    return !this.#loop.mayGoOn(this.#position)
+    return !this.#loop.isActive(this.#position)
   }
 
   stopAt(offset: number): void {
@@ -53,8 +54,8 @@ export class RunningAttempt implements BatchAttempt {
   }
 
   keepAlive(): Promise<void> | null {
-    const { watch, timeSlicer } = this.#loop.reader
-    if (watch.isStuck) watch.rest(this.#work)
+    const { watchdog, timeSlicer } = this.#loop
+    if (watchdog.isStuck) watchdog.rest(this.#work)
     this.#work.idleParts = 0
     return timeSlicer.next()
   }

@@ -6,7 +6,7 @@ import { logOf } from '../../cluster/internals.ts'
 import { isRetriable, KafkaError, ServerError } from '../../common/errors.ts'
 import type { Membership, PartitionOffset } from '../../common/records.ts'
 import { settlesWithin } from '../../common/timeouts.ts'
-import type { GroupEvents } from '../group-events.ts'
+import type { ConsumerContext } from '../context.ts'
 import { CommitSchedule } from './commit-schedule.ts'
 import type { Position, Positions } from './positions.ts'
 
@@ -14,6 +14,7 @@ import type { Position, Positions } from './positions.ts'
 const repeatAllMs = 3_600_000
 /** A rebalance or `close` waits no longer than this for the last commit. */
 const lastCommitMs = 10_000
+const maxRebalanceWaitMs = 30_000
 const retryBackoff = { initialMs: 20, maxMs: 1_000 }
 
 /** The group has rebalanced without this member, or this member did not know its latest epoch yet. */
@@ -29,9 +30,7 @@ const outdated: ReadonlySet<number> = new Set([
 export class OffsetCommits {
   readonly #cluster: Cluster
   readonly #positions: Positions
-  readonly #events: GroupEvents
-  readonly #membership: () => Membership | null
-  readonly #onFailure: (error: Error) => void
+  readonly #context: ConsumerContext
   readonly #schedule: CommitSchedule | null
   /** Settles when the last commit has ended. Commits run one after another, so that a slow one never overwrites a later one. */
   #last: Promise<unknown> = Promise.resolve()
@@ -40,19 +39,12 @@ export class OffsetCommits {
   /** Commits the offsets in transactions; null outside of the exactly-once loop. */
   #transact: (() => Promise<void>) | null = null
 
-  constructor(
-    cluster: Cluster,
-    positions: Positions,
-    events: GroupEvents,
-    membership: () => Membership | null,
-    { commits = true, commitIntervalMs }: { commits?: boolean; commitIntervalMs?: number },
-    onFailure: (error: Error) => void,
-  ) {
+  constructor(context: ConsumerContext) {
+    const { cluster, positions, options } = context
+    const { commits = true, commitIntervalMs } = options
+    this.#context = context
     this.#cluster = cluster
     this.#positions = positions
-    this.#events = events
-    this.#membership = membership
-    this.#onFailure = onFailure
     this.#repeatedAllAtMs = cluster.clock.monotonicMs()
     this.#schedule = commits
       ? new CommitSchedule(cluster.clock, commitIntervalMs, () => this.inBackground())
@@ -85,7 +77,7 @@ export class OffsetCommits {
     this.#once(isTimeForAll).catch((error: Error) => {
       if (isOutdated(error) || this.#cluster.isClosed) return
       if (isRetriable(error)) logOf(this.#cluster).retrying(error)
-      else this.#onFailure(error)
+      else this.#context.fail(error)
     })
   }
 
@@ -104,7 +96,7 @@ export class OffsetCommits {
     while (pending.length > 0) {
       if (this.#cluster.isClosed || this.#isStopped)
         throw new KafkaError('the offsets are not committed: the consumer is closed')
-      if (this.#membership() !== null)
+      if (this.#context.membership() !== null)
         try {
           for (const { topic, partition } of pending)
             this.#refuseIfLost(topic, partition, offsets !== undefined)
@@ -116,9 +108,18 @@ export class OffsetCommits {
           problem = error as KafkaError
           retries++
         }
-      if (this.#cluster.clock.monotonicMs() > deadlineMs) throw problem
+      const leftMs = deadlineMs - this.#cluster.clock.monotonicMs()
+      if (leftMs < 0) throw problem
+      await this.awaitMembership(Math.min(leftMs, maxRebalanceWaitMs))
       await this.#cluster.pause(backoff(retryBackoff, retries))
     }
+  }
+
+  /** Waits for the end of a rebalance. Returns null if that takes too long. */
+  async awaitMembership(timeoutMs = maxRebalanceWaitMs): Promise<Membership | null> {
+    const { changes, membership } = this.#context
+    await changes.until(() => membership() !== null || this.#isStopped, timeoutMs)
+    return membership()
   }
 
   #refuseIfLost(topic: string, partition: number, isExplicit: boolean): void {
@@ -146,7 +147,9 @@ export class OffsetCommits {
         )
       : `no response within ${lastCommitMs} ms`
     if (problem !== null && this.uncommitted().length > 0)
-      this.#events.warn(`the last commit has failed, so some records may be processed again: ${problem}`)
+      this.#context.events.warn(
+        `the last commit has failed, so some records may be processed again: ${problem}`,
+      )
   }
 
   stop(): void {
@@ -162,7 +165,7 @@ export class OffsetCommits {
   #once(all = false, explicit?: readonly PartitionOffset[]): Promise<void> {
     if (this.#transact !== null) return this.#transact()
     const commit = this.#last.then(async () => {
-      const membership = this.#membership()
+      const membership = this.#context.membership()
       const offsets = explicit ?? this.uncommitted(all)
       if (membership === null && explicit !== undefined)
         throw new ServerError(errorCode.REBALANCE_IN_PROGRESS, 'committing offsets')
@@ -173,8 +176,8 @@ export class OffsetCommits {
       const refused = new Set(left)
       const written = offsets.filter(offset => !refused.has(offset))
       this.#positions.committed(written)
-      this.#events.committed(written, null)
-      this.#events.committed(left, error)
+      this.#context.events.committed(written, null)
+      this.#context.events.committed(left, error)
       if (error !== null) throw error
     })
     this.#last = commit.catch(() => {})
@@ -192,6 +195,6 @@ class LostError extends ServerError {
   }
 }
 
-function isOutdated(error: unknown): boolean {
+export function isOutdated(error: unknown): boolean {
   return error instanceof ServerError && outdated.has(error.code)
 }

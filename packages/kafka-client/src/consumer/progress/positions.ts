@@ -1,4 +1,5 @@
 import type { EpochOffset } from '../../cluster/group-offsets.ts'
+import { KafkaError } from '../../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
 import { byPartition } from '../../common/records.ts'
 import { LeaderEpochs } from '../leader-epochs.ts'
@@ -25,6 +26,8 @@ export interface Position extends TopicPartition {
   isPaused: boolean
   /** The position to which the program has gone from here with `seek`; null if it has not. */
   movedTo: Position | null
+  /** Aborts the running handler; null until one asks for its signal. */
+  abort: AbortController | null
 }
 
 /**
@@ -40,17 +43,25 @@ export class Positions {
     return this.#positions.get(`${topic} ${partition}`)
   }
 
+  /** Throws if the partition is not assigned. */
+  assigned({ topic, partition }: TopicPartition): Position {
+    const position = this.get(topic, partition)
+    if (position === undefined || position.state === 'gone')
+      throw new KafkaError(`${topic}-${partition} is not assigned to this consumer`)
+    return position
+  }
+
   get all(): Position[] {
     return [...this.#positions.values()]
   }
 
   get owned(): Position[] {
-    return [...this.#positions.values()].filter(({ state }) => state === 'owned')
+    return this.all.filter(({ state }) => state === 'owned')
   }
 
   /** Partitions that this consumer has not given up yet. */
   get held(): Position[] {
-    return [...this.#positions.values()].filter(({ state }) => state !== 'gone')
+    return this.all.filter(({ state }) => state !== 'gone')
   }
 
   /**
@@ -91,7 +102,10 @@ export class Positions {
     epochs = new LeaderEpochs(),
   ): Position {
     const before = this.get(topic, partition)
-    if (before !== undefined) before.state = 'gone'
+    if (before !== undefined) {
+      abortWork(before)
+      before.state = 'gone'
+    }
     const isPaused = before?.isPaused ?? false
     const position: Position = {
       topic,
@@ -105,6 +119,7 @@ export class Positions {
       metadata: metadata ?? before?.metadata ?? '',
       isPaused,
       movedTo: null,
+      abort: null,
       state: 'owned',
     }
     this.#positions.set(`${topic} ${partition}`, position)
@@ -123,9 +138,7 @@ export class Positions {
 
   /** Partitions that are being given up, and from which the program still has records to process. */
   get unfinished(): Position[] {
-    return [...this.#positions.values()].filter(
-      ({ state, done, next }) => state === 'leaving' && done !== next,
-    )
+    return this.all.filter(({ state, done, next }) => state === 'leaving' && done !== next)
   }
 
   /**
@@ -156,4 +169,20 @@ export class Positions {
 /** The offset to commit when the records before `offset` are processed. */
 export function offsetAt({ topic, partition, metadata, epochs }: Position, offset: number): EpochOffset {
   return { topic, partition, offset, metadata, lastEpoch: epochs.epochBefore(offset) }
+}
+
+/** Returns a signal that is aborted when the partition may have another owner, or the program has moved to another offset. */
+export function signalOf(position: Position): AbortSignal {
+  if (position.state === 'gone') return AbortSignal.abort()
+  position.abort ??= new AbortController()
+  return position.abort.signal
+}
+
+export function abortWork(position: Position): void {
+  position.abort?.abort()
+  position.abort = null
+}
+
+export function nameOf({ topic, partition }: TopicPartition): TopicPartition {
+  return { topic, partition }
 }

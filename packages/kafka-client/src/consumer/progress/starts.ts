@@ -1,8 +1,8 @@
 import type { Cluster } from '../../cluster/cluster.ts'
 import { committedOffsets } from '../../cluster/group-offsets.ts'
 import { offsetsOf } from '../../cluster/log-offsets.ts'
-import type { TopicWatch } from '../../cluster/topic-watch.ts'
 import type { PartitionOffset, TopicPartition } from '../../common/records.ts'
+import type { ConsumerContext } from '../context.ts'
 import { decodeBeginning, encodeBeginning } from './beginnings.ts'
 
 /**
@@ -11,30 +11,21 @@ import { decodeBeginning, encodeBeginning } from './beginnings.ts'
  * With `isReadCommitted`, the end is the last stable offset, so that open transactions are read in full.
  */
 export async function startsOf(
-  cluster: Cluster,
-  groupId: string,
+  context: ConsumerContext,
   partitions: readonly TopicPartition[],
-  startAt: (topic: string) => 'earliest' | 'latest',
-  topics: TopicWatch,
   commitsAll: boolean,
-  isReadCommitted: boolean,
 ): Promise<PartitionOffset[]> {
-  const { earliest = [], latest = [] } = Object.groupBy(partitions, ({ topic }) => startAt(topic))
-  const firsts = await offsetsOf(cluster, earliest, 'earliest')
-  return latest.length === 0
-    ? firsts
-    : [...firsts, ...(await latestStarts(cluster, groupId, latest, topics, commitsAll, isReadCommitted))]
+  const { earliest = [], latest = [] } = Object.groupBy(partitions, one => context.options.startOf(one.topic))
+  const firsts = await offsetsOf(context.cluster, earliest, 'earliest')
+  return latest.length === 0 ? firsts : [...firsts, ...(await latestStarts(context, latest, commitsAll))]
 }
 
 async function latestStarts(
-  cluster: Cluster,
-  groupId: string,
+  { cluster, options, topics, isReadCommitted }: ConsumerContext,
   partitions: readonly TopicPartition[],
-  topics: TopicWatch,
   commitsAll: boolean,
-  isReadCommitted: boolean,
 ): Promise<PartitionOffset[]> {
-  const found = await beginnings(cluster, groupId, partitions, commitsAll)
+  const found = await beginnings(cluster, options.groupId, partitions, commitsAll)
   const began = (topic: string) => Math.min(found.get(topic)!, topics.firstCount(topic))
   const [added = [], others = []] = [true, false].map(isAdded =>
     partitions.filter(({ topic, partition }) => partition >= began(topic) === isAdded),

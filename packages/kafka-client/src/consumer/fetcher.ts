@@ -1,0 +1,202 @@
+import type { Timer } from '@vivarium/platform'
+import { committedOffsets } from '../cluster/group-offsets.ts'
+import type { PartitionLag } from '../common/diagnostics.ts'
+import { byPartition } from '../common/records.ts'
+import type { ConsumerContext } from './context.ts'
+import { type Batch, Inbox } from './inbox.ts'
+import type { LeaderEpochs } from './leader-epochs.ts'
+import { PartitionReader } from './partition-reader.ts'
+import type { OffsetCommits } from './progress/offset-commits.ts'
+import { abortWork, type Position } from './progress/positions.ts'
+
+/** Fetches the records of the assigned partitions, hands them to the program, and moves the positions as it processes them. */
+export class Fetcher {
+  readonly #context: ConsumerContext
+  readonly #reader: PartitionReader
+  readonly #inbox: Inbox
+  readonly #commits: OffsetCommits
+  /** Partitions that are not fetched, because their records wait in the inbox. */
+  readonly #stalled = new Set<Position>()
+  readonly #lagTimer: Timer
+  #failure: Error | null = null
+  #isWithholding = false
+  #isInterrupted = false
+
+  constructor(context: ConsumerContext, commits: OffsetCommits) {
+    this.#context = context
+    this.#commits = commits
+    const { cluster, options, positions, events } = context
+    const { isReadCommitted = false, rackId, onEvent } = options
+    this.#reader = new PartitionReader(cluster, {
+      ...options.fetch,
+      ...{ isReadCommitted, outOfRange: options.startOf, rackId, onEvent },
+      awaitsPartitions: true,
+    })
+    this.#inbox = new Inbox(
+      positions,
+      position => this.readFrom(position, position.next),
+      position => this.#stalled.delete(position) && this.updatePause(position),
+      (position, offset) => {
+        const { topic, partition, next: nextOffset } = position
+        const endOffset = this.endOffsetOf(position) ?? nextOffset
+        onEvent?.({ type: 'skipped', topic, partition, offset, nextOffset, endOffset })
+      },
+    )
+    this.#lagTimer = events.watchLag(() => this.lag)
+  }
+
+  /** Omits partitions before their first fetch response. */
+  get lag(): PartitionLag[] {
+    return this.#context.positions.owned.flatMap(position => {
+      const { topic, partition, done: offset } = position
+      const endOffset = this.endOffsetOf(position)
+      return endOffset === null
+        ? []
+        : [{ topic, partition, offset, endOffset, lag: Math.max(0, endOffset - offset) }]
+    })
+  }
+
+  /** The last known high watermark. */
+  endOffsetOf(position: Position): number | null {
+    return this.#reader.knownEndOf(position)?.offset ?? position.endOffset
+  }
+
+  fail(error: Error): void {
+    this.#failure ??= error
+    this.#reader.wake()
+  }
+
+  /** Resolves to the next records of at most `partitions` partitions, or to an empty array after `timeoutMs`. */
+  async take(timeoutMs: number, partitions = Number.POSITIVE_INFINITY): Promise<Batch[]> {
+    this.#isInterrupted = false
+    const { cluster, options, events } = this.#context
+    const max = { records: options.maxRecords ?? Number.POSITIVE_INFINITY, partitions }
+    const deadlineMs = cluster.clock.monotonicMs() + timeoutMs
+    for (let isLate = false; ; ) {
+      if (this.#failure !== null) throw this.#failure
+      const batches = this.#isWithholding ? [] : this.#inbox.take(max)
+      for (const { position, records } of batches) events.consumed(position, records.length)
+      if (batches.length > 0 || isLate || this.#context.isClosing || this.#isInterrupted) return batches
+      // The program is busy with these records, so no more are fetched yet.
+      for (const position of this.#inbox.waiting) {
+        this.#stalled.add(position)
+        this.#reader.pause(position)
+      }
+      const leftMs = deadlineMs - cluster.clock.monotonicMs()
+      isLate = leftMs <= 0
+      await this.#reader.wait(leftMs)
+      this.#inbox.add(this.#reader.take())
+    }
+  }
+
+  updatePause(position: Position): void {
+    this.#reader.pause(position, position.isPaused || position.state !== 'owned')
+  }
+
+  /** Makes a waiting `take` return at once, and wakes other waiters, too. */
+  interrupt(): void {
+    this.#isInterrupted = true
+    this.#context.changes.notify()
+    this.#reader.wake()
+  }
+
+  /** While this is on, `take` hands out no records. */
+  withhold(isOn: boolean): void {
+    this.#isWithholding = isOn
+    this.#reader.wake()
+  }
+
+  /** The program has processed everything that it received. */
+  finishAll(): void {
+    if (this.#context.positions.finishAll()) this.#commits.progressed()
+    this.#context.changes.notify()
+  }
+
+  /** The program has processed the records of a partition before this offset. */
+  finish(position: Position, offset: number): void {
+    position.done = offset
+    if (position.done !== position.next || position.state === 'gone') return
+    this.#commits.progressed()
+    this.#context.changes.notify()
+    this.updatePause(position)
+    this.#reader.wake()
+  }
+
+  /** Returns a partition's records from an offset on, to be received again. */
+  giveBack(position: Position, offset: number): void {
+    position.next = offset
+    position.done = Math.min(position.done, offset)
+    if (position.state !== 'gone') this.readFrom(position, offset)
+    this.#context.changes.notify()
+  }
+
+  setPaused(positions: readonly Position[], isPaused: boolean): void {
+    for (const position of positions) {
+      position.isPaused = isPaused
+      this.updatePause(position)
+    }
+    this.#context.changes.notify()
+    this.#reader.wake()
+  }
+
+  seek(position: Position, offset: number): void {
+    position.movedTo = this.#moveTo(position, offset, position.committed)
+    // A rebalance may be waiting for the records that are skipped.
+    this.#context.changes.notify()
+  }
+
+  /** Hides records of open and aborted transactions from now on. */
+  readCommitted(): void {
+    if (this.#context.isReadCommitted) return
+    this.#context.isReadCommitted = true
+    this.#reader.readCommitted()
+    for (const position of this.#context.positions.held) this.readFrom(position, position.next)
+  }
+
+  /** Discards the program's progress since the last commit, and returns to the committed offsets. */
+  async rewindToCommitted(): Promise<void> {
+    const { cluster, options, positions } = this.#context
+    // Also before the answer, because partitions can return in the meantime.
+    positions.forgetWork()
+    const { held } = positions
+    const committed = byPartition(await committedOffsets(cluster, options.groupId, held))
+    for (const position of held) {
+      if (position.state === 'gone') continue
+      const offset = committed.get(`${position.topic} ${position.partition}`)?.offset ?? null
+      this.#moveTo(position, offset ?? position.done, offset, position.epochs.before(position.next))
+    }
+    positions.forgetWork()
+    this.#context.changes.notify()
+  }
+
+  #moveTo(position: Position, offset: number, committed: number | null, epochs?: LeaderEpochs): Position {
+    this.#stalled.delete(position)
+    const { topic, partition, state } = position
+    const fresh = this.#context.positions.start({ topic, partition, offset }, committed, epochs)
+    fresh.state = state
+    this.readFrom(fresh, offset)
+    return fresh
+  }
+
+  readFrom(position: Position, offset: number): void {
+    position.next = offset
+    position.endOffset = this.endOffsetOf(position)
+    this.#inbox.remove(position)
+    this.#reader.add(position, offset, position.epochs)
+    this.updatePause(position)
+  }
+
+  /** Stops fetching a partition that may have another owner. */
+  drop(position: Position): void {
+    position.state = 'gone'
+    this.#reader.remove(position)
+    this.#inbox.remove(position)
+    this.#stalled.delete(position)
+    abortWork(position)
+  }
+
+  close(): void {
+    this.#lagTimer.cancel()
+    this.#reader.close()
+  }
+}

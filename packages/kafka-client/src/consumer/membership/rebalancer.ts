@@ -1,0 +1,125 @@
+import { committedEpochOffsets } from '../../cluster/group-offsets.ts'
+import { asError } from '../../common/errors.ts'
+import type { Membership, TopicPartition } from '../../common/records.ts'
+import { shareForWork } from '../consumer-options.ts'
+import type { ConsumerContext } from '../context.ts'
+import type { Fetcher } from '../fetcher.ts'
+import type { OffsetCommits } from '../progress/offset-commits.ts'
+import { nameOf, type Position } from '../progress/positions.ts'
+import { startsOf } from '../progress/starts.ts'
+
+/** Speaks one of the two group protocols, and passes its assignments to a `Rebalancer`. */
+export interface Member {
+  readonly membership: Membership | null
+  run(): Promise<void>
+  /** Makes the group assign the partitions again, because the topics have changed. */
+  rejoin(): void
+  /** Leaves the group until `resume`. */
+  suspend(): void
+  resume(): void
+  close(): Promise<void>
+}
+
+/** Takes over and gives up partitions, and calls the program's rebalance callbacks. */
+export class Rebalancer {
+  readonly #context: ConsumerContext
+  readonly #fetcher: Fetcher
+  readonly #commits: OffsetCommits
+
+  constructor(context: ConsumerContext, fetcher: Fetcher, commits: OffsetCommits) {
+    this.#context = context
+    this.#fetcher = fetcher
+    this.#commits = commits
+  }
+
+  /** Reads exactly these partitions from now on. `commitsAll`: the group's other members may be Java's, which commit every partition. */
+  async assign(partitions: readonly TopicPartition[], commitsAll = true): Promise<void> {
+    const { cluster, options, positions, events, changes } = this.#context
+    this.keepOnly(partitions)
+    const fresh = partitions.filter(one => positions.get(one.topic, one.partition)?.state !== 'owned')
+    const leaving = new Set(positions.held.filter(({ state }) => state === 'leaving'))
+    const committed = await committedEpochOffsets(cluster, options.groupId, fresh)
+    // Positions that are kept must not hand out records before `onAssigned`, either.
+    if (options.onAssigned !== undefined) this.#fetcher.withhold(true)
+    const open = positions.adopt(fresh, committed)
+    for (const start of await startsOf(this.#context, open, commitsAll)) positions.start(start, null)
+    for (const { topic, partition } of fresh) {
+      const position = positions.get(topic, partition)!
+      if (this.#context.isAllPaused && !leaving.has(position)) position.isPaused = true
+      if (leaving.has(position)) this.#fetcher.updatePause(position)
+      else this.#fetcher.readFrom(position, position.next)
+    }
+    // Without this commit, a group that starts at the end and reads no record would skip those written while it is stopped.
+    if (open.length > 0 && options.commits !== false) this.#commits.inBackground()
+    events.rebalanced('assigned', partitions)
+    let isOver = false
+    try {
+      // The callback may wait for `close`.
+      const closing = changes.until(() => isOver || this.#context.isClosing)
+      await Promise.race([options.onAssigned?.(partitions), closing])
+    } finally {
+      isOver = true
+      this.#fetcher.withhold(false)
+    }
+  }
+
+  /**
+   * Waits until the program has finished its work on partitions, except records with which it hangs, and commits it. Without
+   * `partitions`, releases all. The group waits, but continues without this member if it takes too long.
+   */
+  async release(partitions?: readonly TopicPartition[]): Promise<void> {
+    const { options, positions, events, changes } = this.#context
+    const leaving = partitions?.map(one => positions.assigned(one)) ?? positions.held
+    for (const position of leaving) {
+      position.state = 'leaving'
+      this.#fetcher.updatePause(position)
+    }
+    changes.notify()
+    const limitMs = options.rebalanceTimeoutMs * shareForWork
+    if (!(await changes.until(() => this.#isDrained, limitMs)))
+      events.warn(
+        `a rebalance has waited ${limitMs} ms for records in progress, which may now be processed twice; raise maxPollIntervalMs, and rebalanceTimeoutMs if it is set`,
+      )
+    if (leaving.length > 0) {
+      events.rebalanced('revoked', leaving.map(nameOf))
+      await options.onRevoked?.(leaving.map(nameOf))
+    }
+    if (options.commits !== false && !this.#isTransactionStuck) await this.#commits.last()
+  }
+
+  get #isDrained(): boolean {
+    const { isClosing, positions, watchdog } = this.#context
+    return isClosing || this.#isTransactionStuck || positions.unfinished.every(one => watchdog.isStuckIn(one))
+  }
+
+  /** Whether the open transaction cannot end, because it contains the work with which the program hangs. */
+  get #isTransactionStuck(): boolean {
+    return this.#commits.areTransactional && this.#context.watchdog.isStuck
+  }
+
+  /** Drops all other partitions, which may already have other owners. */
+  keepOnly(partitions: readonly TopicPartition[]): void {
+    const { positions } = this.#context
+    const kept = new Set(partitions.map(({ topic, partition }) => positions.get(topic, partition)))
+    this.#drop(positions.held.filter(position => !kept.has(position)))
+  }
+
+  /** Drops all partitions, which may already have other owners. */
+  lose(): void {
+    const { options, positions } = this.#context
+    // The program's own commits fail from now on. Without the records, it would never commit their offsets again.
+    if (options.commits === false) positions.repeat(positions.held)
+    this.#drop(positions.held)
+  }
+
+  #drop(positions: readonly Position[]): void {
+    const { cluster, options, events, changes, fail } = this.#context
+    const lost = positions.filter(({ state }) => state === 'owned').map(nameOf)
+    for (const position of positions) this.#fetcher.drop(position)
+    changes.notify()
+    if (lost.length === 0 || cluster.isClosed) return
+    events.rebalanced('lost', lost)
+    const notify = async () => options.onLost?.(lost)
+    notify().catch(error => fail(asError(error)))
+  }
+}
