@@ -8,7 +8,7 @@ import { Types } from '../release/types.ts'
 import { findBreaks } from './compatibility.ts'
 import { type Report, reportDeclarations } from './declarations.ts'
 import { compileReleasedPrograms } from './programs.ts'
-import { findRemovals, reportSurfaces } from './surfaces.ts'
+import { findForbiddenExports, findRemovals, reportSurfaces } from './surfaces.ts'
 
 const folder = join(root, 'api')
 
@@ -48,6 +48,13 @@ if (errors.length > 0) fail('Example programs of a release no longer compile:', 
 if (changed.length > 0) {
   const breaks = [...findBreaks(released, current), ...findRemovals(released, surfaces)]
   if (breaks.length > 0) fail('These changes break programs that use a release:', breaks, keep)
+  const forbidden = findForbiddenExports(released, current)
+  if (forbidden.length > 0)
+    fail(
+      'Only the libraries that users import may get new exports:',
+      forbidden,
+      "export them from the package's `internal` entry point instead.",
+    )
   if (!values.update)
     fail(
       'The public API differs from its report:',

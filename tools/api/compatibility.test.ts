@@ -3,7 +3,7 @@ import { posix } from 'node:path'
 import { test } from 'node:test'
 import { findBreaks } from './compatibility.ts'
 import { reportDeclarations } from './declarations.ts'
-import { findRemovals } from './surfaces.ts'
+import { findForbiddenExports, findRemovals } from './surfaces.ts'
 
 type Change = readonly [released: string, current: string]
 
@@ -127,4 +127,20 @@ test('a command, setting or route may be added, but not removed', () => {
   const list = (...lines: string[]) => new Map([['commands.txt', `${lines.join('\n')}\n`]])
   assert.deepEqual(findRemovals(list('up'), list('up', 'down')), [])
   assert.deepEqual(findRemovals(list('up', 'down'), list('up')), ['down is removed from commands.txt'])
+})
+
+test('only the five libraries may get new exports', () => {
+  const reportOf = (...lines: string[]) =>
+    new Map([['exports.txt', lines.map(line => `@vivarium/${line}\n`).join('')]])
+  const current = reportOf(
+    'broker Old = $platform.Moved',
+    'broker New = $broker.New',
+    'broker/new-entry Old = $broker.Old',
+    'kafka-client/avro New = $kafka_client.New',
+    'streams New = $streams.New',
+  )
+  assert.deepEqual(findForbiddenExports(reportOf('broker Old = $broker.Old'), current), [
+    '@vivarium/broker New',
+    '@vivarium/broker/new-entry Old',
+  ])
 })
