@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { fileURLToPath } from 'node:url'
-import { Cluster, commitOffsets, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { type Browser, chromium } from 'playwright-core'
 import { freeBasePort } from '../packages/test-support/src/free-ports.ts'
 import { type Figure, type Figures, less, type Options } from './results.ts'
@@ -97,15 +97,12 @@ async function grow(kafka: Cluster, from: Size, to: Size): Promise<void> {
   for (let first = from.topics; first < to.topics; first += topicsPerRequest) {
     const length = Math.min(topicsPerRequest, to.topics - first)
     const names = Array.from({ length }, (_, index) => `topic-${first + index}`)
-    await createTopics(
-      kafka,
-      names.map(name => ({ name, partitions: 1, replicationFactor: 1 })),
-    )
+    await new Admin(kafka).createTopics(names.map(name => ({ name, partitions: 1, replicationFactor: 1 })))
   }
   for (let group = from.groups; group < to.groups; group++)
-    await commitOffsets(kafka, [{ topic: `topic-${group}`, partition: 0, offset: 0 }], {
-      groupId: `group-${group}`,
-    })
+    await new Admin(kafka).alterConsumerGroupOffsets(`group-${group}`, [
+      { topic: `topic-${group}`, partition: 0, offset: 0 },
+    ])
 }
 
 async function timeToShow(browser: Browser, address: string, text: string): Promise<number> {

@@ -1,6 +1,6 @@
 // `node --conditions=source benchmarks/schema-registry.ts`: how long a registry with 10,000 subjects takes to start and to answer.
 import { Agent, get } from 'node:http'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { SchemaRegistryServer, settingsFor } from '@vivarium/registry'
@@ -11,7 +11,9 @@ const reads = 10_000
 
 await using cluster = await startCluster()
 await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-await createTopics(client, [{ name: '_schemas', partitions: 1, configs: { 'cleanup.policy': 'compact' } }])
+await new Admin(client).createTopics([
+  { name: '_schemas', partitions: 1, configs: { 'cleanup.policy': 'compact' } },
+])
 await using producer = new Producer(client)
 for (let id = 1; id <= subjects; id++) {
   const subject = `topic-${id}-value`

@@ -1,4 +1,4 @@
-import { Cluster, createTopics, type NewTopic } from '@vivarium/kafka-client'
+import { Admin, Cluster, type NewTopic } from '@vivarium/kafka-client'
 import { until } from './servers.ts'
 
 const longestCreationMs = 180_000
@@ -12,10 +12,7 @@ export async function create(port: number, brokers: number, topics: readonly New
     await cluster.refresh([])
     return cluster.brokers.size === brokers
   })
-  await createTopics(
-    cluster,
-    topics.map(topic => ({ ...topic, replicationFactor: brokers })),
-  )
+  await new Admin(cluster).createTopics(topics.map(topic => ({ ...topic, replicationFactor: brokers })))
   // Each broker refuses records until it knows the topic itself.
   for (const { host, port } of cluster.brokers.values()) {
     await until(async () => {

@@ -235,6 +235,26 @@ test('every export is named', () => {
   }
 })
 
+test('only the test of the deprecated names imports them', () => {
+  const aliases = /@deprecated.*?\*\/\s+(?:export (?=type ))?(?:type )?(?:\w+ as )?(\w+)(?:,| = \w+\n)/g
+  const deprecated = new Set(
+    sources.flatMap(path =>
+      [...textOf.get(path)!.matchAll(aliases)].map(([, name]) => `${packageOf(path)} ${name}`),
+    ),
+  )
+  assert.ok(deprecated.has('kafka-client changeConfigs') && deprecated.has('zookeeper-client meetOthers'))
+  const found = [...textOf]
+    .filter(([path]) => !/^api\/|\/fixtures\/|\/deprecated-names\./.test(path))
+    .flatMap(([path, text]) =>
+      [...text.matchAll(/^import (?:type )?\{([^}]*)\} from '(.*)'/gm)].flatMap(([, names, from]) =>
+        [...names!.matchAll(/(?<!as )\b\w+/g)]
+          .filter(([name]) => deprecated.has(`${publicPackageOf(from!, path)} ${name}`))
+          .map(([name]) => `${path}: ${name}`),
+      ),
+    )
+  assert.deepEqual(found, [], 'Use the replacement that the comment of each name gives')
+})
+
 test('every package has a README, and no source file is too long', () => {
   for (const name of Object.keys(mayImport))
     assert.ok(existsSync(`packages/${name}/README.md`), `packages/${name}/README.md`)
@@ -318,6 +338,14 @@ test('no file is larger than 1 MiB', () => {
 
 function packageOf(path: string): string {
   return path.split('/')[1]!
+}
+
+/** Returns the package whose public entry point an import names; undefined for other imports. */
+function publicPackageOf(specifier: string, importer: string): string | undefined {
+  if (specifier.startsWith('.'))
+    return /^packages\/([^/]+)\/src\/(.*\/)?(index|legacy)\.ts$/.exec(join(dirname(importer), specifier))?.[1]
+  const [, name] = /^@?vivarium\/([\w-]+)(?!.*internal)/.exec(specifier) ?? []
+  return name?.replace(/^(kafka|zookeeper)$/, '$1-client')
 }
 
 /** Returns the folder directly below `src/` that contains a file. */

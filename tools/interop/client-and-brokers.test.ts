@@ -2,8 +2,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  Admin,
   Cluster,
-  createTopics,
   type GroupConsumerOptions,
   Producer,
   type ProducerOptions,
@@ -73,7 +73,7 @@ for (const { title, kind, number, authorizer } of versions)
   })
 
 async function writeAndRead(cluster: Cluster, version: number): Promise<void> {
-  await createTopics(cluster, [{ name: 'written', partitions: 3 }])
+  await new Admin(cluster).createTopics([{ name: 'written', partitions: 3 }])
   const write = async (compression: Compression) => {
     await using producer = new Producer(cluster, { compression })
     await producer.send([
@@ -90,7 +90,7 @@ async function writeAndRead(cluster: Cluster, version: number): Promise<void> {
 }
 
 async function writeInTransactions(cluster: Cluster): Promise<void> {
-  await createTopics(cluster, [{ name: 'booked', partitions: 2 }])
+  await new Admin(cluster).createTopics([{ name: 'booked', partitions: 2 }])
   await using producer = new TransactionalProducer(cluster, { transactionalId: 'booker' })
   const write = (value: string) =>
     producer.send([0, 1].map(partition => ({ topic: 'booked', partition, value: `${value} ${partition}` })))

@@ -1,8 +1,7 @@
 import assert from 'node:assert/strict'
 import {
+  Admin,
   type Cluster,
-  committedOffsets,
-  createTopics,
   GroupConsumer,
   type GroupConsumerOptions,
   Producer,
@@ -18,7 +17,7 @@ export async function shareWork(
   name: string,
   options: Partial<GroupConsumerOptions>,
 ): Promise<void> {
-  await createTopics(cluster, [{ name, partitions: 4, replicationFactor: 1 }])
+  await new Admin(cluster).createTopics([{ name, partitions: 4, replicationFactor: 1 }])
   await using producer = new Producer(cluster)
   const write = (from: number) =>
     producer.send(
@@ -58,7 +57,7 @@ export async function shareWork(
     seen.toSorted((a, b) => a - b),
     Array.from({ length: written }, (_, i) => i),
   )
-  const committed = await committedOffsets(cluster, name, null)
+  const committed = await new Admin(cluster).listConsumerGroupOffsets(name, null, { requireStable: true })
   assert.equal(
     committed.reduce((sum, { offset }) => sum + offset, 0),
     written,
@@ -67,7 +66,7 @@ export async function shareWork(
 
 /** Copies records in transactions, one of which is aborted and retried. */
 export async function copyOnce(cluster: Cluster, options: Partial<GroupConsumerOptions>): Promise<void> {
-  await createTopics(cluster, [
+  await new Admin(cluster).createTopics([
     { name: 'source', partitions: 1 },
     { name: 'target', partitions: 1 },
   ])
@@ -84,7 +83,7 @@ export async function copyOnce(cluster: Cluster, options: Partial<GroupConsumerO
       if (records[0]!.offset === 50 && failures === 0) throw new Error('a moment')
       if (records.at(-1)!.offset === count - 1) void consumer.close()
     },
-    { exactlyOnce, retryPauseMs: 1 },
+    { exactlyOnce, retryBackoffMs: 1 },
   )
   const copied: string[] = []
   const from = [{ topic: 'target', last: Number.POSITIVE_INFINITY }]

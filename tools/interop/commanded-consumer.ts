@@ -1,4 +1,5 @@
-import { type Cluster, commitOffsets, GroupMember, KafkaError, offsetsOf } from '@vivarium/kafka-client'
+import { Admin, type Cluster, KafkaError } from '@vivarium/kafka-client'
+import { commitOffsets, GroupMember } from '@vivarium/kafka-client/internal'
 
 type Membership = Exclude<Parameters<typeof commitOffsets>[2], { groupId: string; memberId?: never }>
 
@@ -43,8 +44,8 @@ export class CommandedConsumer implements AsyncDisposable {
     if (this.#membership === null) return
     try {
       const [starts, ends] = await Promise.all([
-        offsetsOf(this.#cluster, this.#partitions, 'earliest'),
-        offsetsOf(this.#cluster, this.#partitions, 'latest'),
+        new Admin(this.#cluster).listOffsets(this.#partitions, 'earliest'),
+        new Admin(this.#cluster).listOffsets(this.#partitions, 'latest'),
       ])
       const nextOffsets = ends.map(end => {
         const start = starts.find(({ partition }) => partition === end.partition)!.offset

@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict'
 import { connect } from 'node:net'
 import { after, before, test } from 'node:test'
-import {
-  Cluster,
-  createTopics,
-  deleteRecordsBefore,
-  deleteTopics,
-  offsetsOf,
-  Producer,
-} from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { WireClient } from '../../packages/test-support/src/wire-client.ts'
 import { until } from './brokers.ts'
@@ -33,7 +26,7 @@ before(async () => {
   client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   producer = new Producer(client)
   const topics = ['orders', 'reports', 'quiet'].map(name => ({ name, partitions, replicationFactor: 3 }))
-  await createTopics(client, topics)
+  await new Admin(client).createTopics(topics)
   day = new MonitoredDay(cluster)
   billing = consumer('billing', 'orders')
   // The rules know the usual commit intervals of a group only from its earlier commits.
@@ -141,7 +134,7 @@ async function expireReports(meanwhile: () => unknown): Promise<void> {
   const all = Array.from({ length: partitions }, (_, partition) => ({ topic: 'reports', partition }))
   await write('reports', 3_000)
   await day.pass(60, meanwhile)
-  await deleteRecordsBefore(client, await offsetsOf(client, all, 'latest'))
+  await new Admin(client).deleteRecords(await new Admin(client).listOffsets(all, 'latest'))
   await day.pass(600, meanwhile, 10)
 }
 
@@ -205,11 +198,11 @@ const faults: readonly Fault[] = [
     withinSeconds: 10,
     also: ['OfflinePartitions', 'UnderReplicated'],
     begin: async () => {
-      await createTopics(client, [{ name: 'alone', partitions, replicationFactor: 1 }])
+      await new Admin(client).createTopics([{ name: 'alone', partitions, replicationFactor: 1 }])
       const repair = await killed(cluster.brokers.slice(0, 1))
       return async () => {
         await repair()
-        await deleteTopics(client, ['alone'])
+        await new Admin(client).deleteTopics(['alone'])
       }
     },
   },

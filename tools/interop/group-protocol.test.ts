@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { BrokerProcess, until } from './brokers.ts'
@@ -49,7 +49,9 @@ class Shop implements AsyncDisposable {
       await broker.startOurs()
     }
     this.#cluster = this.#parts.use(new Cluster({ bootstrapServers: this.bootstrap }))
-    await createTopics(this.#cluster, [{ name: 'orders', partitions, replicationFactor: brokerCount }])
+    await new Admin(this.#cluster).createTopics([
+      { name: 'orders', partitions, replicationFactor: brokerCount },
+    ])
     const producer = new Producer(this.#cluster)
     const writing = this.#write(producer)
     this.#parts.defer(async () => {

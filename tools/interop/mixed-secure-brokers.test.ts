@@ -4,7 +4,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import {
   adminSecurity,
   protectCluster,
@@ -52,7 +52,7 @@ test('a Vivarium broker and Apache’s replicate to each other over TLS, and eit
 
   const cluster = parts.use(new Cluster({ bootstrapServers: addresses, ...adminSecurity(protection) }))
   // Each broker leads one of the partitions, and a record is acknowledged only when both have it.
-  await createTopics(cluster, [{ name: 'shared', partitions: 2, replicationFactor: 2 }])
+  await new Admin(cluster).createTopics([{ name: 'shared', partitions: 2, replicationFactor: 2 }])
   const producer = new Producer(cluster)
   const write = (word: string) =>
     producer.send([0, 1].map(partition => ({ topic: 'shared', partition, value: `${word} ${partition}` })))

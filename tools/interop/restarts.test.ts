@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { rm } from 'node:fs/promises'
 import { test } from 'node:test'
-import { Cluster, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { metadata } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { BrokerChannels } from '../../packages/broker/src/cluster/broker-channels.ts'
@@ -172,8 +172,7 @@ test(`clients of six libraries survive ${restarts} restarts of brokers, and read
   const addresses = brokers.map(({ address }) => address).join()
   const names = Object.keys(clients)
   await using cluster = new Cluster({ bootstrapServers: addresses })
-  await createTopics(
-    cluster,
+  await new Admin(cluster).createTopics(
     names.map(name => ({ name, partitions: 3, replicationFactor: brokerCount })),
   )
   const channels = new BrokerChannels({ network: nodeNetwork, clock: nodeClock }, 'test', () => null)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, shareGroupProgress } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { queueOf } from '../../packages/kafka-client/test/queue-scenarios.ts'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { until } from './brokers.ts'
@@ -20,7 +20,7 @@ test('kafka-share-groups prints the same as Apache’s', { skip: without('apache
   try {
     // The queue sends this together with its next request. Both tools must find the same.
     await until(
-      async () => (await shareGroupProgress(cluster, 'painters'))[0]?.lag === 1,
+      async () => (await new Admin(cluster).listShareGroupOffsets('painters'))[0]?.lag === 1,
       () => `the job is not accepted:\n${broker.output}`,
     )
     for (const line of [

@@ -10,7 +10,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { Chance } from '@vivarium/simulator'
 import { int64 } from '@vivarium/streams'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
@@ -135,7 +135,7 @@ for (const { guarantee, kind } of scenarios) {
     await Promise.all(brokers.map(start))
     const bootstrapServers = brokers.map(({ address }) => address).join(',')
     await using cluster = new Cluster({ bootstrapServers })
-    await createTopics(cluster, [
+    await new Admin(cluster).createTopics([
       { name: 'orders', partitions: 4, replicationFactor: 3 },
       {
         name: 'counts',

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics, deleteTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { errorCode, fetch, listOffsets } from '@vivarium/kafka-protocol'
 import { until } from './brokers.ts'
 import { bucketSettings, openBucket, startSeaweed } from './bucket.ts'
@@ -28,7 +28,7 @@ test('a bucket that is slow, fails and goes down loses no record, and keeps no o
     'segment.bytes': '1000000',
     'local.retention.bytes': '0',
   }
-  await createTopics(cluster, [{ name: 'orders', partitions: 1, replicationFactor: 1, configs }])
+  await new Admin(cluster).createTopics([{ name: 'orders', partitions: 1, replicationFactor: 1, configs }])
   const producer = new Producer(cluster)
   const values = Array.from({ length: recordCount }, (_, at) => `${at}:`.padEnd(1_000, String(at)))
   const write = async (from: number, to: number) => {
@@ -70,7 +70,7 @@ test('a bucket that is slow, fails and goes down loses no record, and keeps no o
     values,
   )
   assert.ok((await store.list('orders-')).length > 10)
-  await deleteTopics(cluster, ['orders'])
+  await new Admin(cluster).deleteTopics(['orders'])
   const isGone = async () => (await store.list('orders-')).length === 0
   await until(isGone, () => `objects are left:\n${broker.output}`)
 })

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Processes } from '../../packages/test-support/src/quorum-processes.ts'
 import { BrokerProcess, until } from './brokers.ts'
@@ -74,8 +74,7 @@ for (const { title, clients, before, after } of [
     }
     const bootstrap = brokers.map(({ address }) => address).join(',')
     const cluster = parts.use(new Cluster({ bootstrapServers: bootstrap }))
-    await createTopics(
-      cluster,
+    await new Admin(cluster).createTopics(
       ['input', 'output'].map(name => ({ name, partitions, replicationFactor: 3 })),
     )
     const job = parts.use(

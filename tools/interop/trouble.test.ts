@@ -5,7 +5,7 @@
 import assert from 'node:assert/strict'
 import { type TestContext, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { addPartitions } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { shortLived } from '../../packages/test-support/src/java.ts'
 import { Arrivals, Source, waitFor } from './deliveries.ts'
@@ -166,7 +166,7 @@ test('a consumer finds added partitions as fast as those of other libraries', {
 }, async t => {
   await withReaders(async (_, source, readers, stop) => {
     const fromMs = Date.now()
-    await addPartitions(source.cluster, 'events', partitions * 2)
+    await new Admin(source.cluster).createPartitions('events', partitions * 2)
     source.partitions = partitions * 2
     await delay(1_000)
     await waitFor(() => [...readers.values()].every(reader => source.missing(reader) === 0), newPartitionsMs)

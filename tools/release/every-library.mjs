@@ -3,7 +3,7 @@ import { mkdtempSync, readdirSync, rmSync } from 'node:fs'
 import { createRequire } from 'node:module'
 import { tmpdir } from 'node:os'
 import { dirname, join } from 'node:path'
-import { Cluster, createTopics, Producer, readTopics } from 'vivarium/kafka'
+import { Admin, Cluster, Producer, readTopics } from 'vivarium/kafka'
 import { app, text, topic } from 'vivarium/streams'
 import { startCluster } from 'vivarium/testing'
 import { ZooKeeper } from 'vivarium/zookeeper'
@@ -12,7 +12,7 @@ import { acquireLock } from 'vivarium/zookeeper/recipes'
 const servers = await startCluster({ brokers: 1 })
 const { bootstrapServers, zookeeperConnect } = servers
 const kafka = new Cluster({ bootstrapServers })
-await createTopics(kafka, [{ name: 'greetings', partitions: 1 }])
+await new Admin(kafka).createTopics([{ name: 'greetings', partitions: 1 }])
 // The arguments may name three other codecs.
 for (const compression of process.argv.length > 2 ? process.argv.slice(2) : ['snappy', 'lz4', 'zstd'])
   await new Producer(kafka, { compression }).send([{ topic: 'greetings', value: 'hello' }])

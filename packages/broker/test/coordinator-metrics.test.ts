@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { offsetDelete } from '@vivarium/kafka-protocol'
-import { Cluster, commitOffsets, GroupConsumer, TransactionalProducer } from '../../kafka-client/src/index.ts'
+import { Admin, Cluster, GroupConsumer, TransactionalProducer } from '../../kafka-client/src/index.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { RecentTimes } from '../src/metrics/recent-times.ts'
@@ -24,7 +24,7 @@ test('a coordinator counts rebalances, and offsets that are committed, deleted o
   assert.equal(metrics.groupLoads.longestMs(clock.monotonicMs() + 3 * 5_000), Number.NaN)
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   const places = [0, 1, 2].map(partition => ({ topic: 'orders', partition, offset: 5 }))
-  await commitOffsets(cluster, places, { groupId: 'copier' })
+  await new Admin(cluster).alterConsumerGroupOffsets('copier', places)
   assert.equal(groups('offset_commit_count'), 3)
   assert.equal(
     metricOf(servers.brokers.get(0)!, 'kafka_coordinator_group_groupmetadatamanager_numoffsets'),

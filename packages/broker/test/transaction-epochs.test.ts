@@ -14,7 +14,7 @@ import {
   transactionLogValue,
   txnOffsetCommit,
 } from '@vivarium/kafka-protocol'
-import { Cluster, committedOffsets, createTopics, readTopics } from '../../kafka-client/src/index.ts'
+import { Admin, Cluster, readTopics } from '../../kafka-client/src/index.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { registerApacheBroker } from './apache-broker.ts'
@@ -169,7 +169,7 @@ async function storedState(transactionalId: string) {
 }
 
 test('records and offsets join a protocol 2 producer’s transaction implicitly', async () => {
-  await createTopics(cluster, [{ name: 'joined', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'joined', partitions: 1 }])
   const producer = await NewProducer.start('joiner')
   const values = Array.from({ length: 20 }, (_, index) => `${index}`)
   for (const [index, value] of values.entries()) {
@@ -182,12 +182,16 @@ test('records and offsets join a protocol 2 producer’s transaction implicitly'
     async () => `${await committedValues('joined')}` === `${values.filter((_, index) => index % 2 === 0)}`,
     () => `not all transactions become visible:\n${servers.log()}`,
   )
-  const [place] = await committedOffsets(cluster, 'reader', [{ topic: 'joined', partition: 0 }])
+  const [place] = await new Admin(cluster).listConsumerGroupOffsets(
+    'reader',
+    [{ topic: 'joined', partition: 0 }],
+    { requireStable: true },
+  )
   assert.equal(place!.offset, 19)
 })
 
 test('a batch that arrives after the end of its transaction cannot become part of the next one', async () => {
-  await createTopics(cluster, [{ name: 'strict', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'strict', partitions: 1 }])
   const producer = await NewProducer.start('strict')
   await succeed(producer.write('strict', 'in time'))
   const late = producer.laggard()
@@ -209,7 +213,7 @@ test('a new producer may abort a transaction that has no records', async () => {
 })
 
 test('the state of transactions is stored as Kafka 4 does, or for older brokers once one of Apache’s has joined', async () => {
-  await createTopics(cluster, [{ name: 'stored', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'stored', partitions: 1 }])
   const producer = await NewProducer.start('stored')
   await succeed(producer.write('stored', 'x'))
   const { version, clientTransactionVersion } = await storedState('stored')

@@ -15,14 +15,7 @@ import {
   writeTxnMarkers,
 } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
-import {
-  Cluster,
-  committedOffsets,
-  createTopics,
-  offsetsOf,
-  readTopics,
-  TransactionalProducer,
-} from '../../kafka-client/src/index.ts'
+import { Admin, Cluster, readTopics, TransactionalProducer } from '../../kafka-client/src/index.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { BrokerChannels } from '../src/cluster/broker-channels.ts'
@@ -33,6 +26,7 @@ const member = { groupId: 'copier', generationId: -1, memberId: '', groupInstanc
 
 let servers: InspectableCluster
 let cluster: Cluster
+let admin: Admin
 
 before(async () => {
   servers = await InspectableCluster.start(2, [
@@ -44,6 +38,7 @@ before(async () => {
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=100',
   ])
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
 })
 after(async () => {
   await cluster?.close()
@@ -73,7 +68,7 @@ async function committed(topic: string, values: readonly string[]): Promise<void
 }
 
 test('records and offsets of a transaction take effect with its commit, and those of an aborted one never do', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'input', partitions: 1 },
     { name: 'output', partitions: 1 },
   ])
@@ -81,7 +76,12 @@ test('records and offsets of a transaction take effect with its commit, and thos
   await producer.send([{ topic: 'output', value: 'aborted' }])
   await producer.sendOffsets([{ topic: 'input', partition: 0, offset: 3 }], member)
   await producer.abort()
-  assert.deepEqual(await committedOffsets(cluster, 'copier', [{ topic: 'input', partition: 0 }]), [])
+  assert.deepEqual(
+    await admin.listConsumerGroupOffsets('copier', [{ topic: 'input', partition: 0 }], {
+      requireStable: true,
+    }),
+    [],
+  )
   await producer.send([{ topic: 'output', value: 'committed' }])
   await producer.sendOffsets([{ topic: 'input', partition: 0, offset: 5 }], member)
   assert.deepEqual(await valuesOf('output', true), [])
@@ -98,13 +98,15 @@ test('records and offsets of a transaction take effect with its commit, and thos
   assert.equal(partition!.errorCode, errorCode.UNSTABLE_OFFSET_COMMIT)
   await producer.commit()
   await committed('output', ['committed'])
-  const [place] = await committedOffsets(cluster, 'copier', [{ topic: 'input', partition: 0 }])
+  const [place] = await admin.listConsumerGroupOffsets('copier', [{ topic: 'input', partition: 0 }], {
+    requireStable: true,
+  })
   assert.equal(place!.offset, 5)
   await producer.close()
 })
 
 test('a new producer aborts the open transaction of its predecessor and fences it', async () => {
-  await createTopics(cluster, [{ name: 'fenced', partitions: 1 }])
+  await admin.createTopics([{ name: 'fenced', partitions: 1 }])
   const old = await start('single')
   await old.send([{ topic: 'fenced', value: 'old' }])
   const successor = await start('single')
@@ -118,13 +120,14 @@ test('a new producer aborts the open transaction of its predecessor and fences i
 })
 
 test('a transaction that is open for longer than its timeout is aborted', async () => {
-  await createTopics(cluster, [{ name: 'slow', partitions: 1 }])
+  await admin.createTopics([{ name: 'slow', partitions: 1 }])
   const producer = await start('sleeper')
   await producer.send([{ topic: 'slow', value: 'forgotten' }])
   servers.aheadMs += transactionTimeoutMs
   await until(
     async () =>
-      (await offsetsOf(cluster, [{ topic: 'slow', partition: 0 }], 'latest', true))[0]!.offset === 2,
+      (await admin.listOffsets([{ topic: 'slow', partition: 0 }], 'latest', { isReadCommitted: true }))[0]!
+        .offset === 2,
     () => `the transaction is not aborted:\n${servers.log()}`,
   )
   await assert.rejects(producer.commit(), /INVALID_TXN_STATE/)
@@ -172,14 +175,14 @@ async function write(
 }
 
 test('a batch that belongs to no open transaction is refused, so that it cannot block consumers forever', async () => {
-  await createTopics(cluster, [{ name: 'guarded', partitions: 1 }])
+  await admin.createTopics([{ name: 'guarded', partitions: 1 }])
   const identity = await identify('stray')
   assert.equal(await write('guarded', 'stray', identity), errorCode.TRANSACTION_ABORTABLE)
   assert.deepEqual(await valuesOf('guarded', false), [])
 })
 
 test('tools see open transactions and their producers', async () => {
-  await createTopics(cluster, [{ name: 'watched', partitions: 1 }])
+  await admin.createTopics([{ name: 'watched', partitions: 1 }])
   const producer = await start('observed')
   await producer.send([{ topic: 'watched', value: 'x' }])
   const described = await cluster.coordinator(
@@ -211,7 +214,7 @@ test('tools see open transactions and their producers', async () => {
 })
 
 test('tools see which partitions delay the end of a transaction', async () => {
-  await createTopics(cluster, [{ name: 'held', partitions: 2 }])
+  await admin.createTopics([{ name: 'held', partitions: 2 }])
   const producer = await identify('held')
   // A newer epoch in the log makes the partition refuse the marker.
   const newer = { ...producer, producerEpoch: producer.producerEpoch + 1 }
@@ -240,7 +243,7 @@ test('tools see which partitions delay the end of a transaction', async () => {
 })
 
 test('a transaction survives its coordinator, and a commit may be retried', async () => {
-  await createTopics(cluster, [{ name: 'moved', partitions: 2 }])
+  await admin.createTopics([{ name: 'moved', partitions: 2 }])
   const producer = await start('traveller')
   await producer.send([{ topic: 'moved', partition: 0, value: 'a' }])
   const isInSync = (topic: string) => {
@@ -283,7 +286,7 @@ test('a transaction survives its coordinator, and a commit may be retried', asyn
 })
 
 test('a marker that arrives late, over a connection that its coordinator has abandoned, ends no transaction', async () => {
-  await createTopics(cluster, [{ name: 'late', partitions: 1 }])
+  await admin.createTopics([{ name: 'late', partitions: 1 }])
   const producer = await start('late')
   await producer.send([{ topic: 'late', value: 'open' }])
   const [leader] = [...servers.brokers.values()].filter(

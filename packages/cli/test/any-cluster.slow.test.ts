@@ -3,7 +3,7 @@ import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { Cluster as Client, commitOffsets, TransactionalProducer } from '@vivarium/kafka-client'
+import { Admin, Cluster as Client, TransactionalProducer } from '@vivarium/kafka-client'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
@@ -314,7 +314,9 @@ test('doctor explains configurations and directories', async () => {
 
 test('the Tab key completes consumer groups', async () => {
   await using client = new Client({ bootstrapServers: cluster.bootstrapServers })
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'cashiers' })
+  await new Admin(client).alterConsumerGroupOffsets('cashiers', [
+    { topic: 'orders', partition: 0, offset: 0 },
+  ])
   const line = `kafka-consumer-groups.sh ${server.join(' ')} --describe --group c`
   assert.deepEqual(await completeFromCluster(line), ['cashiers'])
 })

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { readdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Cluster, commitOffsets, DamagedRecordsError, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, DamagedRecordsError, readTopics } from '@vivarium/kafka-client'
 import { buildBatch, compress, errorCode } from '@vivarium/kafka-protocol'
 import { rawBatch } from '../../test-support/src/damaged-batches.ts'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
@@ -63,7 +63,7 @@ test('doctor reports a group that cannot continue, and deleting the records help
   const options = ['--bootstrap-server', server!]
   const doctor = () => runCommand('doctor', options)
   await using client = new Cluster({ bootstrapServers: server! })
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'billing' })
+  await new Admin(client).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 1 }])
   const found = await doctor()
   assert.match(found.stdout, /orders-0: no consumer can read offsets 1 to 2, so group billing is stuck/)
   assert.match(found.stdout, /--group billing --topic orders:0 --reset-offsets --to-offset 3 --execute/)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { commitOffsets, createTopics, Cluster as Kafka } from '@vivarium/kafka-client'
+import { Admin, Cluster as Kafka } from '@vivarium/kafka-client'
 import { app, type Running, text, topic } from '@vivarium/streams'
 import type { Browser, Page } from 'playwright-core'
 import { registryWith } from '../../test-support/src/schema-registry.ts'
@@ -92,7 +92,7 @@ async function visitPage(page: Page, name: keyof typeof pages): Promise<void> {
 /** Opens any address, after creating a topic if one is named. */
 async function openAt(path: string, { topic: name }: { topic?: string } = {}) {
   await using kafka = new Kafka({ bootstrapServers: cluster.bootstrapServers })
-  if (name !== undefined) await createTopics(kafka, [{ name, partitions: 1 }])
+  if (name !== undefined) await new Admin(kafka).createTopics([{ name, partitions: 1 }])
   const opened = await open('overview')
   await opened.page.goto(origin + path)
   return { ...opened, dialog: opened.page.getByRole('dialog') }
@@ -120,7 +120,7 @@ async function openRecord(page: Page, value: string): Promise<void> {
 async function startApplication(): Promise<Running> {
   const bootstrapServers = `127.0.0.1:${cluster.kafkaPort}`
   await using kafka = new Kafka({ bootstrapServers })
-  await createTopics(kafka, [{ name: 'greetings', partitions: 2 }])
+  await new Admin(kafka).createTopics([{ name: 'greetings', partitions: 2 }])
   const greeter = app('greeter')
   greeter
     .stream(topic('greetings', { value: text }))
@@ -238,7 +238,9 @@ test('a record with a schema is produced as JSON, and shown with its schema', { 
 
 test('the offsets of a group are reset after a preview, and the group is deleted', { skip }, async () => {
   await using kafka = new Kafka({ bootstrapServers: cluster.bootstrapServers })
-  await commitOffsets(kafka, [{ topic: 'zookeeper-logs', partition: 0, offset: 5 }], { groupId: 'readers' })
+  await new Admin(kafka).alterConsumerGroupOffsets('readers', [
+    { topic: 'zookeeper-logs', partition: 0, offset: 5 },
+  ])
   const { page, dialog, problems } = await openAt('/groups/readers')
   await page.getByRole('button', { name: 'Reset offsets …' }).click()
   await shows(dialog, '5 records will be consumed again')

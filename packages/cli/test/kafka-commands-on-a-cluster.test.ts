@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { fileURLToPath } from 'node:url'
-import { Cluster, describeGroup, GroupConsumer } from '@vivarium/kafka-client'
+import { Admin, Cluster, GroupConsumer } from '@vivarium/kafka-client'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { sourceFlags } from '../../test-support/src/server-process.ts'
 import { until } from '../../test-support/src/until.ts'
@@ -207,7 +207,7 @@ test('a stream application with members is reset only if that is forced', async 
   // Its heartbeats tell it that it was removed. It then joins again.
   const reading = member.poll(60_000)
   await until(
-    async () => (await describeGroup(client, 'counter')).state === 'Stable',
+    async () => (await new Admin(client).describeConsumerGroups(['counter']))[0].state === 'Stable',
     'not true: the member has joined',
   )
   const refused = await kafka('streams-application-reset', '--application-id counter')

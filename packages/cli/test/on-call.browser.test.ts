@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Admin, Cluster, commitOffsets, GroupConsumer, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, GroupConsumer, Producer } from '@vivarium/kafka-client'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import type { Page } from 'playwright-core'
 import {
@@ -64,7 +64,9 @@ async function assertUsable(name: string): Promise<void> {
 
 test('groups and znodes open, reload and change, whatever their names contain', { skip }, async () => {
   for (const groupId of ['dc-1/shop.billing:a@b', '%2F 100% #?&[ä]`1, v=2', '', '..']) {
-    await commitOffsets(kafka, [{ topic: 'shop.orders.v2', partition: 0, offset: 0 }], { groupId })
+    await new Admin(kafka).alterConsumerGroupOffsets(groupId, [
+      { topic: 'shop.orders.v2', partition: 0, offset: 0 },
+    ])
     await page.goto(`${origin}/groups`)
     await page.getByRole('link', { name: groupId || '(empty id)', exact: true }).click()
     await page.reload()
@@ -119,7 +121,9 @@ test('a group that no longer subscribes to a topic says so, and those offsets ca
   skip,
 }, async () => {
   const groupId = 'com.shop.billing'
-  await commitOffsets(kafka, [{ topic: 'shop.returns', partition: 0, offset: 0 }], { groupId })
+  await new Admin(kafka).alterConsumerGroupOffsets(groupId, [
+    { topic: 'shop.returns', partition: 0, offset: 0 },
+  ])
   await using consumer = new GroupConsumer(kafka, {
     groupId,
     topics: ['shop.orders.v2'],

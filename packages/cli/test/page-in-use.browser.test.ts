@@ -1,14 +1,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
-import {
-  Cluster,
-  changeConfigs,
-  commitOffsets,
-  createTopics,
-  JobQueue,
-  Producer,
-} from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
@@ -58,7 +51,7 @@ before(async () => {
   client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   producer = new Producer(client)
   const topics = [...monitorTopics, 'orders'].map(name => ({ name, partitions: 1, replicationFactor: 1 }))
-  await createTopics(client, topics)
+  await new Admin(client).createTopics(topics)
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log: silentLog }
   const servers = [{ name: 'server-1', address: cluster.zookeeperConnect }]
   const { bootstrapServers } = cluster
@@ -184,7 +177,7 @@ test('a dead broker is one entry among the alerts, with what follows from it ben
 })
 
 test('the topics and groups of monitor and schema registry are shown on request', { skip }, async () => {
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'shop' })
+  await new Admin(client).alterConsumerGroupOffsets('shop', [{ topic: 'orders', partition: 0, offset: 0 }])
   const page = await open('/topics', 1280)
   await page.getByRole('link', { name: 'orders' }).waitFor(patient)
   assert.equal(await page.getByRole('link', { name: 'zookeeper-logs' }).count(), 0)
@@ -200,10 +193,10 @@ test('the topics and groups of monitor and schema registry are shown on request'
 })
 
 test('a topic names the groups that read it, and leads to them', { skip }, async t => {
-  await createTopics(client, [{ name: 'returns', partitions: 2 }])
+  await new Admin(client).createTopics([{ name: 'returns', partitions: 2 }])
   await write('returns', 'r', { item: 1 })
   const places = [0, 1].map(partition => ({ topic: 'returns', partition, offset: 0 }))
-  await commitOffsets(client, places, { groupId: 'refunds' })
+  await new Admin(client).alterConsumerGroupOffsets('refunds', places)
   for (const width of [1280, 400])
     await t.test(`${width} px`, async () => {
       const page = await open('/topics/returns', width)
@@ -271,7 +264,7 @@ test('a page with thousands of groups or topics draws only some of them', { skip
 })
 
 test('the rows of a list stay, and keep the focus, until a search is answered', { skip }, async t => {
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'ordeals' })
+  await new Admin(client).alterConsumerGroupOffsets('ordeals', [{ topic: 'orders', partition: 0, offset: 0 }])
   for (const [list, name] of Object.entries({ topics: 'orders', groups: 'ordeals' }))
     await t.test(list, async () => {
       const page = await open(`/${list}`, 1280)
@@ -334,7 +327,7 @@ test('a record that was produced in the dashboard appears among the others at on
 })
 
 test('several topics are followed at once', { skip }, async () => {
-  await createTopics(client, [{ name: 'payments', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: 'payments', partitions: 1 }])
   const page = await open('/topics/orders?from=live', 400)
   await page.getByRole('button', { name: 'More filters' }).click()
   await page.getByLabel('More topics').fill('payments')
@@ -379,7 +372,7 @@ test('the page says whom a new schema would break, before it is registered', { s
 })
 
 test('offsets are not reset to a time before one is chosen', { skip }, async () => {
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'readers' })
+  await new Admin(client).alterConsumerGroupOffsets('readers', [{ topic: 'orders', partition: 0, offset: 1 }])
   const page = await open('/groups/readers', 1280)
   await page.getByRole('button', { name: 'Reset offsets …' }).click(patient)
   const dialog = page.getByRole('dialog')
@@ -511,7 +504,7 @@ test('Enter in the palette waits for the answer to what was typed', { skip }, as
 
 test('the page of a group says why records wait', { skip }, async t => {
   await write('orders', 'old', { total: 1 }, Date.now() - 3_600_000)
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'billing' })
+  await new Admin(client).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }])
   for (let minute = 30; minute >= 0; minute--) {
     const ts = Date.now() - minute * 60_000
     const record = { ts, group: 'billing', state: 'Empty', members: 0, verdict: 'empty' }
@@ -535,10 +528,10 @@ test('the page of a group says why records wait', { skip }, async t => {
 test('the page of a queue shows its jobs by attempt, and where those go that always fail', {
   skip,
 }, async t => {
-  await createTopics(client, [{ name: 'dlq.orders', partitions: 1, replicationFactor: 1 }])
+  await new Admin(client).createTopics([{ name: 'dlq.orders', partitions: 1, replicationFactor: 1 }])
   await producer.send(['a', 'b'].map(value => ({ topic: 'dlq.orders', value })))
   const settings = { 'errors.deadletterqueue.topic.name': 'dlq.orders' }
-  await changeConfigs(client, { type: 'group', name: 'packers' }, settings)
+  await new Admin(client).alterConfigs({ type: 'group', name: 'packers' }, settings)
   await producer.send([{ topic: 'orders', value: 'one' }])
   for await (const _ of new JobQueue(client, { groupId: 'packers', topics: ['orders'], startAt: 'earliest' }))
     break

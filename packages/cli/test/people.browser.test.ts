@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { startCluster, type TestCluster } from '@vivarium/testing'
@@ -45,7 +45,7 @@ before(async () => {
   cluster = await startCluster({ brokers: 1, brokerSettings: { 'zookeeper.session.timeout.ms': 600_000 } })
   const { bootstrapServers } = cluster
   client = new Cluster({ bootstrapServers })
-  await createTopics(client, [{ name: 'orders', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: 'orders', partitions: 1 }])
   await using producer = new Producer(client)
   await producer.send([{ topic: 'orders', key: 'o1', value: '{"total": 1}' }])
   dashboard = new Dashboard(

@@ -5,7 +5,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Cluster, commitOffsets, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { RunningCluster } from './running-cluster.ts'
 
@@ -81,11 +81,11 @@ async function resultOf(expression: string): Promise<Result[]> {
 
 test('every panel of the Grafana dashboard has data, and groups have their lag', { skip }, async () => {
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  await createTopics(kafka, [{ name: 'orders', partitions: 1 }])
+  await new Admin(kafka).createTopics([{ name: 'orders', partitions: 1 }])
   const producer = new Producer(kafka)
   await producer.send([1, 2, 3, 4].map(total => ({ topic: 'orders', value: `${total}` })))
   producer.stop()
-  await commitOffsets(kafka, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'shop' })
+  await new Admin(kafka).alterConsumerGroupOffsets('shop', [{ topic: 'orders', partition: 0, offset: 1 }])
   const dashboard = JSON.parse(await readFile(new URL('grafana.json', files), 'utf8')) as {
     panels: { title: string; targets?: { expr: string }[] }[]
   }

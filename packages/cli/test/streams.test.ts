@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { PassThrough } from 'node:stream'
 import { test } from 'node:test'
-import { Cluster, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { app, int64, text, topic } from '@vivarium/streams'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
@@ -19,7 +19,7 @@ async function output(...argv: string[]): Promise<[number, string]> {
 test('`vivarium streams` lists applications with their tasks and lag', async () => {
   await using servers = await InspectableCluster.start(1)
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
-  await createTopics(cluster, [
+  await new Admin(cluster).createTopics([
     { name: 'clicks', partitions: 2 },
     { name: 'counts', partitions: 1 },
   ])

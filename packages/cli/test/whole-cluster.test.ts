@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { writeFileSync } from 'node:fs'
 import { after, before, test } from 'node:test'
 import { Consumer as PlatformaticConsumer } from '@platformatic/kafka'
-import { Cluster, listGroups, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, readTopics } from '@vivarium/kafka-client'
 import type { AlertRecord, LogRecord } from '@vivarium/monitor'
 import { assertAllKept, read, records, startWriters, znodes } from './ledger.ts'
 import { type Notification, openDashboard, webhookReceiver } from './listeners.ts'
@@ -110,7 +110,7 @@ test('after an ordinary restart, killing a leader raises an alert in the topic, 
     page.until(alerts => alerts.some(isAboutIt)),
     told(({ alerts }) => alerts.some(({ status, labels }) => status === 'firing' && labels.from === victim)),
   ])
-  const groups = await listGroups(client)
+  const groups = (await new Admin(client).listGroups()).map(({ groupId }) => groupId)
   assert.deepEqual(
     groups.filter(id => id.includes('vivarium')),
     [],

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, commitOffsets, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { Exporter } from '../src/server/exporter.ts'
 
@@ -10,7 +10,7 @@ test('Prometheus gets the lag of consumer groups and queues, under the names of 
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await using producer = new Producer(cluster)
   await producer.send(['a', 'b', 'c'].map(value => ({ topic: 'mails', value })))
-  await commitOffsets(cluster, [{ topic: 'mails', partition: 0, offset: 1 }], { groupId: 'readers' })
+  await new Admin(cluster).alterConsumerGroupOffsets('readers', [{ topic: 'mails', partition: 0, offset: 1 }])
   const queue = new JobQueue(cluster, { groupId: 'postmen', topics: ['mails'], startAt: 'earliest' })
   for await (const { accept } of queue) {
     accept()

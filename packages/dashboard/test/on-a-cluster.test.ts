@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Cluster, commitOffsets, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { type ListOffsetsRequest, listOffsets } from '@vivarium/kafka-protocol'
 import { silentLog } from '@vivarium/platform'
@@ -211,7 +211,7 @@ test('the list is current, even if nobody has opened it for long', async () => {
   const records = async () =>
     (await topics.list({ ...byName, search: 'late' })).rows.map(({ name, records }) => [name, records])
   assert.deepEqual(await records(), [])
-  await createTopics(cluster, [{ name: 'late', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'late', partitions: 1 }])
   nowMs += 3_600_000
   assert.deepEqual(await records(), [['late', 0]])
   await ask('POST', '/topics/late/messages', { key: null, value: 'x' }, 201)
@@ -220,8 +220,7 @@ test('the list is current, even if nobody has opened it for long', async () => {
 })
 
 test('among many topics, a plan by size and the page of a broker ask for no offsets, and a plan by traffic for few', async () => {
-  await createTopics(
-    cluster,
+  await new Admin(cluster).createTopics(
     Array.from({ length: 30 }, (_, index) => ({ name: `idle-${index}`, partitions: 1 })),
   )
   await ask('POST', '/topics', { name: 'busy', partitions: 1 }, 201)
@@ -256,7 +255,7 @@ test('among many topics, a plan by size and the page of a broker ask for no offs
 test('many topics are listed before their numbers are known', async () => {
   const topics = new Topics(cluster, { manyTopics: 0 })
   const query = { ...byName, search: 'orders' }
-  await createTopics(cluster, [{ name: 'many-orders', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'many-orders', partitions: 1 }])
   const numbers = async () => (await topics.list(query)).rows.map(({ name, records }) => [name, records])
   assert.deepEqual(await numbers(), [['many-orders', null]])
   await until(
@@ -342,7 +341,7 @@ test('all records of a topic are deleted, and the topic can still be used', asyn
 test('the offsets of a group are reset as the preview announced, and the group is deleted', async () => {
   await ask('POST', '/topics', { name: 'jobs', partitions: 1 }, 201)
   for (let n = 0; n < 5; n++) await ask('POST', '/topics/jobs/messages', { key: null, value: 'x' }, 201)
-  await commitOffsets(cluster, [{ topic: 'jobs', partition: 0, offset: 4 }], { groupId: 'workers' })
+  await new Admin(cluster).alterConsumerGroupOffsets('workers', [{ topic: 'jobs', partition: 0, offset: 4 }])
   assert.deepEqual(await ask('GET', '/groups'), ['workers'])
   const page = { total: 1, found: 1, rows: [{ id: 'workers', look: null }] }
   assert.deepEqual(await ask('GET', '/lag?search=WORK'), page)

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, changeConfigs, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
 import { Groups } from '../src/server/groups/groups.ts'
@@ -14,7 +14,7 @@ test('the page shows the progress of a queue, and lets it begin again', async ()
   await producer.send(['a', 'b', 'c'].map(value => ({ topic: 'mails', value })))
   const groups = new Groups(cluster)
   const keepsDeadLetters = { 'errors.deadletterqueue.topic.name': 'dlq.mails' }
-  await changeConfigs(cluster, { type: 'group', name: 'postmen' }, keepsDeadLetters)
+  await new Admin(cluster).alterConfigs({ type: 'group', name: 'postmen' }, keepsDeadLetters)
   const queue = new JobQueue(cluster, { groupId: 'postmen', topics: ['mails'], startAt: 'earliest' })
   for await (const { accept } of queue) {
     const { state, members, partitions, givenUp } = await groups.describe('postmen')

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Cluster, commitOffsets } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import type { SchemaDraft } from '../src/api/schemas.ts'
@@ -28,7 +28,7 @@ const order = (...fields: object[]): SchemaDraft => {
 test('a new version is checked against all consumers, whatever the level allows', async () => {
   await subjects.register('orders-value', order(id))
   await cluster.createTopic('orders')
-  await commitOffsets(client, [{ topic: 'orders', partition: 0, offset: 0 }], { groupId: 'billing' })
+  await new Admin(client).alterConsumerGroupOffsets('billing', [{ topic: 'orders', partition: 0, offset: 0 }])
   const fine = await subjects.check('orders-value', order(id, { name: 'note', type: 'string', default: '' }))
   assert.deepEqual(fine, { refusals: [], conflicts: [], groups: ['billing'] })
   // The level BACKWARD allows it, but those who read the topic now would fail.

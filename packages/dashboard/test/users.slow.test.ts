@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
 import { Dashboard } from '@vivarium/dashboard'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { silentLog } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { hashPassword } from '@vivarium/platform/passwords'
@@ -30,10 +30,7 @@ before(async () => {
   client = new Cluster({ bootstrapServers: brokers.bootstrap })
   producer = new Producer(client)
   const names = ['shop-orders', 'shop-copies', 'customers', 'failures', ...sources.map(({ topic }) => topic)]
-  await createTopics(
-    client,
-    names.map(name => ({ name, partitions: 1 })),
-  )
+  await new Admin(client).createTopics(names.map(name => ({ name, partitions: 1 })))
   const password = await hashPassword('correct horse')
   const settings = {
     people: {
@@ -182,10 +179,7 @@ test('no response of any route contains a masked value, or depends on one', asyn
   const shapes = fc.sample(fc.tuple(fields, fc.array(wrappers, { maxLength: 2 })), { numRuns: 20 })
   // The two partitions of each topic differ in nothing but the hidden values.
   const timestampMs = Date.now()
-  await createTopics(
-    client,
-    ['cust-twins', 'twins-dlq'].map(name => ({ name, partitions: 2 })),
-  )
+  await new Admin(client).createTopics(['cust-twins', 'twins-dlq'].map(name => ({ name, partitions: 2 })))
   for (const [partition, secret] of secrets.entries())
     for (const topic of ['cust-twins', 'twins-dlq'])
       await producer.send(
@@ -278,7 +272,7 @@ test('no response of any route contains a masked value, or depends on one', asyn
 })
 
 test('the headers of a dead letter and patterns of topics do not lead a restricted user to other topics', async () => {
-  await createTopics(client, [{ name: 'shop-dlq', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: 'shop-dlq', partitions: 1 }])
   await producer.send([{ topic: 'shop-dlq', value: 'x', headers: [['__dlq.errors.topic', 'failures']] }])
   await refusal(send('ben', 'POST', '/topics/shop-dlq/replays', { to: 'failures' }))
   await send('ben', 'POST', '/topics/shop-dlq/replays', {})
@@ -352,7 +346,7 @@ test('the audit log quotes no rejected record, and only real previews are left o
     headers: login('dora'),
     body: '{"email": S3CR3T}',
   })
-  await createTopics(client, [{ name: 'doomed', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: 'doomed', partitions: 1 }])
   await send('anna', 'POST', '/groups/previewed/offsets', {
     topic: 'doomed',
     to: 'earliest',

@@ -9,6 +9,7 @@ export {
 } from './cluster/consumer-protocol.ts'
 export { commitOffsets } from './cluster/group-offsets.ts'
 export { logOf } from './cluster/internals.ts'
+export { partitionsOf } from './cluster/known-topics.ts'
 export { offsetsOf, type RemoteOffsets, remoteOffsets } from './cluster/log-offsets.ts'
 export { TopicWatch } from './cluster/topic-watch.ts'
 export { RecordCursor } from './common/record-cursor.ts'

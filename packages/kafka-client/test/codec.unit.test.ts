@@ -2,7 +2,8 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { buildBatch, decodeRecords, messageSetFromBatches } from '@vivarium/kafka-protocol'
 import { fc } from '../../test-support/src/fast-check.ts'
-import { type Header, KafkaError, partitionOf, RecordCursor } from '../src/index.ts'
+import { type Header, KafkaError, partitionOf } from '../src/index.ts'
+import { RecordCursor } from '../src/internal.ts'
 import { BatchWriter } from '../src/producer/batch-writer.ts'
 
 const stamp = { producerId: 7, producerEpoch: 1, baseSequence: 0, isTransactional: false }

@@ -9,11 +9,11 @@ import { makeCertificate } from '@vivarium/platform/certificates'
 import { nodeClock } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import {
+  Admin,
   type BatchOutcome,
   type ClientWarning,
   Cluster,
   type ConnectionChange,
-  createTopics,
   Producer,
   type RequestTrace,
   readTopics,
@@ -72,7 +72,7 @@ test('programs can follow connections, requests and batches, and add headers to 
       record.headers = [...(record.headers ?? []), ['traceparent', '00-1-2-01']]
   })
   const cluster = new Cluster({ bootstrapServers: servers.bootstrap, clientId: 'followed' })
-  await createTopics(cluster, [{ name: 'traced', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'traced', partitions: 1 }])
   const producer = new Producer(cluster)
   const record = { topic: 'traced', value: 'x', headers: [['own', '1']] as const }
   await producer.send([record])
@@ -97,7 +97,7 @@ test('programs can follow connections, requests and batches, and add headers to 
 
 test('a client whose quota is exceeded sends no requests for the time that the broker asks for', async () => {
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap, clientId: 'limited' })
-  await createTopics(cluster, [{ name: 'slow', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'slow', partitions: 1 }])
   const entity = [{ entityType: 'client-id', entityName: 'limited' }]
   const ops = [{ key: 'producer_byte_rate', value: 20_000, remove: false }]
   await cluster.controller(alterClientQuotas, { entries: [{ entity, ops }], validateOnly: false }, answer =>

@@ -7,28 +7,25 @@ import { freePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../testing/src/index.ts'
 import {
+  Admin,
   Cluster,
   ConnectionError,
-  commitOffsets,
-  committedOffsets,
-  createTopics,
-  decodeAssignment,
-  deleteOffsets,
-  deleteTopics,
   GroupConsumer,
   type GroupConsumerOptions,
   Producer,
-  RecordCursor,
   readTopics,
 } from '../src/index.ts'
+import { decodeAssignment, RecordCursor } from '../src/internal.ts'
 
 let servers: TestCluster
 let cluster: Cluster
+let admin: Admin
 let producer: Producer
 
 before(async () => {
   servers = await startCluster({ brokers: 1 })
   cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  admin = new Admin(cluster)
   producer = new Producer(cluster)
 })
 after(async () => {
@@ -63,7 +60,7 @@ function consumerOf(topic: string, options: Partial<GroupConsumerOptions> = {}):
 }
 
 async function committed(groupId: string): Promise<number> {
-  const places = await committedOffsets(cluster, groupId, null)
+  const places = await admin.listConsumerGroupOffsets(groupId, null, { requireStable: true })
   return places.reduce((sum, { offset }) => sum + offset, 0)
 }
 
@@ -277,7 +274,7 @@ test('a member that has not finished its work in time does not overwrite the off
   await second.commit()
   await first.poll(0)
   await first.commit()
-  const places = await committedOffsets(cluster, 'late-work', second.assignment)
+  const places = await admin.listConsumerGroupOffsets('late-work', second.assignment, { requireStable: true })
   assert.equal(places[0]!.offset, 2)
   finished.resolve()
   await first.close()
@@ -345,7 +342,7 @@ for (const protocol of ['classic', 'consumer'] as const)
     await until(async () => (await before.poll(1)).length === 0 && before.assignment.length === 3)
     await before.close()
     // The group has also lost the offset of an old partition, which contains records from before the group began.
-    await deleteOffsets(cluster, topic, [{ topic, partition: 1 }])
+    await admin.deleteConsumerGroupOffsets(topic, [{ topic, partition: 1 }])
     await grow(topic, 5)
     await writeToEach(topic, [3, 4])
     const after = consumerOf(topic, { startAt: 'latest', protocol })
@@ -359,7 +356,7 @@ test("a group takes over from Java's client, which commits every partition, and 
   await servers.createTopic('from-java', { partitions: 3 })
   await writeToEach('from-java', [0, 1, 2])
   const offsets = [0, 1].map(partition => ({ topic: 'from-java', partition, offset: 1 }))
-  await commitOffsets(cluster, offsets, { groupId: 'from-java' })
+  await admin.alterConsumerGroupOffsets('from-java', offsets)
   const consumer = consumerOf('from-java', { startAt: 'latest' })
   assert.deepEqual(await pollUntil(consumer, 1), [2])
   await consumer.close()
@@ -368,9 +365,7 @@ test("a group takes over from Java's client, which commits every partition, and 
 test('a group takes over from kafkajs, which commits no quiet partitions, and skips their old records', async () => {
   await servers.createTopic('from-kafkajs', { partitions: 3 })
   await writeToEach('from-kafkajs', [0, 1, 2])
-  await commitOffsets(cluster, [{ topic: 'from-kafkajs', partition: 1, offset: 1 }], {
-    groupId: 'from-kafkajs',
-  })
+  await admin.alterConsumerGroupOffsets('from-kafkajs', [{ topic: 'from-kafkajs', partition: 1, offset: 1 }])
   const consumer = consumerOf('from-kafkajs', { startAt: 'latest' })
   await until(async () => (await consumer.poll(1)).length === 0 && consumer.assignment.length === 3)
   await producer.send([{ topic: 'from-kafkajs', partition: 2, value: '5' }])
@@ -386,8 +381,8 @@ test('a group reads a topic that was created again from its start, and commits i
   await pollUntil(consumer, 3)
   await consumer.poll(0)
   await consumer.commit()
-  await deleteTopics(cluster, [topic])
-  await cluster.retry(() => createTopics(cluster, [{ name: topic, partitions: 1 }]))
+  await admin.deleteTopics([topic])
+  await cluster.retry(() => admin.createTopics([{ name: topic, partitions: 1 }]))
   await write(topic, [4, 5, 6])
   assert.deepEqual(await pollUntil(consumer, 3), [4, 5, 6])
   assert.equal(await committed(topic), 0)

@@ -5,16 +5,16 @@ import { BusyProgram } from '../../test-support/src/busy-program.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster, type TestCluster } from '../../testing/src/index.ts'
 import {
+  Admin,
   Cluster,
   ConnectionError,
-  committedOffsets,
   GroupConsumer,
   type GroupConsumerOptions,
-  PartitionReader,
   Producer,
   readTopics,
   TransactionalProducer,
 } from '../src/index.ts'
+import { PartitionReader } from '../src/internal.ts'
 import { LossyCluster } from './lost-answers.ts'
 
 let servers: TestCluster
@@ -46,7 +46,7 @@ function consumerOf(topic: string, options: Partial<GroupConsumerOptions> = {}):
 }
 
 async function committed(groupId: string): Promise<number> {
-  const places = await committedOffsets(cluster, groupId, null)
+  const places = await new Admin(cluster).listConsumerGroupOffsets(groupId, null, { requireStable: true })
   return places.reduce((sum, { offset }) => sum + offset, 0)
 }
 
@@ -124,7 +124,7 @@ test('failed work is repeated; a permanent error ends the loop, and no record fr
       if (`${value}` === '1' && failures === 0) throw new Error('a moment')
       if (`${value}` === '3') throw new Error('no such customer')
     },
-    { retries: 1, retryPauseMs: 1 },
+    { retries: 1, retryBackoffMs: 1 },
   )
   await assert.rejects(
     loop,
@@ -147,7 +147,7 @@ test('a record that cannot be processed becomes a dead letter, with the reason',
       seen.push(...values)
       if (values.includes('4')) void consumer.close()
     },
-    { retries: 1, retryPauseMs: 1, deadLetters: 'sour-failed' },
+    { retries: 1, retryBackoffMs: 1, deadLetters: 'sour-failed' },
   )
   assert.deepEqual(seen, ['0', '1', '3', '4'])
   const prefix = '__dlq.errors.'
@@ -183,7 +183,7 @@ test('with a transactional producer, each record has its effect exactly once, ev
         tried.add(`${value}`)
         if (Number(value) % 50 === 0 && isFirst) throw new Error('a moment')
       },
-      { exactlyOnce, deadLetters: 'unpaid', retries: 2, retryPauseMs: 1 },
+      { exactlyOnce, deadLetters: 'unpaid', retries: 2, retryBackoffMs: 1 },
     )
     return { running, consumer, exactlyOnce }
   }

@@ -3,7 +3,7 @@ import { after, before, test } from 'node:test'
 import { createPartitions } from '@vivarium/kafka-protocol'
 import { nodeClock } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
-import { Cluster, createTopics, Producer, type TopicInfo } from '../src/index.ts'
+import { Admin, Cluster, Producer, type TopicInfo } from '../src/index.ts'
 
 let servers: InspectableCluster
 let cluster: Cluster
@@ -42,7 +42,7 @@ function announce({ name, topicId }: TopicInfo, leader: number, leaderEpoch: num
 }
 
 test('a client does not return to a leader that has been replaced, even if a disconnected broker still names it', async () => {
-  await createTopics(cluster, [{ name: 'replaced', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'replaced', partitions: 1 }])
   const topic = await cluster.topic('replaced')
   /** Returns the leader that a client uses when its brokers know the leader of this epoch. */
   const leaderAfter = async (leader: number, leaderEpoch: number) => {
@@ -66,7 +66,7 @@ test('if brokers that have just started do not know a topic yet, no record fails
       return found
     }
   }
-  await createTopics(cluster, [{ name: 'lasting', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'lasting', partitions: 1 }])
   const topic = await cluster.topic('lasting')
   const { leader, leaderEpoch } = topic.partitions[0]!
   await using client = new Remembered({ bootstrapServers: servers.bootstrap })
@@ -84,7 +84,7 @@ test('if brokers that have just started do not know a topic yet, no record fails
 })
 
 test('a producer uses added partitions after 5 minutes at the latest', async () => {
-  await createTopics(cluster, [{ name: 'growing', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'growing', partitions: 1 }])
   let aheadMs = 0
   const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
   await using client = new Cluster({ bootstrapServers: servers.bootstrap, clock })

@@ -11,21 +11,11 @@ import {
 } from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
-import {
-  Cluster,
-  committedOffsets,
-  createTopics,
-  deleteTopics,
-  describeGroup,
-  GroupConsumer,
-  listGroups,
-  Producer,
-  readTopics,
-  TransactionalProducer,
-} from '../src/index.ts'
+import { Admin, Cluster, GroupConsumer, Producer, readTopics, TransactionalProducer } from '../src/index.ts'
 
 let servers: InspectableCluster
 let cluster: Cluster
+let admin: Admin
 
 before(async () => {
   servers = await InspectableCluster.start(2, [
@@ -35,6 +25,7 @@ before(async () => {
     'transaction.state.log.num.partitions=1',
   ])
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
 })
 after(async () => {
   await cluster?.close()
@@ -50,7 +41,7 @@ async function valuesOf(topic: string, isReadCommitted = false): Promise<string[
 }
 
 test('records with the same key arrive once and in order', async () => {
-  await createTopics(cluster, [{ name: 'orders', partitions: 3 }])
+  await admin.createTopics([{ name: 'orders', partitions: 3 }])
   const producer = new Producer(cluster)
   const sent = Array.from({ length: 2_000 }, (_, i) => `${i}`)
   for (let i = 0; i < sent.length; i += 100)
@@ -61,7 +52,7 @@ test('records with the same key arrive once and in order', async () => {
 })
 
 test('writing and reading continue at the new leader when a broker stops and returns', async () => {
-  await createTopics(cluster, [{ name: 'moving', partitions: 4 }])
+  await admin.createTopics([{ name: 'moving', partitions: 4 }])
   const producer = new Producer(cluster)
   const stop = new AbortController()
   const seen: number[] = []
@@ -92,7 +83,7 @@ test('writing and reading continue at the new leader when a broker stops and ret
 })
 
 test('members of a group share the partitions, and one continues where another stopped', async () => {
-  await createTopics(cluster, [{ name: 'jobs', partitions: 4 }])
+  await admin.createTopics([{ name: 'jobs', partitions: 4 }])
   const options = { groupId: 'workers', topics: ['jobs'], startAt: 'earliest' as const, heartbeatMs: 100 }
   const producer = new Producer(cluster)
   const send = (from: number) =>
@@ -122,14 +113,14 @@ test('members of a group share the partitions, and one continues where another s
     () => `the second member took ${bySecond.length - handedOver} records`,
   )
   await second.close()
-  assert.ok((await listGroups(cluster)).includes('workers'))
-  const committed = await committedOffsets(cluster, 'workers', null)
+  assert.ok((await admin.listGroups()).map(({ groupId }) => groupId).includes('workers'))
+  const committed = await admin.listConsumerGroupOffsets('workers', null, { requireStable: true })
   assert.equal(committed.length, 4)
   await producer.close()
 })
 
 test('a group with the consumer protocol is described like a classic one', async () => {
-  await createTopics(cluster, [{ name: 'letters', partitions: 2 }])
+  await admin.createTopics([{ name: 'letters', partitions: 2 }])
   // The group's coordinator may be the last broker to know the topic.
   await until(
     () =>
@@ -142,15 +133,15 @@ test('a group with the consumer protocol is described like a classic one', async
   }
   const joined = await cluster.coordinator('group', 'modern', consumerGroupHeartbeat, join, a => a.errorCode)
   assert.equal(joined.errorCode, 0, joined.errorMessage ?? '')
-  const { state, protocol, members } = await describeGroup(cluster, 'modern')
+  const [{ state, protocol, members }] = await admin.describeConsumerGroups(['modern'])
   const { assignedPartitions } = decodeStored(consumerProtocolAssignment, members[0]!.assignment).value
   assert.deepEqual([state, protocol], ['Stable', 'uniform'])
   assert.deepEqual(assignedPartitions, [{ topic: 'letters', partitions: [0, 1] }])
-  assert.equal((await describeGroup(cluster, 'nobody')).state, 'Dead')
+  assert.equal((await admin.describeConsumerGroups(['nobody']))[0].state, 'Dead')
 })
 
 test('a transactional producer writes to several topics at once, or to none of them', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'paid', partitions: 1 },
     { name: 'shipped', partitions: 1 },
   ])
@@ -175,7 +166,7 @@ test('a transactional producer writes to several topics at once, or to none of t
 
 // Otherwise such a record would become part of the next transaction, or of one that never ends (KIP-890).
 test('each transaction has its own epoch, so that a late record of an earlier one is refused', async () => {
-  await createTopics(cluster, [{ name: 'epochs', partitions: 1 }])
+  await admin.createTopics([{ name: 'epochs', partitions: 1 }])
   const producer = new TransactionalProducer(cluster, { transactionalId: 'epochs' })
   await producer.start()
   const epochs: number[] = []
@@ -191,8 +182,8 @@ test('each transaction has its own epoch, so that a late record of an earlier on
 })
 
 test('a topic that does not exist causes an error at once', async () => {
-  await createTopics(cluster, [{ name: 'gone', partitions: 1 }])
-  await deleteTopics(cluster, ['gone'])
+  await admin.createTopics([{ name: 'gone', partitions: 1 }])
+  await admin.deleteTopics(['gone'])
   await cluster.refresh(['gone'])
   const producer = new Producer(cluster)
   await assert.rejects(producer.send([{ topic: 'gone', value: 'x' }]), /UNKNOWN_TOPIC_OR_PARTITION/)

@@ -4,25 +4,18 @@ import type { Connection, Network } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
 import { until } from '../../test-support/src/until.ts'
 import {
+  Admin,
   Cluster,
-  changeConfigs,
-  createTopics,
-  deleteGroup,
-  deleteShareGroupOffsets,
-  describeShareGroup,
   type Job,
   JobQueue,
-  listShareGroups,
   Producer,
   readTopics,
-  resetShareGroup,
-  shareGroupProgress,
   TransactionalProducer,
 } from '../src/index.ts'
 
 /** Writes jobs to a new topic with one partition, and returns its queue. */
 export async function queueOf(cluster: Cluster, name: string, jobs: readonly string[]): Promise<JobQueue> {
-  await createTopics(cluster, [{ name, partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name, partitions: 1 }])
   await using producer = new Producer(cluster)
   await producer.send(jobs.map(value => ({ topic: name, value })))
   return new JobQueue(cluster, { groupId: name, topics: [name], startAt: 'earliest' })
@@ -41,16 +34,18 @@ export async function testQueues(
   await t.test(
     'a queue that starts at the end gets the first jobs of a topic that appears later',
     async () => {
-      await createTopics(cluster, [{ name: 'growing-1', partitions: 1 }])
+      await new Admin(cluster).createTopics([{ name: 'growing-1', partitions: 1 }])
       await using watching = new Cluster({ bootstrapServers, metadataMaxAgeMs: 500 })
       await using queue = new JobQueue(watching, { groupId: 'growing', topics: [/^growing-/] })
       const first = queue[Symbol.asyncIterator]()
       const next = first.next()
-      await until(async () => (await describeShareGroup(cluster, 'growing')).members.length > 0)
+      await until(
+        async () => (await new Admin(cluster).describeShareGroups(['growing']))[0].members.length > 0,
+      )
       await queueOf(cluster, 'growing-2', ['a'])
       assert.equal(`${(await next).value?.value}`, 'a')
       await first.return()
-      await deleteGroup(cluster, 'growing')
+      await new Admin(cluster).deleteConsumerGroups(['growing'])
     },
   )
 
@@ -73,7 +68,7 @@ export async function testQueues(
   })
 
   await t.test('a program with a slow job leaves its partitions to others', async () => {
-    await createTopics(cluster, [{ name: 'wide', partitions: 4 }])
+    await new Admin(cluster).createTopics([{ name: 'wide', partitions: 4 }])
     const options = { groupId: 'wide', topics: ['wide'], startAt: 'earliest' } as const
     await using one = new JobQueue(cluster, options)
     await using other = new JobQueue(cluster, options)
@@ -89,7 +84,8 @@ export async function testQueues(
       if (finished.length === 40) for (const queue of [one, other]) void queue.close()
     }
     const loops = [one, other].map(queue => queue.eachJob(process, { concurrency: 1 }))
-    while ((await describeShareGroup(cluster, 'wide')).members.length < 2) await cluster.pause(50)
+    while ((await new Admin(cluster).describeShareGroups(['wide']))[0].members.length < 2)
+      await cluster.pause(50)
     await using producer = new Producer(cluster)
     await producer.send(numbers(40).map(value => ({ topic: 'wide', partition: Number(value) % 4, value })))
     await Promise.all(loops)
@@ -106,7 +102,7 @@ export async function testQueues(
         if (attempts.length === 4) void queue.close()
         if (nameOf(job) === 'late×1') throw new Error('not now')
       },
-      { retryPauseMs: 10 },
+      { retryBackoffMs: 10 },
     )
     assert.deepEqual(attempts, ['good×1', 'late×1', 'bad×1', 'late×2'])
     assert.deepEqual(await lagsOf(cluster, 'failures'), [0])
@@ -115,9 +111,8 @@ export async function testQueues(
   await t.test('brokers keep the jobs that never succeed', async () => {
     const topic = 'dlq.undeliverable'
     const letters = { 'errors.deadletterqueue.group.enable': 'true' }
-    await createTopics(cluster, [{ name: topic, partitions: 1, configs: letters }])
-    await changeConfigs(
-      cluster,
+    await new Admin(cluster).createTopics([{ name: topic, partitions: 1, configs: letters }])
+    await new Admin(cluster).alterConfigs(
       { type: 'group', name: 'mail' },
       { 'errors.deadletterqueue.topic.name': topic, 'errors.deadletterqueue.copy.record.enable': 'true' },
     )
@@ -127,7 +122,7 @@ export async function testQueues(
         if (`${value}` === 'broken') reject()
         throw new Error('not now')
       },
-      { retryPauseMs: 10 },
+      { retryBackoffMs: 10 },
     )
     const dead: string[] = []
     for await (const records of readTopics(cluster, [{ topic, last: Number.POSITIVE_INFINITY }])) {
@@ -199,27 +194,31 @@ export async function testQueues(
     await using queue = await queueOf(cluster, 'watched', ['a', 'b'])
     const place = { topic: 'watched', partition: 0 }
     for await (const { accept, offset } of queue) {
-      const { state, members } = await describeShareGroup(cluster, 'watched')
+      const [{ state, members }] = await new Admin(cluster).describeShareGroups(['watched'])
       assert.deepEqual([state, members.map(({ partitions }) => partitions)], ['Stable', [[place]]])
       accept()
       if (offset === 1) break
     }
-    assert.ok((await listShareGroups(cluster)).includes('watched'))
+    assert.ok(
+      (await new Admin(cluster).listGroups({ types: ['share'] }))
+        .map(({ groupId }) => groupId)
+        .includes('watched'),
+    )
     assert.deepEqual(await lagsOf(cluster, 'watched'), [0])
-    await resetShareGroup(cluster, 'watched', [{ ...place, offset: 1 }])
+    await new Admin(cluster).alterShareGroupOffsets('watched', [{ ...place, offset: 1 }])
     for await (const job of queue) {
       assert.equal(nameOf(job), 'b×1')
       break
     }
-    await deleteShareGroupOffsets(cluster, 'watched', ['watched'])
-    assert.deepEqual(await shareGroupProgress(cluster, 'watched'), [])
-    await deleteGroup(cluster, 'watched')
-    assert.equal((await describeShareGroup(cluster, 'watched')).state, 'Dead')
+    await new Admin(cluster).deleteShareGroupOffsets('watched', ['watched'])
+    assert.deepEqual(await new Admin(cluster).listShareGroupOffsets('watched'), [])
+    await new Admin(cluster).deleteConsumerGroups(['watched'])
+    assert.equal((await new Admin(cluster).describeShareGroups(['watched']))[0].state, 'Dead')
   })
 }
 
 async function lagsOf(cluster: Cluster, groupId: string): Promise<(number | null)[]> {
-  return (await shareGroupProgress(cluster, groupId)).map(({ lag }) => lag)
+  return (await new Admin(cluster).listShareGroupOffsets(groupId)).map(({ lag }) => lag)
 }
 
 /** A network whose connections can break. */

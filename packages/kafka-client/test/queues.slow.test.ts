@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { BusyProgram } from '../../test-support/src/busy-program.ts'
 import { startCluster } from '../../testing/src/index.ts'
-import { Cluster, GroupConsumer, type Job, JobQueue, readTopics, shareGroupProgress } from '../src/index.ts'
+import { Admin, Cluster, GroupConsumer, type Job, JobQueue, readTopics } from '../src/index.ts'
 import { queueOf, testQueues } from './queue-scenarios.ts'
 
 test('programs share the jobs of a queue', async t => {
@@ -129,7 +129,7 @@ test('jobs that never succeed become dead letters, with the reason', async () =>
   await loop
   assert.deepEqual(dead.toSorted(), ['bad×2: not now', 'broken×1: no address'])
   assert.deepEqual(
-    (await shareGroupProgress(cluster, 'mail')).map(({ lag }) => lag),
+    (await new Admin(cluster).listShareGroupOffsets('mail')).map(({ lag }) => lag),
     [0],
   )
 })

@@ -5,27 +5,19 @@ import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
-import {
-  Cluster,
-  committedOffsets,
-  createTopics,
-  deleteRecordsBefore,
-  GroupConsumer,
-  offsetsOf,
-  PartitionReader,
-  Producer,
-} from '../src/index.ts'
+import { Admin, Cluster, GroupConsumer, Producer } from '../src/index.ts'
+import { PartitionReader } from '../src/internal.ts'
 
 test('after some seconds, an error names a partition that does not exist', async () => {
   await using servers = await InspectableCluster.start(1)
   let aheadMs = 0
   const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap, clock })
-  await createTopics(cluster, [{ name: 'few', partitions: 2 }])
+  await new Admin(cluster).createTopics([{ name: 'few', partitions: 2 }])
   const missing = { topic: 'few', partition: 7 }
   const problem = /there is no partition 7 of topic few, which has 2/
 
-  const asking = assert.rejects(offsetsOf(cluster, [missing], 'latest'), problem)
+  const asking = assert.rejects(new Admin(cluster).listOffsets([missing], 'latest'), problem)
   aheadMs += 10_000
   await asking
 
@@ -42,7 +34,7 @@ test('a reader tells its new position when all records that it was to read have 
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   const place = { topic: 'orders', partition: 0 }
   await new Producer(cluster).send(['a', 'b'].map(value => ({ ...place, value })))
-  await deleteRecordsBefore(cluster, [{ ...place, offset: 2 }])
+  await new Admin(cluster).deleteRecords([{ ...place, offset: 2 }])
   for (const outOfRange of ['earliest', 'latest'] as const) {
     const reader = new PartitionReader(cluster, { outOfRange })
     reader.add(place, 0)
@@ -67,7 +59,7 @@ test('a reader names the epoch of the leader that it knows, so that no former le
     }) as Cluster['broker']
   }
   await using cluster = new ObservedCluster({ bootstrapServers: servers.bootstrapServers })
-  const [start] = await offsetsOf(cluster, [{ topic: 'orders', partition: 0 }], 'earliest')
+  const [start] = await new Admin(cluster).listOffsets([{ topic: 'orders', partition: 0 }], 'earliest')
   const reader = new PartitionReader(cluster)
   reader.add(start!, start!.offset)
   await reader.poll(10)
@@ -116,7 +108,7 @@ test('a consumer reads from the replica in its own rack, and from the leader whe
   ])
   // The group's coordinator must not be the broker that stops.
   await using early = new Cluster({ bootstrapServers: servers.bootstrap })
-  await committedOffsets(early, 'east', null)
+  await new Admin(early).listConsumerGroupOffsets('east', null, { requireStable: true })
   await servers.startBroker(1, ['broker.rack=east'])
   const bytesFrom = new Map<number, number>()
   const network: Network = {
@@ -144,7 +136,7 @@ test('a consumer reads from the replica in its own rack, and from the leader whe
     () => servers.log(),
   )
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap, network })
-  await createTopics(cluster, [{ name: 'orders', partitions: 4, replicationFactor: 2 }])
+  await new Admin(cluster).createTopics([{ name: 'orders', partitions: 4, replicationFactor: 2 }])
   const producer = new Producer(cluster)
   const value = Buffer.alloc(100_000, 'x')
   const write = () => producer.send([0, 1, 2, 3].map(partition => ({ topic: 'orders', partition, value })))

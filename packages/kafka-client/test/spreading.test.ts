@@ -4,14 +4,7 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, before, beforeEach, test } from 'node:test'
 import { describeConfigs, metadata } from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
-import {
-  addPartitions,
-  Cluster,
-  ConnectionError,
-  changeConfigs,
-  createTopics,
-  deleteTopics,
-} from '../src/index.ts'
+import { Admin, Cluster, ConnectionError } from '../src/index.ts'
 
 type Broker = Cluster['broker']
 const behind = 1
@@ -35,6 +28,7 @@ class DelayedCluster extends Cluster {
 
 let servers: InspectableCluster
 let cluster: DelayedCluster
+let admin: Admin
 let warnings: string[] = []
 
 function onWarning(warning: unknown): void {
@@ -45,7 +39,8 @@ function onWarning(warning: unknown): void {
 before(async () => {
   servers = await InspectableCluster.start(2, [])
   cluster = new DelayedCluster({ bootstrapServers: servers.bootstrap })
-  await createTopics(cluster, [{ name: 'set', partitions: 1 }])
+  admin = new Admin(cluster)
+  await admin.createTopics([{ name: 'set', partitions: 1 }])
   subscribe('vivarium:kafka-client:warning', onWarning)
 })
 beforeEach(() => {
@@ -61,9 +56,9 @@ test('a topic is created, grown and deleted on all brokers when the call returns
   const question = () =>
     cluster.broker(behind, metadata, { topics: [{ name: 'passing' }], allowAutoTopicCreation: false })
   for (const [change, partitions] of [
-    [() => createTopics(cluster, [{ name: 'passing', partitions: 1 }]), 1],
-    [() => addPartitions(cluster, 'passing', 3), 3],
-    [() => deleteTopics(cluster, ['passing']), 0],
+    [() => admin.createTopics([{ name: 'passing', partitions: 1 }]), 1],
+    [() => admin.createPartitions('passing', 3), 3],
+    [() => admin.deleteTopics(['passing']), 0],
   ] as const) {
     await cluster.delay(question)
     await change()
@@ -83,7 +78,7 @@ test('all brokers report a changed setting when the call returns', async () => {
     const resources = [{ resourceType, resourceName: name, configurationKeys: [key] }]
     const question = () => cluster.broker(behind, describeConfigs, { resources })
     await cluster.delay(question)
-    await changeConfigs(cluster, { type, name }, { [key]: value })
+    await admin.alterConfigs({ type, name }, { [key]: value })
     assert.equal((await question()).results[0]!.configs[0]?.value, reported)
   }
   assert.deepEqual(warnings, [])
@@ -96,10 +91,10 @@ test('a broker has a setting even if it spells the value in another way, as Apac
     ['cleanup.policy', 'compact, delete', 'compact,delete'],
     ['preallocate', 'TRUE', 'true'],
   ] as const) {
-    await changeConfigs(cluster, owner, { [key]: reported })
+    await admin.alterConfigs(owner, { [key]: reported })
     const resources = [{ resourceType: 2, resourceName: 'set', configurationKeys: [key] }]
     await cluster.delay(() => cluster.broker(behind, describeConfigs, { resources }))
-    await changeConfigs(cluster, owner, { [key]: value })
+    await admin.alterConfigs(owner, { [key]: value })
     assert.equal(cluster.answers.splice(0).length, 2, `the first answer about ${key} was not enough`)
   }
 })
@@ -112,7 +107,7 @@ test('a broker that is down or silent does not fail a change, and a warning name
     ['silent', silent, '1'],
   ] as const) {
     cluster.answers = [answer]
-    await createTopics(cluster, [{ name, partitions: 1 }])
+    await admin.createTopics([{ name, partitions: 1 }])
     assert.equal(
       warnings.pop(),
       `the creation of topic ${name} is stored, but not confirmed by broker ${broker}`,

@@ -3,21 +3,14 @@ import { after, before, test } from 'node:test'
 import { BatchCursor, fetch } from '@vivarium/kafka-protocol'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { until } from '../../test-support/src/until.ts'
-import {
-  type Cluster,
-  commitOffsets,
-  committedOffsets,
-  createTopics,
-  offsetsOf,
-  readTopics,
-  TransactionalProducer,
-} from '../src/index.ts'
+import { Admin, type Cluster, readTopics, TransactionalProducer } from '../src/index.ts'
 import { LossyCluster } from './lost-answers.ts'
 
 const transactionTimeoutMs = 60_000
 
 let servers: InspectableCluster
 let cluster: LossyCluster
+let admin: Admin
 
 before(async () => {
   servers = await InspectableCluster.start(1, [
@@ -27,6 +20,7 @@ before(async () => {
     'transaction.abort.timed.out.transaction.cleanup.interval.ms=100',
   ])
   cluster = new LossyCluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
 })
 after(async () => {
   await cluster?.close()
@@ -91,7 +85,7 @@ for (const Client of [LossyCluster, OlderKind]) {
   test(`a fenced producer stays fenced, and its successor commits (${kind} kind)`, async () => {
     const topic = `owned-${kind}`
     await using client = new Client({ bootstrapServers: servers.bootstrap })
-    await createTopics(client, [{ name: topic, partitions: 1 }])
+    await new Admin(client).createTopics([{ name: topic, partitions: 1 }])
     for (const [i, hasOpen] of [true, false].entries()) {
       const old = await start(topic, client)
       if (hasOpen) await old.send([{ topic, value: 'old' }])
@@ -111,12 +105,15 @@ for (const Client of [LossyCluster, OlderKind]) {
   test(`a producer whose transaction was open for too long can continue after abort (${kind} kind)`, async () => {
     const topic = `slow-${kind}`
     await using client = new Client({ bootstrapServers: servers.bootstrap })
-    await createTopics(client, [{ name: topic, partitions: 1 }])
+    await new Admin(client).createTopics([{ name: topic, partitions: 1 }])
     const producer = await start(topic, client)
     await producer.send([{ topic, value: 'forgotten' }])
     servers.aheadMs += transactionTimeoutMs
     await until(
-      async () => (await offsetsOf(client, [{ topic, partition: 0 }], 'latest', true))[0]!.offset === 2,
+      async () =>
+        (
+          await new Admin(client).listOffsets([{ topic, partition: 0 }], 'latest', { isReadCommitted: true })
+        )[0]!.offset === 2,
       () => `the transaction is not aborted:\n${servers.log()}`,
     )
     await assert.rejects(producer.commit())
@@ -129,7 +126,7 @@ for (const Client of [LossyCluster, OlderKind]) {
 
   test(`commit includes sends that are not awaited, and leaves later ones to the next transaction (${kind} kind)`, async () => {
     const topic = `whole-${kind}`
-    await createTopics(cluster, [{ name: topic, partitions: 1 }])
+    await admin.createTopics([{ name: topic, partitions: 1 }])
     await using client = new Client({ bootstrapServers: servers.bootstrap })
     const producer = await start(topic, client)
     void producer.send([{ topic, value: 'a' }])
@@ -148,7 +145,7 @@ for (const Client of [LossyCluster, OlderKind]) {
 
 test('the first transaction of the newer kind has its own epoch, even if the brokers are updated while it runs', async () => {
   await using client = new Updated({ bootstrapServers: servers.bootstrap })
-  await createTopics(client, [{ name: 'updated', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: 'updated', partitions: 1 }])
   const producer = await start('updated', client)
   const write = (value: string) => producer.send([{ topic: 'updated', value }])
   await write('a')
@@ -166,7 +163,7 @@ test('the first transaction of the newer kind has its own epoch, even if the bro
 })
 
 test('a producer starts automatically, even if its first call adds offsets', async () => {
-  await createTopics(cluster, [{ name: 'unstarted', partitions: 1 }])
+  await admin.createTopics([{ name: 'unstarted', partitions: 1 }])
   const producer = new TransactionalProducer(cluster, { transactionalId: 'unstarted' })
   const member = { groupId: 'unstarted', generationId: -1, memberId: '', groupInstanceId: null }
   await producer.sendOffsets([{ topic: 'unstarted', partition: 0, offset: 1 }], member)
@@ -178,12 +175,15 @@ test('a producer starts automatically, even if its first call adds offsets', asy
   await producer.commit()
   await committed('unstarted', ['a', 'b'])
   assert.deepEqual(await epochsOf('unstarted'), [0, 1, 2])
-  assert.equal((await committedOffsets(cluster, 'unstarted', null))[0]!.offset, 1)
+  assert.equal(
+    (await admin.listConsumerGroupOffsets('unstarted', null, { requireStable: true }))[0]!.offset,
+    1,
+  )
   await producer.close()
 })
 
 test('a transaction that lacks a record cannot be committed', async () => {
-  await createTopics(cluster, [{ name: 'partial', partitions: 1 }])
+  await admin.createTopics([{ name: 'partial', partitions: 1 }])
   const producer = await start('partial')
   await producer.send([{ topic: 'partial', value: 'a' }])
   await assert.rejects(producer.send([{ topic: 'missing', value: 'b' }]), /UNKNOWN_TOPIC/)
@@ -196,7 +196,7 @@ test('a transaction that lacks a record cannot be committed', async () => {
 })
 
 test('a commit whose answer is lost is repeated, and takes effect once', async () => {
-  await createTopics(cluster, [{ name: 'unheard', partitions: 1 }])
+  await admin.createTopics([{ name: 'unheard', partitions: 1 }])
   const producer = await start('unheard')
   for (const value of ['a', 'b']) {
     await producer.send([{ topic: 'unheard', value }])
@@ -208,25 +208,25 @@ test('a commit whose answer is lost is repeated, and takes effect once', async (
 })
 
 test('the progress of a group can be read while a transaction with its offsets is open', async () => {
-  await createTopics(cluster, [{ name: 'watched', partitions: 1 }])
+  await admin.createTopics([{ name: 'watched', partitions: 1 }])
   const place = { topic: 'watched', partition: 0 }
-  await commitOffsets(cluster, [{ ...place, offset: 1 }], { groupId: 'watched' })
+  await admin.alterConsumerGroupOffsets('watched', [{ ...place, offset: 1 }])
   const producer = await start('watched')
   const member = { groupId: 'watched', generationId: -1, memberId: '', groupInstanceId: null }
   await producer.sendOffsets([{ ...place, offset: 2 }], member)
-  const seen = await committedOffsets(cluster, 'watched', null, { awaitsTransactions: false })
+  const seen = await admin.listConsumerGroupOffsets('watched')
   assert.deepEqual(
     seen.map(({ offset }) => offset),
     [1],
   )
-  const awaited = committedOffsets(cluster, 'watched', null)
+  const awaited = admin.listConsumerGroupOffsets('watched', null, { requireStable: true })
   await producer.commit()
   assert.equal((await awaited)[0]!.offset, 2)
   await producer.close()
 })
 
 test('a call of `send` that is not awaited ends no program: `commit` rejects with its error', async () => {
-  await createTopics(cluster, [{ name: 'hurried', partitions: 1, configs: { 'max.message.bytes': '1000' } }])
+  await admin.createTopics([{ name: 'hurried', partitions: 1, configs: { 'max.message.bytes': '1000' } }])
   const producer = await start('hurried')
   const refused = [
     [{ topic: 'hurried', value: 'x'.repeat(2_000) }, /MESSAGE_TOO_LARGE/],

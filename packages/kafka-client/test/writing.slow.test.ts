@@ -3,9 +3,9 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { after, before, test } from 'node:test'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import {
+  Admin,
   type BatchOutcome,
   type Cluster,
-  createTopics,
   KafkaError,
   type OutgoingRecord,
   Producer,
@@ -15,10 +15,12 @@ import { LossyCluster } from './lost-answers.ts'
 
 let servers: InspectableCluster
 let cluster: LossyCluster
+let admin: Admin
 
 before(async () => {
   servers = await InspectableCluster.start(1)
   cluster = new LossyCluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
 })
 after(async () => {
   await cluster?.close()
@@ -38,7 +40,7 @@ function untyped(record: object): OutgoingRecord {
 }
 
 test('an invalid record is refused, and the other records of its batch are written', async () => {
-  await createTopics(cluster, [{ name: 'shared', partitions: 1 }])
+  await admin.createTopics([{ name: 'shared', partitions: 1 }])
   await using producer = new Producer(cluster)
   const invalid: [object, RegExp][] = [
     [{ value: JSON.stringify(undefined) }, /value is undefined/],
@@ -60,7 +62,7 @@ test('an invalid record is refused, and the other records of its batch are writt
 })
 
 test('a lost answer does not cause a second copy, even if a record of another topic is refused in the meantime', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'kept', partitions: 1 },
     { name: 'small', partitions: 1, configs: { 'max.message.bytes': '100' } },
   ])
@@ -78,7 +80,7 @@ test('a lost answer does not cause a second copy, even if a record of another to
 })
 
 test('after a batch that may have been written is abandoned, the next ones are written', async () => {
-  await createTopics(cluster, [{ name: 'unsure', partitions: 1 }])
+  await admin.createTopics([{ name: 'unsure', partitions: 1 }])
   await using client = new LossyCluster({ bootstrapServers: servers.bootstrap })
   await using producer = new Producer(client)
   client.losses.set('Produce', 1)
@@ -89,7 +91,7 @@ test('after a batch that may have been written is abandoned, the next ones are w
 })
 
 test('flush and close wait for sends that are not awaited, even to topics that are not known yet', async () => {
-  await createTopics(cluster, [{ name: 'quick', partitions: 1 }])
+  await admin.createTopics([{ name: 'quick', partitions: 1 }])
   await using fresh = new LossyCluster({ bootstrapServers: servers.bootstrap })
   const producer = new Producer(fresh)
   void producer.send([{ topic: 'quick', value: 'a' }])
@@ -106,7 +108,7 @@ test('flush and close wait for sends that are not awaited, even to topics that a
 })
 
 test('flush reports the error of an added record once, even if it occurred earlier', async () => {
-  await createTopics(cluster, [{ name: 'tight', partitions: 1, configs: { 'max.message.bytes': '100' } }])
+  await admin.createTopics([{ name: 'tight', partitions: 1, configs: { 'max.message.bytes': '100' } }])
   await using producer = new Producer(cluster)
   producer.add('tight', 0, null, Buffer.alloc(500), Date.now())
   await producer.send([{ topic: 'tight', value: 'fits' }])
@@ -115,7 +117,7 @@ test('flush reports the error of an added record once, even if it occurred earli
 })
 
 test('a batch that is too large for its topic is divided, and only a record that is itself too large fails', async () => {
-  await createTopics(cluster, [{ name: 'parts', partitions: 1, configs: { 'max.message.bytes': '10000' } }])
+  await admin.createTopics([{ name: 'parts', partitions: 1, configs: { 'max.message.bytes': '10000' } }])
   await using producer = new Producer(cluster)
   const record = (i: number, size = 1_000) => ({ topic: 'parts', value: `${i}`.padEnd(size, '.') })
   const sent = Array.from({ length: 100 }, (_, i) => producer.send([record(i)]))
@@ -129,7 +131,7 @@ test('a batch that is too large for its topic is divided, and only a record that
 })
 
 test('many records leave in large batches', async () => {
-  await createTopics(cluster, [{ name: 'crowd', partitions: 1 }])
+  await admin.createTopics([{ name: 'crowd', partitions: 1 }])
   await using producer = new Producer(cluster)
   const sizes: number[] = []
   const note = (batch: unknown) => sizes.push((batch as BatchOutcome).bytes)
@@ -144,7 +146,7 @@ test('many records leave in large batches', async () => {
 })
 
 test('a partition that does not exist causes an error at once', async () => {
-  await createTopics(cluster, [{ name: 'two', partitions: 2 }])
+  await admin.createTopics([{ name: 'two', partitions: 2 }])
   await using producer = new Producer(cluster)
   await assert.rejects(
     producer.send([{ topic: 'two', partition: 2, value: 'x' }]),
@@ -153,7 +155,7 @@ test('a partition that does not exist causes an error at once', async () => {
 })
 
 test('a program may reuse its array, records and bytes as soon as `send` returns', async () => {
-  await createTopics(cluster, [{ name: 'reused', partitions: 1 }])
+  await admin.createTopics([{ name: 'reused', partitions: 1 }])
   // A new client must ask for the topic first, as every client does again after some minutes.
   await using fresh = new LossyCluster({ bootstrapServers: servers.bootstrap })
   await using producer = new Producer(fresh)
@@ -176,7 +178,7 @@ test('a program may reuse its array, records and bytes as soon as `send` returns
 })
 
 test('acks of −1, as other clients call it, writes no record twice', async () => {
-  await createTopics(cluster, [{ name: 'minus-one', partitions: 1 }])
+  await admin.createTopics([{ name: 'minus-one', partitions: 1 }])
   await using producer = new Producer(cluster, { acks: -1 })
   cluster.losses.set('Produce', 1)
   await producer.send([{ topic: 'minus-one', value: 'once' }])

@@ -1,9 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import {
+  Admin,
   Cluster,
-  changeConfigs,
-  createTopics,
   GroupConsumer,
   type GroupConsumerOptions,
   JobQueue,
@@ -63,11 +62,11 @@ test('wrong arguments that a type checker would find are refused at once, with t
       /such as \[\{ topic: 'orders' \}\]; item 0 is the string a/,
     ],
     [
-      () => createTopics(cluster, loose('a')),
+      () => new Admin(cluster).createTopics(loose('a')),
       /such as \[\{ name: 'orders', partitions: 3 \}\], not the string a/,
     ],
     [
-      () => changeConfigs(cluster, { type: 'topic', name: 'a' }, loose({ 'retention.ms': 5 })),
+      () => new Admin(cluster).alterConfigs({ type: 'topic', name: 'a' }, loose({ 'retention.ms': 5 })),
       /the setting retention.ms is the number 5; it takes a string/,
     ],
   ]

@@ -10,7 +10,7 @@ import { cluster, numbered, scene, waitFor } from './scene.ts'
 
 test('a send whose response is lost is written once', async t => {
   const { topic, producer, admin } = await scene(t)
-  cluster.broker(1).inject('Produce', { loseAnswer: true, times: 1 })
+  cluster.broker(1).inject('Produce', { dropResponse: true, times: 1 })
   await producer.send({ topic, messages: numbered(3), compression: CompressionTypes.ZSTD })
   assert.equal((await admin.fetchTopicOffsets(topic))[0]!.high, '3')
 })

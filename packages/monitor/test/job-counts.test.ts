@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { GroupScraper } from '../src/collect/group-scraper.ts'
@@ -20,7 +20,7 @@ test('the monitor knows how many jobs of a queue are acquired, and their deliver
   )
   parts.defer(() => void pages.close())
   const cluster = parts.use(new Cluster({ bootstrapServers: servers.bootstrap }))
-  await createTopics(cluster, [{ name: 'mails', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'mails', partitions: 1 }])
   const producer = parts.use(new Producer(cluster))
   await producer.send([{ topic: 'mails', value: 'a' }])
   const scraper = new GroupScraper('here', cluster, nodeClock, {

@@ -3,7 +3,7 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
@@ -40,7 +40,7 @@ test('the monitor knows what a broker keeps in remote storage, and what it pays 
   assert.deepEqual(await remote(), { storedBytes: 0, waitingBytes: 0, requests: 0 })
 
   const configs = { 'remote.storage.enable': 'true', 'segment.bytes': '1000' }
-  await createTopics(cluster, [{ name: 'orders', partitions: 1, configs }])
+  await new Admin(cluster).createTopics([{ name: 'orders', partitions: 1, configs }])
   const producer = parts.use(new Producer(cluster))
   for (let i = 0; i < 3; i++) await producer.send([{ topic: 'orders', value: 'x'.repeat(800) }])
   // Each value fills a segment. The last one is still open.

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { BrokerScraper } from '../src/collect/broker-scraper.ts'
 import { clock, network } from './stall-proof-world.ts'
@@ -13,7 +13,7 @@ const topic = (name: string, replicationFactor: number, minIsr: number) => ({
 async function risksWith(brokers: number, topics: readonly ReturnType<typeof topic>[]) {
   await using servers = await startCluster({ brokers })
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
-  await createTopics(cluster, topics)
+  await new Admin(cluster).createTopics(topics)
   await using scraper = new BrokerScraper({
     cluster: 'c',
     client: { bootstrapServers: servers.bootstrapServers, clock, network },

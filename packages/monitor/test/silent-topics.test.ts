@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics, offsetsOf, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { SilentTopics } from '../src/collect/silent-topics.ts'
 
@@ -12,10 +12,7 @@ test('a topic that got records at this time on each of the last days, and gets n
   await using client = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await using producer = new Producer(client)
   const names = ['orders', 'weekdays', 'rare']
-  await createTopics(
-    client,
-    names.map(name => ({ name, partitions: 2 })),
-  )
+  await new Admin(client).createTopics(names.map(name => ({ name, partitions: 2 })))
   const nowMs = Date.now()
   const write = (topic: string, count: number, timestampMs: number) =>
     producer.send(
@@ -32,7 +29,7 @@ test('a topic that got records at this time on each of the last days, and gets n
   )
   const topics = new SilentTopics(client)
   const lookAfter = async (minutes: number) => {
-    const partitionEnds = await offsetsOf(client, partitions, 'latest')
+    const partitionEnds = await new Admin(client).listOffsets(partitions, 'latest')
     const ends = new Map(
       partitionEnds.map(partitionEnd => [
         `${partitionEnd.topic}-${partitionEnd.partition}`,

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, commitOffsets, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { nodeClock } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
 import { GroupScraper } from '../src/collect/group-scraper.ts'
@@ -71,7 +71,9 @@ test('a monitor that has just started knows for how long records have waited', a
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
   await using producer = new Producer(cluster)
   await producer.send(['a', 'b', 'c'].map(value => ({ topic: 'orders', value })))
-  await commitOffsets(cluster, [{ topic: 'orders', partition: 0, offset: 1 }], { groupId: 'billing' })
+  await new Admin(cluster).alterConsumerGroupOffsets('billing', [
+    { topic: 'orders', partition: 0, offset: 1 },
+  ])
   const oldestAfter = async (ms: number) => {
     const clock = { ...nodeClock, wallMs: () => nodeClock.wallMs() + ms }
     const { groups } = await new GroupScraper('c', cluster, clock).scrape()

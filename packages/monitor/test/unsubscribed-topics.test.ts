@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, commitOffsets, GroupConsumer, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, GroupConsumer, Producer } from '@vivarium/kafka-client'
 import { nodeClock } from '@vivarium/platform/node'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
@@ -18,7 +18,7 @@ test('a topic to which a group no longer subscribes is named, and neither counts
     { topic: 'old', partition: 0, offset: 1 },
     { topic: 'new', partition: 0, offset: 2 },
   ]
-  await commitOffsets(cluster, offsets, { groupId: 'billing' })
+  await new Admin(cluster).alterConsumerGroupOffsets('billing', offsets)
   let aheadMs = 0
   const clock = { ...nodeClock, monotonicMs: () => nodeClock.monotonicMs() + aheadMs }
   const scraper = new GroupScraper('here', cluster, clock)

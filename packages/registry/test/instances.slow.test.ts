@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { until } from '../../test-support/src/until.ts'
 import { SchemaWriter } from '../src/topic/schema-writer.ts'
@@ -59,7 +59,7 @@ test('the leader crashes during a thousand registrations: no id is assigned twic
 test('a leader that has been replaced without noticing cannot write', async () => {
   await using cluster = await startCluster()
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  await createTopics(client, [{ name: '_schemas', partitions: 1 }])
+  await new Admin(client).createTopics([{ name: '_schemas', partitions: 1 }])
   const [first, second] = [1, 2].map(() => new SchemaWriter(client, '_schemas', 'registry')) as [
     SchemaWriter,
     SchemaWriter,

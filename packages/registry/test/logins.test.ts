@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createAcls, setPassword } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
 import { startCluster } from '@vivarium/testing'
 
@@ -11,14 +11,16 @@ test('users have the same permissions for schemas as for their topics', async ()
   const { username, password, ca } = cluster.access!
   const sasl = { mechanism: 'PLAIN', username, password } as const
   await using admin = new Cluster({ bootstrapServers: cluster.bootstrapServers, tls: { ca }, sasl })
-  await setPassword(admin, 'anna', 'secret')
+  await new Admin(admin).alterUserScramCredentials('anna', 'secret')
   const right = {
     principal: 'User:anna',
     host: '*',
     permissionType: 'ALLOW',
     patternType: 'LITERAL',
   } as const
-  await createAcls(admin, [{ ...right, resourceType: 'TOPIC', resourceName: 'orders', operation: 'WRITE' }])
+  await new Admin(admin).createAcls([
+    { ...right, resourceType: 'TOPIC', resourceName: 'orders', operation: 'WRITE' },
+  ])
   await cluster.createTopic('orders')
   await cluster.createTopic('salaries')
   const anna = new RegistryClient(cluster.schemaRegistry.replace('://', '://anna:secret@'), { ca })

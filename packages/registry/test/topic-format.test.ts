@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
 import { ask, startRegistry } from './registries.ts'
 
@@ -30,7 +30,9 @@ const written: readonly (readonly [key: string, value: string | null])[] = [
 test('a topic of Confluent’s registry opens, and new records have its format', async () => {
   await using cluster = await startCluster()
   await using client = new Cluster({ bootstrapServers: cluster.bootstrapServers })
-  await createTopics(client, [{ name: '_schemas', partitions: 1, configs: { 'cleanup.policy': 'compact' } }])
+  await new Admin(client).createTopics([
+    { name: '_schemas', partitions: 1, configs: { 'cleanup.policy': 'compact' } },
+  ])
   await using producer = new Producer(client)
   await producer.send(written.map(([key, value]) => ({ topic: '_schemas', key, value })))
   const { server, url } = await startRegistry(cluster)

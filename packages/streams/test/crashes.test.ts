@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Connection, Network } from '@vivarium/platform'
 import { nodeNetwork } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
@@ -25,7 +25,7 @@ before(async () => {
   // On the machine's clock, a stall would end the short sessions of instances that have not crashed.
   servers = await InspectableCluster.start(1, settings, { hasMovableClock: true })
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
-  await createTopics(cluster, [
+  await new Admin(cluster).createTopics([
     { name: 'orders', partitions: 4 },
     { name: 'counts', partitions: 2 },
   ])

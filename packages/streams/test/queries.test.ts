@@ -3,7 +3,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import { Cluster, createTopics, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { until } from '../../test-support/src/until.ts'
 import { app, describeApplication, json, topic, tumbling } from '../src/index.ts'
 import { type Brokers, startBrokers } from './brokers.ts'
@@ -16,7 +16,7 @@ let cluster: Cluster
 before(async () => {
   servers = await startBrokers()
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
-  await createTopics(cluster, [{ name: 'clicks', partitions: 4 }])
+  await new Admin(cluster).createTopics([{ name: 'clicks', partitions: 4 }])
 })
 after(async () => {
   await cluster?.close()
@@ -115,7 +115,7 @@ test('any instance, and an external program, reads every key; changes are follow
 
 test('entries() returns all of a large table, including those with long keys', async t => {
   const pages = topic('pages', { value: json<number>() })
-  await createTopics(cluster, [{ name: pages.name, partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: pages.name, partitions: 1 }])
   const keys = [...Array.from({ length: 12_000 }, (_, i) => `/page/${i}`), `/search?${'q'.repeat(3_000)}`]
   await using producer = new Producer(cluster)
   await producer.send(keys.map(key => ({ topic: pages.name, key, value: '1' })))

@@ -3,7 +3,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { Cluster, createTopics, Producer, TransactionalProducer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka-client'
 import { until } from '../../test-support/src/until.ts'
 import { app, type StartOptions, type StreamsEvent, text, topic } from '../src/index.ts'
 import { startBrokers } from './brokers.ts'
@@ -18,7 +18,7 @@ async function startWords() {
   const { bootstrap: bootstrapServers } = stack.use(await startBrokers())
   const cluster = stack.use(new Cluster({ bootstrapServers }))
   const producer = stack.use(new Producer(cluster))
-  await createTopics(cluster, [{ name: 'words', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'words', partitions: 1 }])
   const seen: string[] = []
   const words = app('words')
   words
@@ -130,10 +130,7 @@ test('an application joins with a global table, and closes', async t => {
   await using servers = await startBrokers()
   await using cluster = new Cluster({ bootstrapServers: servers.bootstrap })
   await using producer = new Producer(cluster)
-  await createTopics(
-    cluster,
-    ['sales', 'prices'].map(name => ({ name, partitions: 1 })),
-  )
+  await new Admin(cluster).createTopics(['sales', 'prices'].map(name => ({ name, partitions: 1 })))
   await producer.send([
     { topic: 'prices', key: 'tea', value: '4' },
     { topic: 'sales', value: 'tea' },

@@ -1,18 +1,14 @@
 import {
+  Admin,
   Cluster,
   type ClusterOptions,
-  committedOffsets,
-  createTopics,
-  deleteTopics,
-  describeGroup,
-  listGroups,
-  offsetsOf,
   readTopics,
   ServerError,
-  shareGroupProgress,
   type Topic,
+  type TopicInfo,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
 import {
   consumerProtocolSubscription,
   decodeStored,
@@ -70,6 +66,7 @@ const propagationTimeoutMs = 10_000
 /** Reads and changes topics and groups. */
 export class KafkaState {
   readonly cluster: Cluster
+  readonly #admin: Admin
 
   constructor(bootstrapServers: readonly string[], options: Partial<ClusterOptions> = {}) {
     this.cluster = new Cluster({
@@ -78,12 +75,13 @@ export class KafkaState {
       retryForMs: 10_000,
       ...options,
     })
+    this.#admin = new Admin(this.cluster)
   }
 
   async createTopic(name: string, topic: NewTopic): Promise<void> {
     const { partitions = 1, replicationFactor = -1, settings = {}, configs = settings, ...unknown } = topic
     // The client warns of options that it does not know.
-    await createTopics(this.cluster, [{ ...unknown, name, partitions, replicationFactor, configs }])
+    await this.#admin.createTopics([{ ...unknown, name, partitions, replicationFactor, configs }])
     await this.#untilAllBrokersAgree(topics => topics.has(name))
   }
 
@@ -117,13 +115,7 @@ export class KafkaState {
 
   async topics(): Promise<TopicState[]> {
     const topics = (await this.cluster.refresh(null)).filter(({ isInternal }) => !isInternal)
-    const topicPartitions = topics.flatMap(({ name, partitions }) =>
-      partitions.map((_, partition) => ({ topic: name, partition })),
-    )
-    const [first, next] = await Promise.all([
-      this.#offsets(topicPartitions, 'earliest'),
-      this.#offsets(topicPartitions, 'written'),
-    ])
+    const { first, next } = await this.#boundsOf(topics)
     return topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map((info, partition) => {
@@ -135,12 +127,12 @@ export class KafkaState {
 
   /** `except`: a group whose members are not consumers. */
   async groups(except: string | null): Promise<GroupState[]> {
-    const ids = await listGroups(this.cluster)
+    const ids = (await this.#admin.listGroups()).map(({ groupId }) => groupId)
     return Promise.all(
       ids
         .filter(id => id !== except)
         .map(async id => {
-          const { state, members } = await describeGroup(this.cluster, id)
+          const [{ state, members }] = await this.#admin.describeConsumerGroups([id])
           const behind = await this.#behind(id)
           const lag = [...behind.values()].reduce((sum, count) => sum + count, 0)
           return { id, state, members: members.map(({ clientId }) => clientId).sort(), lag }
@@ -172,31 +164,20 @@ export class KafkaState {
 
   /** Returns the lag of each partition that a group consumes. */
   async #behind(group: string, isExact = false): Promise<Map<string, number>> {
-    const { type, members } = await describeGroup(this.cluster, group)
+    const [{ type, members }] = await this.#admin.describeConsumerGroups([group])
     if (type === 'share') {
-      const progress = await shareGroupProgress(this.cluster, group)
+      const progress = await this.#admin.listShareGroupOffsets(group)
       return new Map(progress.map(topicPartition => [keyOf(topicPartition), topicPartition.lag ?? 0]))
     }
-    const committed = new Map(
-      (await committedOffsets(this.cluster, group, null)).map(topicPartition => [
-        keyOf(topicPartition),
-        topicPartition,
-      ]),
-    )
+    const offsets = await this.#admin.listConsumerGroupOffsets(group, null, { requireStable: true })
+    const committed = new Map(offsets.map(one => [keyOf(one), one]))
     const subscribed = members.flatMap(({ metadata }) =>
       metadata.length === 0 ? [] : decodeStored(consumerProtocolSubscription, metadata).value.topics,
     )
-    const names = new Set([...subscribed, ...[...committed.values()].map(({ topic }) => topic)])
-    const topics = await this.cluster.refresh([...names])
-    const topicPartitions = topics.flatMap(({ name, partitions }) =>
-      partitions.map((_, partition) => ({ topic: name, partition })),
-    )
-    const [first, next] = await Promise.all([
-      this.#offsets(topicPartitions, 'earliest'),
-      this.#offsets(topicPartitions, 'written'),
-    ])
+    const names = new Set([...subscribed, ...offsets.map(({ topic }) => topic)])
+    const { partitions, first, next } = await this.#boundsOf(await this.cluster.refresh([...names]))
     const behind = new Map<string, number>()
-    for (const topicPartition of topicPartitions) {
+    for (const topicPartition of partitions) {
       const key = keyOf(topicPartition)
       const [offset, end] = [committed.get(key)?.offset ?? first.get(key)!, next.get(key)!]
       const isDone = offset >= end || (isExact && (await this.#isEmpty(topicPartition, offset, end)))
@@ -207,7 +188,9 @@ export class KafkaState {
 
   /** Whether a range of offsets has no record that is committed, or still may be. */
   async #isEmpty({ topic, partition }: TopicPartition, offset: number, end: number): Promise<boolean> {
-    const [stable] = await offsetsOf(this.cluster, [{ topic, partition }], 'latest', true)
+    const [stable] = await this.#admin.listOffsets([{ topic, partition }], 'latest', {
+      isReadCommitted: true,
+    })
     if (stable!.offset < end) return false
     const from = { topic, last: 0, offsets: new Map([[partition, offset]]) }
     for await (const records of readTopics(this.cluster, [from], { untilEnd: true, isReadCommitted: true }))
@@ -215,17 +198,13 @@ export class KafkaState {
     return true
   }
 
-  async #offsets(
-    topicPartitions: readonly TopicPartition[],
-    at: 'earliest' | 'written',
-  ): Promise<Map<string, number>> {
-    if (topicPartitions.length === 0) return new Map()
-    return new Map(
-      (await offsetsOf(this.cluster, topicPartitions, at)).map(topicPartition => [
-        keyOf(topicPartition),
-        topicPartition.offset,
-      ]),
-    )
+  /** Returns the partitions of topics, with their log start and log end offsets. */
+  async #boundsOf(topics: readonly TopicInfo[]) {
+    const partitions = partitionsOf(topics)
+    const offsets = async (at: 'earliest' | 'written') =>
+      new Map((await offsetsOf(this.cluster, partitions, at)).map(one => [keyOf(one), one.offset]))
+    const [first, next] = await Promise.all([offsets('earliest'), offsets('written')])
+    return { partitions, first, next }
   }
 
   moveLeader(topicPartition: TopicPartition): Promise<number> {
@@ -243,9 +222,9 @@ export class KafkaState {
 
   /** Deletes all groups and these topics. */
   async clear(topics: readonly string[]): Promise<void> {
-    const groups = await listGroups(this.cluster)
+    const groups = (await this.#admin.listGroups()).map(({ groupId }) => groupId)
     await Promise.all(groups.map(id => this.#deleteGroup(id)))
-    await deleteTopics(this.cluster, topics)
+    await this.#admin.deleteTopics(topics)
     await this.#untilAllBrokersAgree(left => left.size === 0)
   }
 
@@ -258,7 +237,7 @@ export class KafkaState {
       answer => answer.results[0]?.errorCode ?? 0,
     )
     if (results[0]?.errorCode !== errorCode.NON_EMPTY_GROUP) return
-    const { members } = await describeGroup(this.cluster, id)
+    const [{ members }] = await this.#admin.describeConsumerGroups([id])
     const names = members.map(({ clientId }) => clientId).join(', ')
     throw new GroupInUseError(
       `group ${id} cannot be deleted, because it still has members: ${names}. Close these consumers first.`,

@@ -1,10 +1,4 @@
-import {
-  type Cluster,
-  electPreferredLeaders,
-  moveReplicas,
-  ServerError,
-  type TopicPartition,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, ServerError, type TopicPartition } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 
 /** Makes another in-sync replica the leader of a partition. Returns the id of its broker. */
@@ -23,8 +17,9 @@ export async function moveLeader(cluster: Cluster, topicPartition: TopicPartitio
     if (next === undefined) throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, what)
     // The first replica is the preferred leader.
     const order = [next, ...replicas.filter(id => id !== next)]
-    await moveReplicas(cluster, [{ topic, partition, replicas: order }])
-    await electPreferredLeaders(cluster, [topicPartition])
+    await new Admin(cluster).alterPartitionReassignments([{ topic, partition, replicas: order }])
+    for (const { error } of await new Admin(cluster).electLeaders([topicPartition]))
+      if (error !== null && error.code !== errorCode.ELECTION_NOT_NEEDED) throw error
     throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, what)
   })
 }

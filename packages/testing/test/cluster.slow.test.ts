@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { test } from 'node:test'
 import { setFlagsFromString } from 'node:v8'
 import { runInNewContext } from 'node:vm'
-import { Cluster, GroupConsumer, offsetsOf, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, GroupConsumer, Producer, readTopics } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { startCluster, type TestCluster } from '../src/index.ts'
 
@@ -60,7 +61,9 @@ test('records can be read as soon as their leader has them', async () => {
   await producer.send([{ topic: 'orders', value: 'a' }])
   const topicPartition = { topic: 'orders', partition: 0 }
   assert.deepEqual(await offsetsOf(kafka, [topicPartition], 'written'), [{ ...topicPartition, offset: 1 }])
-  assert.deepEqual(await offsetsOf(kafka, [topicPartition], 'latest'), [{ ...topicPartition, offset: 0 }])
+  assert.deepEqual(await new Admin(kafka).listOffsets([topicPartition], 'latest'), [
+    { ...topicPartition, offset: 0 },
+  ])
   await producer.close()
 })
 

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { Cluster, commitOffsets, committedOffsets, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { apis, decodeRequest, decodeResponse, encodeRequest, errorCode } from '@vivarium/kafka-protocol'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { until } from '../../test-support/src/until.ts'
@@ -79,13 +79,16 @@ test('requests of a chosen kind fail, wait or lose their connection', async () =
   const broker = cluster.broker(1)
   await using patient = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   const partitionOffset = { topic: 'orders', partition: 0, offset: 7 }
-  await commitOffsets(patient, [{ ...partitionOffset, offset: 1 }], { groupId: 'billing' })
+  await new Admin(patient).alterConsumerGroupOffsets('billing', [{ ...partitionOffset, offset: 1 }])
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 0 })
-  const commit = () => commitOffsets(kafka, [partitionOffset], { groupId: 'billing' })
+  const commit = () => new Admin(kafka).alterConsumerGroupOffsets('billing', [partitionOffset])
 
   broker.inject('OffsetCommit', { error: 'GROUP_AUTHORIZATION_FAILED', times: 1 })
   await assert.rejects(commit(), { code: errorCode.GROUP_AUTHORIZATION_FAILED })
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, 1)
+  assert.equal(
+    (await new Admin(kafka).listConsumerGroupOffsets('billing', null, { requireStable: true }))[0]!.offset,
+    1,
+  )
 
   broker.inject('OffsetCommit', { disconnect: true, times: 1 })
   await assert.rejects(commit(), /closed the connection|ECONNRESET/)
@@ -95,7 +98,10 @@ test('requests of a chosen kind fail, wait or lose their connection', async () =
   await commit()
   assert.ok(performance.now() - startMs >= 59)
   stopDelay()
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, partitionOffset.offset)
+  assert.equal(
+    (await new Admin(kafka).listConsumerGroupOffsets('billing', null, { requireStable: true }))[0]!.offset,
+    partitionOffset.offset,
+  )
 
   assert.throws(() => broker.inject('Comit', {}), /unknown request Comit; use one of Produce, Fetch/)
 })
@@ -106,14 +112,17 @@ test('a request can be processed although its response is lost', async () => {
   const broker = cluster.broker(1)
   await using kafka = new Cluster({ bootstrapServers: cluster.bootstrapServers })
   const partitionOffset = { topic: 'orders', partition: 0, offset: 7 }
-  await commitOffsets(kafka, [{ ...partitionOffset, offset: 1 }], { groupId: 'billing' })
+  await new Admin(kafka).alterConsumerGroupOffsets('billing', [{ ...partitionOffset, offset: 1 }])
   await using impatient = new Cluster({ bootstrapServers: cluster.bootstrapServers, retryForMs: 0 })
   broker.inject('OffsetCommit', { loseAnswer: true, times: 1 })
   await assert.rejects(
-    commitOffsets(impatient, [partitionOffset], { groupId: 'billing' }),
+    new Admin(impatient).alterConsumerGroupOffsets('billing', [partitionOffset]),
     /closed|ECONNRESET/,
   )
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, partitionOffset.offset)
+  assert.equal(
+    (await new Admin(kafka).listConsumerGroupOffsets('billing', null, { requireStable: true }))[0]!.offset,
+    partitionOffset.offset,
+  )
 
   const [careful, careless] = [new Producer(kafka), new Producer(kafka, { isIdempotent: false })]
   for (const producer of [careful, careless]) {
@@ -139,9 +148,12 @@ test('leaders and coordinators move on request', async () => {
   assert.equal(await cluster.moveLeader('orders'), leader)
 
   const partitionOffset = { topic: 'orders', partition: 0, offset: 1 }
-  await commitOffsets(kafka, [partitionOffset], { groupId: 'billing' })
+  await new Admin(kafka).alterConsumerGroupOffsets('billing', [partitionOffset])
   const first = await cluster.moveCoordinator('billing')
-  assert.equal((await committedOffsets(kafka, 'billing', null))[0]!.offset, 1)
+  assert.equal(
+    (await new Admin(kafka).listConsumerGroupOffsets('billing', null, { requireStable: true }))[0]!.offset,
+    1,
+  )
   assert.equal(await cluster.moveCoordinator('billing'), 3 - first)
   await cluster.moveCoordinator('payments', 'transaction')
 

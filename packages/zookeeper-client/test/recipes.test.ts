@@ -12,10 +12,10 @@ import {
   addToQueue,
   awaitBarrier,
   candidatesOf,
+  enterDoubleBarrier,
   type Held,
   joinGroup,
   leadershipOf,
-  meetOthers,
   membersOf,
   readCounter,
   removeBarrier,
@@ -129,9 +129,9 @@ test('a barrier blocks clients, and a double barrier lets them start together', 
   await removeBarrier(zk, '/barriers/migration')
   await waiting
 
-  const first = meetOthers(zk, '/barriers/start', 'a', 3)
-  await meetOthers(zk, '/barriers/start', 'b', 3, { signal: AbortSignal.timeout(20) }).catch(() => {})
-  await Promise.all([first, meetOthers(zk, '/barriers/start', 'c', 3)])
+  const first = enterDoubleBarrier(zk, '/barriers/start', 'a', 3)
+  await enterDoubleBarrier(zk, '/barriers/start', 'b', 3, { signal: AbortSignal.timeout(20) }).catch(() => {})
+  await Promise.all([first, enterDoubleBarrier(zk, '/barriers/start', 'c', 3)])
 })
 
 test('each item of a queue goes to one client, the oldest first', async () => {

@@ -1,4 +1,4 @@
-import { type Cluster, offsetsOf, type TopicInfo } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type TopicInfo } from '@vivarium/kafka-client'
 import { type Metric, prometheusText, type Sample } from '@vivarium/platform'
 import { readable } from './brokers/broker-pings.ts'
 import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
@@ -78,7 +78,7 @@ export class Exporter {
     )
     const led = await readable(this.#cluster, positions)
     const offsets = async (at: 'earliest' | 'latest') => {
-      const found = led.length === 0 ? [] : await offsetsOf(this.#cluster, led, at)
+      const found = led.length === 0 ? [] : await new Admin(this.#cluster).listOffsets(led, at)
       return new Map(found.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))
     }
     const [starts, ends, groups] = await Promise.all([

@@ -1,5 +1,6 @@
 import { errorCode, type MetadataResponse, ZERO_UUID } from '@vivarium/kafka-protocol'
 import { ServerError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
 
 export interface PartitionInfo {
   /** Id of the leading broker; −1 while there is none. */
@@ -16,6 +17,12 @@ export interface TopicInfo {
   topicId: string
   isInternal: boolean
   partitions: PartitionInfo[]
+}
+
+export function partitionsOf(topics: readonly TopicInfo[]): TopicPartition[] {
+  return topics.flatMap(({ name, partitions }) =>
+    partitions.map((_, partition) => ({ topic: name, partition })),
+  )
 }
 
 interface Known {

@@ -3,7 +3,7 @@ import { healthyNetwork } from '@vivarium/simulator'
 import type { CachedTopic } from '../../../broker/src/metadata/metadata-cache.ts'
 import type { Host } from '../../../test-support/src/simulation/host.ts'
 import { brokerFaults } from '../../../test-support/src/simulation/site.ts'
-import { type Cluster, createTopics, deleteTopics } from '../../src/index.ts'
+import { Admin, type Cluster } from '../../src/index.ts'
 import { replaceTopic } from './replacing.ts'
 import { fleetingTopic, type Site, topics } from './site.ts'
 
@@ -72,13 +72,13 @@ async function recreate(site: Site, admin: Cluster): Promise<void> {
     while (!brokers.every(({ broker }) => broker !== null && isSo(broker.metadata.topic(fleetingTopic))))
       await admin.pause(10)
   }
-  await deleteTopics(admin, [fleetingTopic])
+  await new Admin(admin).deleteTopics([fleetingTopic])
   await until(topic => topic === null)
   // Offsets have no topic id before Kafka 4.1. So a member that has not noticed the deletion would commit its old one for the
   // new topic.
   await admin.pause(noticeMs)
   // There may be too few brokers for the replicas, so this repeats the attempt.
-  while (!(await succeeds(createTopics(admin, [{ name: fleetingTopic, partitions: 1 }]))))
+  while (!(await succeeds(new Admin(admin).createTopics([{ name: fleetingTopic, partitions: 1 }]))))
     await admin.pause(100)
   await until(topic => topic !== null && topic.partitions.get(0)!.leader >= 0)
   site.era++

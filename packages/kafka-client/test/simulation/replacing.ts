@@ -1,4 +1,4 @@
-import { type Cluster, createTopics, deleteTopics, Producer, readTopics } from '../../src/index.ts'
+import { Admin, type Cluster, Producer, readTopics } from '../../src/index.ts'
 import type { Site } from './site.ts'
 
 /**
@@ -7,7 +7,7 @@ import type { Site } from './site.ts'
  */
 export async function replaceTopic({ world }: Site, client: Cluster): Promise<void> {
   const topic = `replaced-${world.nowMs.toFixed()}`
-  const create = () => createTopics(client, [{ name: topic, partitions: 1 }])
+  const create = () => new Admin(client).createTopics([{ name: topic, partitions: 1 }])
   const producer = new Producer(client)
   const seen = new Set<string>()
   const stop = new AbortController()
@@ -24,7 +24,7 @@ export async function replaceTopic({ world }: Site, client: Cluster): Promise<vo
   await create()
   const reading = read()
   await write('old')
-  await deleteTopics(client, [topic])
+  await new Admin(client).deleteTopics([topic])
   await create()
   await write('new')
   stop.abort()

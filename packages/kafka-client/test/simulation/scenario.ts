@@ -4,7 +4,7 @@ import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
 import { Site as AnySite, recoveryMs } from '../../../test-support/src/simulation/site.ts'
-import { createTopics } from '../../src/index.ts'
+import { Admin } from '../../src/index.ts'
 import { consuming, HandledRecords } from './consuming.ts'
 import { copying, copyingGroup, wrongCopies } from './copying.ts'
 import { crash, jobsTopic } from './crashing.ts'
@@ -105,7 +105,7 @@ async function begin(site: Site, { sent, transactions, handled, followed }: Book
   const admin = new Process('admin', '10.0.5.1', site).connect()
   const created = [...topics, copiesTopic].map((name, i) => ({ name, partitions: i + 1 }))
   const narrow = { name: narrowTopic, partitions: 1, configs: { 'max.message.bytes': '1000' } }
-  await during(world, 'the topics are there', createTopics(admin, [...created, narrow]))
+  await during(world, 'the topics are there', new Admin(admin).createTopics([...created, narrow]))
   let lastAddress = 10
   const hosts = (name: string, count: number, program: Program) =>
     Array.from(

@@ -3,7 +3,7 @@ import { subscribe } from 'node:diagnostics_channel'
 import { healthyNetwork, World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Host, Process, type Program } from '../../../test-support/src/simulation/host.ts'
-import { type Cluster, createTopics, JobQueue, Producer, shareGroupProgress } from '../../src/index.ts'
+import { Admin, type Cluster, JobQueue, Producer } from '../../src/index.ts'
 import { Site } from './site.ts'
 
 // Faults cause warnings, which would otherwise go to stderr.
@@ -89,7 +89,7 @@ export async function work(seed: number): Promise<ReadonlySet<string>> {
   try {
     await start(site.cluster)
     const admin = new Process('admin', '10.0.6.1', site).connect()
-    await during(world, 'the topic is there', createTopics(admin, [{ name: topic, partitions: 2 }]))
+    await during(world, 'the topic is there', new Admin(admin).createTopics([{ name: topic, partitions: 2 }]))
     const workers = [1, 2, 3].map(i => new Host(`w${i}`, `10.0.6.${i + 1}`, site, working(ledger)))
     for (const worker of workers) worker.start()
     const writing = write(admin)
@@ -112,7 +112,11 @@ export async function work(seed: number): Promise<ReadonlySet<string>> {
     await world.until('all jobs are done', recoveryMs, () => ledger.finished.size === jobCount)
     // A job whose lock was lost comes again, although it is finished.
     for (const deadlineMs = world.nowMs + recoveryMs; ; ) {
-      const progress = await during(world, 'the progress is known', shareGroupProgress(admin, 'workers'))
+      const progress = await during(
+        world,
+        'the progress is known',
+        new Admin(admin).listShareGroupOffsets('workers'),
+      )
       if (progress.every(({ lag }) => lag === 0)) break
       assert.ok(world.nowMs < deadlineMs, `the brokers wait for jobs: ${JSON.stringify(progress)}`)
       await world.pass(500)

@@ -1,11 +1,5 @@
-import {
-  type Cluster,
-  createTopics,
-  DamagedRecordsError,
-  describeConfigs,
-  offsetsOf,
-  PartitionReader,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
+import { PartitionReader } from '@vivarium/kafka-client/internal'
 import { ConfigError, type Log } from '@vivarium/platform'
 import { decodeRecord, type SchemaRecord } from '../store/records.ts'
 
@@ -40,12 +34,12 @@ export class SchemaLog {
     if (found.length === 0) {
       const copies = Math.min(replicationFactor, this.#cluster.brokers.size)
       const configs = { 'cleanup.policy': 'compact' }
-      await createTopics(this.#cluster, [
+      await new Admin(this.#cluster).createTopics([
         { name: this.#topic, partitions: 1, replicationFactor: copies, configs },
       ])
     }
     const owner = { type: 'topic', name: this.#topic } as const
-    const [policy] = await describeConfigs(this.#cluster, owner, ['cleanup.policy'])
+    const [policy] = await new Admin(this.#cluster).describeConfigs(owner, ['cleanup.policy'])
     if (policy?.value === 'compact') return
     throw new ConfigError({
       key: 'kafkastore.topic',
@@ -113,7 +107,7 @@ export class SchemaLog {
 
   /** Returns the end offset of the topic. */
   async end(): Promise<number> {
-    const [latest] = await offsetsOf(this.#cluster, [{ topic: this.#topic, partition }], 'latest')
+    const [latest] = await new Admin(this.#cluster).listOffsets([{ topic: this.#topic, partition }], 'latest')
     return latest!.offset
   }
 }

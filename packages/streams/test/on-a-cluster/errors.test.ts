@@ -2,7 +2,7 @@
 import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import { setTimeout } from 'node:timers/promises'
-import { Cluster, createTopics, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import { until } from '../../../test-support/src/until.ts'
 import { app, int64, json, type Running, type StartOptions, text, topic } from '../../src/index.ts'
 import { type Brokers, startBrokers } from '../brokers.ts'
@@ -20,7 +20,7 @@ after(async () => {
 })
 
 test('a function decides what happens to records that cannot be read, processed or written', async () => {
-  await createTopics(cluster, [
+  await new Admin(cluster).createTopics([
     { name: 'mixed', partitions: 1 },
     { name: 'whole', partitions: 1 },
     { name: 'failed', partitions: 1 },
@@ -55,10 +55,10 @@ test('a function decides what happens to records that cannot be read, processed 
 })
 
 test('a record that cannot be read or processed becomes a dead letter, with the reason in its headers', async () => {
-  await createTopics(cluster, [{ name: 'numbers', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'numbers', partitions: 1 }])
   const halving = app('halving')
   const halves = topic('halves', { value: json<number>() })
-  await createTopics(cluster, [{ name: 'halves', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'halves', partitions: 1 }])
   halving
     .stream(topic('numbers', { value: json<number>() }))
     .mapValues(n => {
@@ -87,7 +87,7 @@ test('a record that cannot be read or processed becomes a dead letter, with the 
 })
 
 test('with exactly once, the results of asynchronous calls count once, even when instances stop and calls fail', async t => {
-  await createTopics(cluster, [
+  await new Admin(cluster).createTopics([
     { name: 'questions', partitions: 2 },
     { name: 'answered', partitions: 1 },
     { name: 'unanswered', partitions: 1 },
@@ -153,7 +153,7 @@ test('with exactly once, the results of asynchronous calls count once, even when
 })
 
 test('a record that cannot be processed stops the application by default, with its offset and the reason', async () => {
-  await createTopics(cluster, [{ name: 'words', partitions: 1 }])
+  await new Admin(cluster).createTopics([{ name: 'words', partitions: 1 }])
   const strict = app('strict')
   strict.stream(topic('words', { value: text })).peek(word => assert.notEqual(word, 'bad', 'a bad word'))
   const running = await strict.start({ bootstrapServers: servers.bootstrap, state: 'memory' })

@@ -5,16 +5,8 @@ import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { after, before, test } from 'node:test'
-import {
-  Cluster,
-  committedOffsets,
-  createTopics,
-  describeGroup,
-  listGroups,
-  PartitionReader,
-  Producer,
-  readTopics,
-} from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
+import { PartitionReader } from '@vivarium/kafka-client/internal'
 import { BusyProgram } from '../../../test-support/src/busy-program.ts'
 import { until } from '../../../test-support/src/until.ts'
 import {
@@ -32,13 +24,15 @@ import { counting, threaded } from '../counting-app.ts'
 
 let servers: Brokers
 let cluster: Cluster
+let admin: Admin
 let folder: string
 
 before(async () => {
   servers = await startBrokers()
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
   folder = await mkdtemp(join(tmpdir(), 'streams-'))
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'orders', partitions: 4 },
     { name: 'counts', partitions: 2 },
   ])
@@ -84,7 +78,7 @@ test('counts continue after restarts, with the state on disk, and from the chang
       () => `round ${round}: ${JSON.stringify(running.status)}`,
     )
   }
-  assert.ok((await listGroups(cluster)).includes('shop'))
+  assert.ok((await admin.listGroups()).map(({ groupId }) => groupId).includes('shop'))
   const names = (await cluster.refresh(null)).map(({ name }) => name)
   assert.ok(names.includes('shop-per-customer-repartition') && names.includes('shop-per-customer-changelog'))
 })
@@ -117,7 +111,7 @@ test('threads share the work, and the tables of all can be read', async () => {
     () => JSON.stringify([running.status, [...processed]]),
   )
   unsubscribe('vivarium:streams:commit', followed)
-  const memberCount = async () => (await describeGroup(cluster, 'threaded')).members.length
+  const memberCount = async () => (await admin.describeConsumerGroups(['threaded']))[0].members.length
   await until(
     async () => (await memberCount()) === 2,
     () => 'the threads take each other’s place',
@@ -125,7 +119,7 @@ test('threads share the work, and the tables of all can be read', async () => {
 })
 
 test('each call of close waits until the work is committed', async () => {
-  await createTopics(cluster, [{ name: 'last-words', partitions: 1 }])
+  await admin.createTopics([{ name: 'last-words', partitions: 1 }])
   await using producer = new Producer(cluster)
   await producer.send([{ topic: 'last-words', value: 'bye' }])
   const seen = Promise.withResolvers<string>()
@@ -144,7 +138,7 @@ test('each call of close waits until the work is committed', async () => {
   })
   await running.close()
   assert.ok(isClosed)
-  assert.equal((await committedOffsets(cluster, 'leaving', null))[0]?.offset, 1)
+  assert.equal((await admin.listConsumerGroupOffsets('leaving', null, { requireStable: true }))[0]?.offset, 1)
 })
 
 test('a partition is fetched by the instance that owns it, and by no other', async t => {
@@ -155,7 +149,7 @@ test('a partition is fetched by the instance that owns it, and by no other', asy
     for (const { topic: name, partition } of fetched) if (name === 'shared') readers[partition]!.push(this)
     return fetched
   })
-  await createTopics(cluster, [{ name: 'shared', partitions: 2 }])
+  await admin.createTopics([{ name: 'shared', partitions: 2 }])
   const sharing = app('sharing')
   sharing.stream(topic('shared', { value: text })).peek(() => {})
   const options: StartOptions = { bootstrapServers: servers.bootstrap, state: 'memory', commitEvery: '50ms' }
@@ -184,7 +178,7 @@ test('a partition is fetched by the instance that owns it, and by no other', asy
 })
 
 test('an instance that pauses keeps its tasks and resumes where it stopped', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'steps', partitions: 1 },
     { name: 'taken', partitions: 1 },
   ])
@@ -227,7 +221,7 @@ test('an instance that pauses keeps its tasks and resumes where it stopped', asy
 })
 
 test('an application that uses the id of another one is told what differs, and the other one keeps running', async () => {
-  await createTopics(cluster, [{ name: 'lines', partitions: 1 }])
+  await admin.createTopics([{ name: 'lines', partitions: 1 }])
   const options: StartOptions = { bootstrapServers: servers.bootstrap, state: 'memory' }
   const lines = app('twins')
   lines.stream(topic('lines', { value: text })).peek(() => {})
@@ -278,7 +272,7 @@ test('another instance keeps a standby replica and takes over immediately', asyn
 })
 
 test('an instance with a backlog gives tasks to one that joins', async () => {
-  await createTopics(cluster, [{ name: 'backlog', partitions: 2 }])
+  await admin.createTopics([{ name: 'backlog', partitions: 2 }])
   const producer = new Producer(cluster)
   await producer.send(Array.from({ length: 10_000 }, (_, i) => ({ topic: 'backlog', value: `${i}` })))
   await producer.close()
@@ -324,7 +318,7 @@ test('with exactly once every count is written once, or brokers without transact
 })
 
 test('heartbeats and commits run between the records of a step that computes for a long time', async () => {
-  await createTopics(cluster, [{ name: 'pictures', partitions: 3 }])
+  await admin.createTopics([{ name: 'pictures', partitions: 3 }])
   await using producer = new Producer(cluster)
   await producer.send(
     Array.from({ length: 30 }, (_, i) => ({ topic: 'pictures', partition: i % 3, value: '' })),

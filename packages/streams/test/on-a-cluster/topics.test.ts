@@ -3,13 +3,7 @@ import assert from 'node:assert/strict'
 import { after, before, test } from 'node:test'
 import {
   Admin,
-  addPartitions,
   Cluster,
-  createTopics,
-  deleteOffsets,
-  deleteTopics,
-  describeConfigs,
-  offsetsOf,
   Producer,
   partitionOf,
   readTopics,
@@ -22,10 +16,12 @@ import type { Order } from '../counting-app.ts'
 
 let servers: Brokers
 let cluster: Cluster
+let admin: Admin
 
 before(async () => {
   servers = await startBrokers()
   cluster = new Cluster({ bootstrapServers: servers.bootstrap })
+  admin = new Admin(cluster)
 })
 after(async () => {
   await cluster?.close()
@@ -43,7 +39,7 @@ test('records keep their timestamps, even in internal topics that were created w
     .toStream()
     .to(perDay)
   const byBrokers = { 'message.timestamp.type': 'LogAppendTime' }
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'january', partitions: 4 },
     { name: 'per-day', partitions: 1 },
     { name: 'monthly-days-repartition', partitions: 4, configs: byBrokers },
@@ -57,7 +53,7 @@ test('records keep their timestamps, even in internal topics that were created w
     commitEvery: '50ms',
   })
   for (const name of ['monthly-days-repartition', 'monthly-days-changelog']) {
-    const settings = await describeConfigs(cluster, { type: 'topic', name }, ['message.timestamp.type'])
+    const settings = await admin.describeConfigs({ type: 'topic', name }, ['message.timestamp.type'])
     assert.deepEqual(
       settings.map(({ value }) => value),
       ['CreateTime'],
@@ -80,7 +76,7 @@ test('records keep their timestamps, even in internal topics that were created w
 
 test('a pattern also finds topics that are created later, and reads them from their first record', async () => {
   const all = topic('all-visits', { value: text })
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'visits-a', partitions: 2 },
     { name: all.name, partitions: 1 },
   ])
@@ -106,19 +102,19 @@ test('a pattern also finds topics that are created later, and reads them from th
   const first = await visits.start(options)
   await visit('visits-a', '1')
   await read('1')
-  await createTopics(cluster, [{ name: 'visits-b', partitions: 3 }])
+  await admin.createTopics([{ name: 'visits-b', partitions: 3 }])
   await visit('visits-b', '2')
   await read('2')
   // Brokers would also let these offsets expire, and the next start would read the topic again.
   await assert.rejects(
-    deleteOffsets(cluster, 'visits', [{ topic: 'visits-b', partition: 0 }]),
+    admin.deleteConsumerGroupOffsets('visits', [{ topic: 'visits-b', partition: 0 }]),
     /GROUP_SUBSCRIBED_TO_TOPIC/,
   )
-  await deleteTopics(cluster, ['visits-a'])
+  await admin.deleteTopics(['visits-a'])
   await visit('visits-b', '3')
   await read('3')
   await first.close()
-  await createTopics(cluster, [{ name: 'visits-c', partitions: 1 }])
+  await admin.createTopics([{ name: 'visits-c', partitions: 1 }])
   await visit('visits-c', '4')
   await using _ = await visits.start(options)
   assert.deepEqual(await read('4'), ['1', '2', '3', '4'])
@@ -130,7 +126,7 @@ test('partitions that are added while an application runs are read, too', async 
     .stream(topic('grown', { value: text }))
     .groupBy(word => word)
     .count('words')
-  await createTopics(cluster, [{ name: 'grown', partitions: 1 }])
+  await admin.createTopics([{ name: 'grown', partitions: 1 }])
   await using producer = new Producer(cluster)
   await producer.send([{ topic: 'grown', value: 'word' }])
   await using running = await growing.start({
@@ -146,16 +142,13 @@ test('partitions that are added while an application runs are read, too', async 
       () => JSON.stringify(running.status),
     )
   await isCounted(1)
-  await addPartitions(cluster, 'grown', 3)
+  await admin.createPartitions('grown', 3)
   await producer.send([1, 2].map(partition => ({ topic: 'grown', value: 'word', partition })))
   await isCounted(3)
 })
 
 test('results go to the partitions that are added to their topic while an application runs', async () => {
-  await createTopics(
-    cluster,
-    ['narrow', 'widened'].map(name => ({ name, partitions: 1 })),
-  )
+  await admin.createTopics(['narrow', 'widened'].map(name => ({ name, partitions: 1 })))
   const copying = app('copying')
   copying.stream(topic('narrow', { value: text })).to(topic('widened', { value: text }))
   const options = {
@@ -164,12 +157,12 @@ test('results go to the partitions that are added to their topic while an applic
     metadataMaxAgeMs: 3_000,
   } as const
   await using _running = await copying.start({ ...options, state: 'memory' })
-  await addPartitions(cluster, 'widened', 2)
+  await admin.createPartitions('widened', 2)
   await using producer = new Producer(cluster)
   await until(
     async () => {
       await producer.send([{ topic: 'narrow', value: 'word' }])
-      const [end] = await offsetsOf(cluster, [{ topic: 'widened', partition: 1 }], 'latest')
+      const [end] = await admin.listOffsets([{ topic: 'widened', partition: 1 }], 'latest')
       return end!.offset > 0
     },
     () => 'the new partition gets no result',
@@ -177,7 +170,7 @@ test('results go to the partitions that are added to their topic while an applic
 })
 
 test('all windows of a key are in the partition of the key', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'minutes', partitions: 4 },
     { name: 'per-minute', partitions: 5 },
   ])
@@ -211,7 +204,7 @@ test('all windows of a key are in the partition of the key', async () => {
 })
 
 test('a result goes to the partition that it chooses', async () => {
-  await createTopics(cluster, [
+  await admin.createTopics([
     { name: 'plain', partitions: 1 },
     { name: 'chosen', partitions: 3 },
   ])
@@ -236,14 +229,11 @@ test('with exactly-once, `latest` starts before the records of a transaction tha
     topic('payments', { value: text, startAt: 'latest' }),
     topic('receipts', { value: text }),
   ]
-  await createTopics(
-    cluster,
-    [input, output].map(({ name }) => ({ name, partitions: 1 })),
-  )
+  await admin.createTopics([input, output].map(({ name }) => ({ name, partitions: 1 })))
   await using producer = new TransactionalProducer(cluster, { transactionalId: 'payer' })
   await producer.send([{ topic: input.name, value: 'open' }])
   await until(
-    async () => (await offsetsOf(cluster, [{ topic: input.name, partition: 0 }], 'latest'))[0]!.offset === 1,
+    async () => (await admin.listOffsets([{ topic: input.name, partition: 0 }], 'latest'))[0]!.offset === 1,
   )
   const receipts = app('receipts')
   receipts.stream(input).to(output)
@@ -252,7 +242,7 @@ test('with exactly-once, `latest` starts before the records of a transaction tha
     state: 'memory',
     guarantee: 'exactly-once',
   })
-  const committed = await new Admin(cluster).listConsumerGroupOffsets('receipts')
+  const committed = await admin.listConsumerGroupOffsets('receipts')
   assert.deepEqual(
     committed.map(({ offset }) => offset),
     [0],

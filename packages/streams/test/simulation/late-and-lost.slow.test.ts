@@ -1,7 +1,7 @@
 // State stays correct when its changelog writes arrive late, arrive without their results, or are no longer in their topic.
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { createTopics } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
 import { type App, text, topic, tumbling, within } from '../../src/index.ts'
 import { Disk } from './disk.ts'
@@ -122,7 +122,7 @@ test('a suppressed result is written after a crash that only its state has survi
   )
   const keeper = site.cluster.brokers[0]!
   const unmatched = { name: out.name, partitions: 1, replicas: [[keeper.id]] }
-  await during(world, 'the topic is there', createTopics(admin, [unmatched]))
+  await during(world, 'the topic is there', new Admin(admin).createTopics([unmatched]))
   await run(first)
   await send({ topic: words.name, key: 'tea', value: 'green', timestampMs: 1_000 })
   await world.pass(3_000)

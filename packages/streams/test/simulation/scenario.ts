@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { createTopics } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { ended, Host, Process } from '../../../test-support/src/simulation/host.ts'
@@ -76,7 +76,7 @@ export async function startWithTopics(site: Site): Promise<void> {
     ...inputs.map(name => ({ name, partitions: 2 })),
     ...outputs.map(name => ({ name, partitions: 1 })),
   ]
-  await during(world, 'the topics are there', createTopics(admin, topics))
+  await during(world, 'the topics are there', new Admin(admin).createTopics(topics))
 }
 
 /** Starts the brokers, and one or two of three instances. */

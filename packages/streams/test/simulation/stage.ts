@@ -1,14 +1,6 @@
 // A stage for tests that cause one fault at a chosen moment, in virtual time.
 import { subscribe } from 'node:diagnostics_channel'
-import {
-  createTopics,
-  deleteRecordsBefore,
-  type OutgoingRecord,
-  offsetsOf,
-  Producer,
-  type ReceivedRecord,
-  readTopics,
-} from '@vivarium/kafka-client'
+import { Admin, type OutgoingRecord, Producer, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import { World } from '@vivarium/simulator'
 import { during, start } from '../../../test-support/src/simulation/cluster.ts'
 import { Process } from '../../../test-support/src/simulation/host.ts'
@@ -36,7 +28,7 @@ export async function setUp(
   const admin = new Process('admin', '10.0.5.1', site).connect()
   const producer = new Producer(admin)
   const topics = [words, others].map(({ name }) => ({ name, partitions }))
-  await during(world, 'the topics are there', createTopics(admin, topics))
+  await during(world, 'the topics are there', new Admin(admin).createTopics(topics))
   const results: string[] = []
   const warnings: string[] = []
   const onEvent = (event: StreamsEvent) => event.type === 'warning' && warnings.push(event.message)
@@ -76,8 +68,12 @@ export async function setUp(
     },
     /** Deletes all records of a topic, as its retention does. */
     async expire(name: string): Promise<void> {
-      const ends = await during(world, 'its end', offsetsOf(admin, [{ topic: name, partition: 0 }], 'latest'))
-      await during(world, 'the deletion', deleteRecordsBefore(admin, ends))
+      const ends = await during(
+        world,
+        'its end',
+        new Admin(admin).listOffsets([{ topic: name, partition: 0 }], 'latest'),
+      )
+      await during(world, 'the deletion', new Admin(admin).deleteRecords(ends))
     },
     /** The last count of each word in the changelog: what remains of it after compaction. */
     async compacted(): Promise<Record<string, number>> {

@@ -5,7 +5,7 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import { createTopics } from '@vivarium/kafka-client'
+import { Admin } from '@vivarium/kafka-client'
 import { pack } from '../../../test-support/src/packed-folder.ts'
 import { StoredCluster } from '../../../test-support/src/stored-cluster.ts'
 import { applications, beforeUpgrade, inputTopics, resultsTopic, send, shop, untilWritten } from './shop.ts'
@@ -15,10 +15,7 @@ const release = await import(pathToFileURL(join(clone, 'packages/streams/src/ind
 const folder = await mkdtemp(join(tmpdir(), 'stored-state-'))
 await using cluster = await StoredCluster.start(folder)
 const names = [...inputTopics, ...applications.map(({ id }) => resultsTopic(id))]
-await createTopics(
-  cluster.kafka,
-  names.map(name => ({ name, partitions: 1 })),
-)
+await new Admin(cluster.kafka).createTopics(names.map(name => ({ name, partitions: 1 })))
 await send(cluster.kafka, beforeUpgrade)
 const { bootstrapServers } = cluster
 for (const { id, guarantee, keepsFolder } of applications) {

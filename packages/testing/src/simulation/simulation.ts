@@ -1,4 +1,5 @@
-import { describeGroup, offsetsOf, Producer, type Topic } from '@vivarium/kafka-client'
+import { Admin, Producer, type Topic } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { sleep } from '@vivarium/platform'
 import { KafkaState, type NewTopic } from '../kafka-state.ts'
 import {
@@ -96,7 +97,7 @@ export function simulationOf(test: Actor): Simulation {
     const partitions = found.partitions.map((_, partition) => ({ topic, partition }))
     const written = await offsetsOf(cluster, partitions, 'written')
     const isStable = async () =>
-      (await offsetsOf(cluster, partitions, 'latest', true)).every(
+      (await new Admin(cluster).listOffsets(partitions, 'latest', { isReadCommitted: true })).every(
         ({ partition, offset }) => offset >= written.find(one => one.partition === partition)!.offset,
       )
     await waits.poll(isStable, () => `the open transactions in topic ${topic} have ended`)
@@ -164,7 +165,10 @@ export function simulationOf(test: Actor): Simulation {
       const isCaughtUp = async () => {
         problem = await kafka().whyBehind(group, run.world.nowMs > exactFromMs)
         // Brokers do not tell the topics of a group while it rebalances, so its lag may be incomplete.
-        if (problem === '' && /Rebalance$/.test((await describeGroup(kafka().cluster, group)).state))
+        if (
+          problem === '' &&
+          /Rebalance$/.test((await new Admin(kafka().cluster).describeConsumerGroups([group]))[0].state)
+        )
           problem = 'it is rebalancing'
         return problem === ''
       }

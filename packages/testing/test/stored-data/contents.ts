@@ -1,13 +1,4 @@
-import {
-  type Cluster,
-  commitOffsets,
-  committedOffsets,
-  createTopics,
-  deleteRecordsBefore,
-  Producer,
-  readTopics,
-  TransactionalProducer,
-} from '@vivarium/kafka-client'
+import { Admin, type Cluster, Producer, readTopics, TransactionalProducer } from '@vivarium/kafka-client'
 import type { ZooKeeper } from '@vivarium/zookeeper-client'
 import type { StoredCluster } from '../../../test-support/src/stored-cluster.ts'
 
@@ -19,7 +10,7 @@ const keys = 10
 /** Writes examples of all kinds of data that users store. */
 export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
   const topic = (name: string, configs = {}) => ({ name, partitions: 1, replicationFactor: 2, configs })
-  await createTopics(kafka, [
+  await new Admin(kafka).createTopics([
     topic('codecs', { 'segment.bytes': '700' }),
     topic('compacted', {
       'cleanup.policy': 'compact',
@@ -42,7 +33,7 @@ export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
     await producer.send([{ topic: 'compacted', key: `k${i % keys}`, value: `value ${i}` }])
   for (const value of 'abcdef') await producer.send([{ topic: 'shortened', value }])
   await producer.close()
-  await deleteRecordsBefore(kafka, [{ topic: 'shortened', partition: 0, offset: 4 }])
+  await new Admin(kafka).deleteRecords([{ topic: 'shortened', partition: 0, offset: 4 }])
   const transactional = new TransactionalProducer(kafka, { transactionalId: 'copier' })
   await transactional.start()
   for (const [outcome, offset] of [
@@ -56,7 +47,9 @@ export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
     await transactional[outcome]()
   }
   await transactional.close()
-  await commitOffsets(kafka, [{ topic: 'compacted', partition: 0, offset: 42 }], { groupId: 'billing' })
+  await new Admin(kafka).alterConsumerGroupOffsets('billing', [
+    { topic: 'compacted', partition: 0, offset: 42 },
+  ])
   // Waits until the log is compacted: then only the newest record of each key is left, except in the last segments.
   while ((await recordsOf(kafka, 'compacted')).length > 40);
 
@@ -71,7 +64,12 @@ export async function fill({ kafka, zookeeper }: StoredCluster): Promise<void> {
 /** Returns all data that clients can read, as plain objects. */
 export async function survey({ kafka, zookeeper }: StoredCluster): Promise<unknown> {
   const records = await Promise.all(topics.map(async name => [name, await recordsOf(kafka, name)]))
-  const offsets = await Promise.all(groups.map(async id => [id, await committedOffsets(kafka, id, null)]))
+  const offsets = await Promise.all(
+    groups.map(async id => [
+      id,
+      await new Admin(kafka).listConsumerGroupOffsets(id, null, { requireStable: true }),
+    ]),
+  )
   return JSON.parse(
     JSON.stringify({
       records: Object.fromEntries(records),

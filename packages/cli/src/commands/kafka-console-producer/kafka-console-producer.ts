@@ -146,7 +146,7 @@ async function senderSettings(options: Given, io: CommandIo) {
   const retries =
     options.integer('message-send-max-retries', { min: 0 }) ??
     Math.min(milliseconds(properties, 'retries', 1200), 10_000)
-  const retryPauseMs =
+  const retryBackoffMs =
     options.integer('retry-backoff-ms', { min: 0 }) ?? milliseconds(properties, 'retry.backoff.ms', 100)
   const { tls, sasl } = await clientSecurity(properties)
   return {
@@ -158,7 +158,7 @@ async function senderSettings(options: Given, io: CommandIo) {
     // Idempotence, as in Java's producer: a retry must not store a record twice.
     isIdempotent: acks === -1 && properties.get('enable.idempotence')?.trim() !== 'false',
     requestTimeoutMs,
-    deliveryTimeoutMs: requestTimeoutMs + retries * retryPauseMs,
+    deliveryTimeoutMs: requestTimeoutMs + retries * retryBackoffMs,
   }
 }
 

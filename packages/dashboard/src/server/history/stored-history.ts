@@ -1,4 +1,5 @@
-import { type Cluster, offsetsOf, type RecordCursor, type TopicPartition } from '@vivarium/kafka-client'
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
+import { offsetsOf, type RecordCursor } from '@vivarium/kafka-client/internal'
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
 import type { PastGroup, TimeRange } from '../../api/history.ts'
 import { RequestError } from '../http.ts'

@@ -1,4 +1,5 @@
-import { type Cluster, offsetsOf, type ReadFrom, readTopics } from '@vivarium/kafka-client'
+import { type Cluster, type ReadFrom, readTopics } from '@vivarium/kafka-client'
+import { offsetsOf } from '@vivarium/kafka-client/internal'
 import type { AuditRecord } from '@vivarium/monitor'
 import type { ZnodeChange, ZnodeChanges } from '../../api/znodes.ts'
 
