@@ -221,7 +221,9 @@ export declare class Cluster implements AsyncDisposable {
     forget(names: readonly string[]): void;
     leaderOf(topic: string, partition: number): number | null;
     leaderEpochOf(topic: string, partition: number): number;
-    any<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>): Promise<$kafka_protocol.Infer<R>>;
+    any<Q extends $kafka_protocol.Fields, R extends $kafka_protocol.Fields>(api: $kafka_protocol.Api<Q, R>, body: $kafka_protocol.Encodable<$kafka_protocol.Infer<Q>>, { retryForMs }?: {
+        retryForMs?: number;
+    }): Promise<$kafka_protocol.Infer<R>>;
     /** @deprecated */
     warn(error: Error): void;
     /** @deprecated */

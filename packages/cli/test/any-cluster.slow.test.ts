@@ -8,7 +8,7 @@ import { startCluster, type TestCluster } from '@vivarium/testing'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
 import { compareReplicas } from '../src/commands/kafka-replica-verification/replica-comparison.ts'
-import { Cluster } from '../src/kafka-tools/cluster.ts'
+import { connectTo } from '../src/kafka-tools/cluster.ts'
 import { runCommand } from './run-command.ts'
 
 // Vivarium's own commands for any cluster: doctor, top, bench, clusters and completion.
@@ -217,10 +217,11 @@ test('the verifiable producer and consumer report the same records, and all repl
   const names = [...new Set(read.map(({ name }) => name))]
   const life = ['partitions_assigned', 'records_consumed', 'offsets_committed', 'partitions_revoked']
   assert.deepEqual(names, ['startup_complete', ...life, 'shutdown_complete'])
-  const client = await Cluster.connect(server[1]!, {
+  const client = await connectTo({
+    bootstrapServers: server[1]!,
     clientId: 't',
     requestTimeoutMs: 10_000,
-    totalTimeoutMs: 10_000,
+    retryForMs: 10_000,
   })
   const place = { topic: 'numbers', partition: 0, replicas: [1, 2, 3], offset: 0 }
   // Followers learn the high watermark a moment later than the leader.

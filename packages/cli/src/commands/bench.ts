@@ -1,7 +1,7 @@
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { Admin, type Cluster, Producer } from '@vivarium/kafka-client'
 import { PartitionReader } from '@vivarium/kafka-client/internal'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import type { Latencies } from '../load/latencies.ts'
 import { produceLoad } from '../load/producer-load.ts'
 import type { Output } from '../tool/output.ts'
@@ -40,29 +40,26 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const partitions = options.integer('partitions', { min: 1, max: 1000 }) ?? 6
   const bootstrapServers = options.required('bootstrap-server')
   const security = await securityIn(options.value('command-config'), io)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: 'vivarium-bench',
     retryForMs: 15_000,
     ...security,
   })
   const topic = `vivarium-bench-${process.pid}`
-  await forUser(
-    new Admin(cluster).createTopics([
-      {
-        name: topic,
-        partitions,
-        replicationFactor: options.integer('replication-factor', { min: 1, max: 99 }) ?? -1,
-      },
-    ]),
-  )
+  await new Admin(cluster).createTopics([
+    {
+      name: topic,
+      partitions,
+      replicationFactor: options.integer('replication-factor', { min: 1, max: 99 }) ?? -1,
+    },
+  ])
   try {
     const replicas = (await cluster.topic(topic)).partitions[0]!.replicas.length
     out.text(
       `${size} bytes per record, ${partitions} partitions, ${replicas} replicas, acks=all, one client\n\n`,
     )
-    await forUser(measure(cluster, { topic, size, seconds }, out))
+    await measure(cluster, { topic, size, seconds }, out)
   } finally {
     await new Admin(cluster)
       .deleteTopics([topic])

@@ -1,5 +1,6 @@
 import { apis, describeProducerTraffic } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { metadataOf } from '../kafka-tools/cluster.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -18,9 +19,9 @@ const spec = {
 /** Apache's kafka-broker-api-versions. */
 export const run = tool(spec, async (options, io, out) => {
   return withCluster(options, io, async cluster => {
-    const { brokers } = await cluster.metadata([])
+    const { brokers } = await metadataOf(cluster, [])
     for (const { nodeId, host, port, rack } of brokers.sort((a, b) => a.nodeId - b.nodeId)) {
-      const versions = new Map(await cluster.versionsOf(nodeId))
+      const versions = new Map((await cluster.connection(nodeId)).versions)
       // Brokers do not announce it to Apache's tool.
       versions.delete(describeProducerTraffic.key)
       const keys = new Set([...apis.keys(), ...versions.keys()])

@@ -1,4 +1,5 @@
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { metadataOf } from '../kafka-tools/cluster.ts'
 import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 
@@ -32,7 +33,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       out.text('The target cluster does not support the broker unregistration API.\n')
       return 0
     }
-    const { clusterId } = cluster.firstMetadata
+    const { clusterId } = await metadataOf(cluster, [])
     out.result({ clusterId }, `Cluster ID: ${clusterId}\n`)
     return 0
   })

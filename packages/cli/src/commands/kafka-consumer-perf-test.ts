@@ -1,7 +1,7 @@
-import { Cluster, GroupConsumer } from '@vivarium/kafka-client'
+import { GroupConsumer } from '@vivarium/kafka-client'
 import { clientProperties, milliseconds, warnOfUnused } from '../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../kafka-tools/client-security.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -44,8 +44,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const properties = await clientProperties(options.value('consumer.config'))
   warnOfUnused(properties, consumerKeys, io)
   const security = await clientSecurity(properties)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: properties.get('client.id') ?? 'perf-consumer-client',
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
@@ -56,7 +55,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const reading = new Reading()
   let reported = reading.snapshot()
   // A new topic may be unknown to some brokers for a moment.
-  await forUser(cluster.retry(() => cluster.topic(topic)))
+  await cluster.retry(() => cluster.topic(topic))
   const consumer = new GroupConsumer(cluster, {
     groupId: options.value('group') ?? `perf-consumer-${Math.floor(Math.random() * 100_000)}`,
     topics: [topic],
@@ -66,7 +65,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   try {
     let lastRecordMs = performance.now()
     while (reading.records < wanted && performance.now() - lastRecordMs < timeoutMs) {
-      const records = await forUser(consumer.poll(100))
+      const records = await consumer.poll(100)
       if (records.length > 0) lastRecordMs = performance.now()
       for (const { key, value } of records) reading.add((key?.length ?? 0) + (value?.length ?? 0))
       if (!isDetailed || Date.now() - reported.endMs < intervalMs) continue

@@ -1,6 +1,5 @@
-import type { DelegationToken } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type DelegationToken } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
-import type { Cluster } from '../kafka-tools/cluster.ts'
 import { type Options, UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { tool } from '../tool/tool.ts'
@@ -63,7 +62,7 @@ async function create(cluster: Cluster, options: Given, out: Output): Promise<vo
   const renewers = principals(options, 'renewer-principal')
   const maxLifetimeMs = period(options, 'max-life-time-period')
   const settings = { owner, renewers, maxLifetimeMs }
-  const token = await cluster.admin(admin => admin.createDelegationToken(settings))
+  const token = await new Admin(cluster).createDelegationToken(settings)
   out.text(
     `Calling create token operation with renewers :${listText(renewers)} , max-life-time-period :${maxLifetimeMs}\n`,
   )
@@ -74,7 +73,7 @@ async function create(cluster: Cluster, options: Given, out: Output): Promise<vo
 async function list(cluster: Cluster, options: Given, out: Output): Promise<void> {
   const owners = principals(options, 'owner-principal')
   const asked = owners.length === 0 ? null : owners
-  const tokens = await cluster.admin(admin => admin.describeDelegationToken(asked))
+  const tokens = await new Admin(cluster).describeDelegationToken(asked)
   const whose = owners.length === 0 ? 'current user.' : `owners :${listText(owners)}`
   out.text(`Calling describe token operation for ${whose}\n`)
   out.text(`Total number of tokens : ${tokens.length}\n`)
@@ -84,9 +83,9 @@ async function list(cluster: Cluster, options: Given, out: Output): Promise<void
 async function prolong(cluster: Cluster, options: Given, out: Output, isRenewal: boolean): Promise<void> {
   const hmac = Buffer.from(options.required('hmac'), 'base64')
   const periodMs = period(options, isRenewal ? 'renew-time-period' : 'expiry-time-period')
-  const expiresMs = await cluster.admin(admin =>
-    isRenewal ? admin.renewDelegationToken(hmac, periodMs) : admin.expireDelegationToken(hmac, periodMs),
-  )
+  const expiresMs = isRenewal
+    ? await new Admin(cluster).renewDelegationToken(hmac, periodMs)
+    : await new Admin(cluster).expireDelegationToken(hmac, periodMs)
   const verb = isRenewal ? 'renew' : 'expire'
   const name = isRenewal ? 'renew-time-period' : 'expiry-time-period'
   const hmacText = hmac.toString('base64')

@@ -1,11 +1,16 @@
-import type { PartitionOffset } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type PartitionOffset,
+  PartitionsError,
+  type TopicPartition,
+} from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
-import type { Cluster } from '../kafka-tools/cluster.ts'
 import { partitionsIn, repeated } from '../kafka-tools/json-file.ts'
-import { partitionName, type TopicPartition } from '../kafka-tools/offsets.ts'
-import { javaError, ServerError } from '../kafka-tools/server-error.ts'
+import { partitionName } from '../kafka-tools/offsets.ts'
+import { javaError } from '../kafka-tools/server-error.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 
 const example = '{"partitions":[{"topic":"orders","partition":0,"offset":100}],"version":1}'
@@ -66,12 +71,12 @@ async function deleteBefore(cluster: Cluster, targets: readonly Target[]): Promi
   const codes = new Map<string, number>()
   let starts: readonly PartitionOffset[]
   try {
-    starts = await cluster.admin(admin => admin.deleteRecords(targets))
+    starts = await new Admin(cluster).deleteRecords(targets)
   } catch (error) {
-    if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
+    if (!(error instanceof PartitionsError)) throw error
     for (const refusal of error.refusals) codes.set(partitionName(refusal), refusal.error.code)
     const done = targets.filter(target => !codes.has(partitionName(target)))
-    starts = await cluster.use(client => offsetsOf(client, done, 'earliest'))
+    starts = await offsetsOf(cluster, done, 'earliest')
   }
   const startOf = new Map(starts.map(tp => [partitionName(tp), tp.offset]))
   return targets.map(({ topic, partition }) => {

@@ -1,7 +1,7 @@
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { Admin, Producer } from '@vivarium/kafka-client'
 import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
 import { securityIn } from '../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { Latencies } from '../load/latencies.ts'
 import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
@@ -31,25 +31,24 @@ export const run = tool(spec, async (options, io, out) => {
   if (acks !== 'all' && acks !== '1')
     throw new UsageError('Latency testing requires synchronous acknowledgement. Please use only 1 or all')
   const security = await securityIn(file, io)
-  await checkReachable(bootstrapServers!, security)
   const clientId = 'vivarium-e2e-latency'
-  await using cluster = new Cluster({ bootstrapServers: bootstrapServers!, clientId, ...security })
-  await forUser(new Admin(cluster).createTopics([{ name: topic!, partitions: 1 }]))
+  await using cluster = await connectTo({ bootstrapServers: bootstrapServers!, clientId, ...security })
+  await new Admin(cluster).createTopics([{ name: topic!, partitions: 1 }])
   const producer = new Producer(cluster, { acks: acks === '1' ? 1 : 'all' })
   const reader = new PartitionReader(cluster, { maxWaitMs: 500 })
-  for (const tp of await forUser(offsetsOf(cluster, [{ topic: topic!, partition: 0 }], 'latest')))
+  for (const tp of await offsetsOf(cluster, [{ topic: topic!, partition: 0 }], 'latest'))
     reader.add(tp, tp.offset)
   const latencies = new Latencies()
   const value = Buffer.from(Array.from({ length: size }, () => 65 + Math.floor(Math.random() * 26)))
   for (let i = 0; i < count; i++) {
     const sentMs = performance.now()
     producer.add(topic!, 0, null, value, Date.now())
-    const [fetched] = await forUser(reader.poll(timeoutMs))
+    const [fetched] = await reader.poll(timeoutMs)
     if (fetched === undefined) throw new ToolError(`The record did not arrive within ${timeoutMs / 1000} s`)
     const ms = performance.now() - sentMs
     latencies.add(ms)
     if (i % reportEvery === 0) out.text(`${i}\t${ms}\n`)
-    await forUser(producer.flush())
+    await producer.flush()
   }
   reader.close()
   producer.stop()

@@ -1,3 +1,4 @@
+import { Admin } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
@@ -32,7 +33,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       throw new ToolError(
         'The brokers do not support UPDATE_FEATURES. Fix: with ZooKeeper, change inter.broker.protocol.version in the configuration of the brokers, and restart them one by one',
       )
-    for (const { name, min, max, level, epoch } of await cluster.admin(admin => admin.describeFeatures()))
+    for (const { name, min, max, level, epoch } of await new Admin(cluster).describeFeatures())
       out.result(
         { name, minVersion: min, maxVersion: max, level, epoch },
         `Feature: ${name}\tSupportedMinVersion: ${min}\tSupportedMaxVersion: ${max}\tFinalizedVersionLevel: ${level}\tEpoch: ${epoch}\n`,

@@ -1,5 +1,7 @@
 import { internalTopics } from '@vivarium/broker/metadata'
+import type { TopicPartition } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { metadataOf } from '../kafka-tools/cluster.ts'
 import {
   byTopicAndPartition,
   earliest,
@@ -10,7 +12,6 @@ import {
   offsetsAt,
   partitionName,
   partitionsOf,
-  type TopicPartition,
 } from '../kafka-tools/offsets.ts'
 import { topicFilter } from '../kafka-tools/topic-names.ts'
 import { UsageError } from '../tool/options.ts'
@@ -66,7 +67,7 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   const isWanted = partitionFilter(options.value('topic-partitions'), options.value('partitions'))
   const isTopicWanted = topicFilter(options.value('topic'), false)
   return withCluster(options, io, async cluster => {
-    const { topics } = await cluster.metadata(null)
+    const { topics } = await metadataOf(cluster, null)
     const names = topics
       .map(({ name }) => name!)
       .filter(isTopicWanted)

@@ -1,7 +1,7 @@
-import { errorCodes } from '@vivarium/kafka-client'
+import { Admin, errorCodes, type TopicPartition } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { partitionsIn, repeated } from '../kafka-tools/json-file.ts'
-import { partitionName, type TopicPartition } from '../kafka-tools/offsets.ts'
+import { partitionName } from '../kafka-tools/offsets.ts'
 import { javaError } from '../kafka-tools/server-error.ts'
 import { UsageError } from '../tool/options.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'
@@ -43,9 +43,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     )
   const partitions = await wanted(options)
   return withCluster(options, io, async cluster => {
-    const results = await cluster.admin(admin =>
-      admin.electLeaders(partitions, { isUnclean: type === 'UNCLEAN' }),
-    )
+    const results = await new Admin(cluster).electLeaders(partitions, { isUnclean: type === 'UNCLEAN' })
     const succeeded = results.filter(({ error }) => error === null)
     const unneeded = results.filter(({ error }) => error?.code === errorCodes.ELECTION_NOT_NEEDED)
     const failed = results.flatMap(({ error, ...tp }) =>

@@ -1,5 +1,6 @@
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
-import type { Cluster } from '../kafka-tools/cluster.ts'
+import { metadataOf } from '../kafka-tools/cluster.ts'
 import { partitionName } from '../kafka-tools/offsets.ts'
 import { javaError } from '../kafka-tools/server-error.ts'
 import { UsageError } from '../tool/options.ts'
@@ -28,7 +29,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   if (!ids.every(Number.isInteger)) throw new UsageError('--broker-list takes ids such as 0,1,2')
   const topics = new Set(wordsOf(options.value('topic-list')))
   return withCluster(options, io, async cluster => {
-    const { brokers: live } = await cluster.metadata([])
+    const { brokers: live } = await metadataOf(cluster, [])
     const liveIds = live.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
     const unknown = ids.filter(id => !liveIds.includes(id))
     if (unknown.length > 0)
@@ -54,7 +55,7 @@ function wordsOf(list: string | null): string[] {
 }
 
 async function directoriesOf(cluster: Cluster, broker: number, topics: ReadonlySet<string>) {
-  const directories = await cluster.admin(admin => admin.describeLogDirs(broker))
+  const directories = await cluster.retry(() => new Admin(cluster).describeLogDirs(broker))
   return directories.map(({ path, error, replicas }) => ({
     partitions: replicas
       .filter(({ topic }) => topics.size === 0 || topics.has(topic))

@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises'
-import { Cluster, Producer, type ProducerOptions, TransactionalProducer } from '@vivarium/kafka-client'
+import { type Cluster, Producer, type ProducerOptions, TransactionalProducer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import { decodeText } from '@vivarium/platform'
 import { clientProperties, milliseconds, warnOfUnused } from '../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../kafka-tools/client-security.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { countPartitions } from '../kafka-tools/record-sender.ts'
 import { Latencies } from '../load/latencies.ts'
 import { type LoadResult, type ProducerLoad, produceLoad } from '../load/producer-load.ts'
@@ -81,8 +81,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   if (bootstrapServers === undefined)
     throw new UsageError('No broker is specified: add bootstrap.servers=host:port to --producer-props')
   const security = await clientSecurity(properties)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: properties.get('client.id') ?? 'perf-producer-client',
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
@@ -98,14 +97,13 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     onProgress: reportWindows(out),
   }
   const settings = producerOptions(properties)
-  await forUser(countPartitions(cluster, topic))
+  await countPartitions(cluster, topic)
   const transactionalId = options.value('transactional-id')
   const transactionMs = options.integer('transaction-duration-ms', { min: 1 }) ?? 3_000
-  const result = await forUser(
+  const result =
     transactionalId === null
-      ? produceLoad(cluster, new Producer(cluster, settings), load)
-      : inTransactions(cluster, { ...settings, transactionalId }, transactionMs, load),
-  )
+      ? await produceLoad(cluster, new Producer(cluster, settings), load)
+      : await inTransactions(cluster, { ...settings, transactionalId }, transactionMs, load)
   out.event(figures(result, result.elapsedMs), totalLine(result))
   return 0
 })

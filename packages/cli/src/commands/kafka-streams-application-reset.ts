@@ -1,10 +1,10 @@
-import { clusterOptions, connect } from '../kafka-tools/client-properties.ts'
-import type { Cluster } from '../kafka-tools/cluster.ts'
-import { committedOffsets, describeGroup, setOffsets } from '../kafka-tools/groups.ts'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { committedOffsets, describeGroup } from '../kafka-tools/groups.ts'
 import { resetOffsets } from '../kafka-tools/offset-reset.ts'
 import { partitionsOf } from '../kafka-tools/offsets.ts'
 import { resetOptions, resetScenarios, resetTargetOf } from '../kafka-tools/reset-target.ts'
-import { listTopics, removeTopics } from '../kafka-tools/topics-by-broker.ts'
+import { listTopics } from '../kafka-tools/topics-by-broker.ts'
 import { UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'
@@ -45,8 +45,7 @@ export const run = tool<keyof typeof spec.options>(
     const application = options.required('application-id')
     if (options.among(resetScenarios.filter(name => name !== 'to-current')).length > 1)
       throw new UsageError('Only one reset target can be given')
-    const cluster = await connect(options.required('bootstrap-server'), options.value('config-file'), io)
-    try {
+    return withCluster(options, io, async cluster => {
       await checkInactive(cluster, application, options.has('force'))
       if (options.has('dry-run'))
         out.text(
@@ -55,9 +54,7 @@ export const run = tool<keyof typeof spec.options>(
       const areAllFound = await resetInput(cluster, application, options, out)
       await deleteInternalTopics(cluster, application, options, out)
       return areAllFound ? 0 : 1
-    } finally {
-      await cluster.close()
-    }
+    })
   },
   (message, io) => io.stderr.write(`ERROR: ${message}\n`),
 )
@@ -69,7 +66,7 @@ async function checkInactive(cluster: Cluster, application: string, isForced: bo
     throw new ToolError(
       `Consumer group '${application}' is still active and has following members: ${members.map(({ memberId }) => memberId).join(', ')}. Make sure to stop all running application instances before running the reset tool. You can use option '--force' to remove active members from the group.`,
     )
-  await cluster.admin(admin => admin.removeMembersFromConsumerGroup(application, members))
+  await new Admin(cluster).removeMembersFromConsumerGroup(application, members)
 }
 
 /** Resets the offsets of the input topics. Returns whether all of them exist. */
@@ -101,7 +98,8 @@ async function resetInput(
   out.text(`Following input topics offsets will be reset to (for consumer group ${application})\n`)
   for (const tp of offsets)
     out.result(tp, `Topic: ${tp.topic} Partition: ${tp.partition} Offset: ${tp.offset}\n`)
-  if (!options.has('dry-run') && offsets.length > 0) await setOffsets(cluster, application, offsets)
+  if (!options.has('dry-run') && offsets.length > 0)
+    await new Admin(cluster).alterConsumerGroupOffsets(application, offsets)
   out.text('Done.\n')
   return missing.length === 0
 }
@@ -126,7 +124,7 @@ async function deleteInternalTopics(
   out.text(
     `Deleting ${named.length > 0 ? 'specified' : 'inferred'} internal topics [${toDelete.join(', ')}]\n`,
   )
-  if (!options.has('dry-run') && toDelete.length > 0) await removeTopics(cluster, toDelete)
+  if (!options.has('dry-run') && toDelete.length > 0) await new Admin(cluster).deleteTopics(toDelete)
   for (const topic of toDelete) out.result({ deleted: topic }, '')
   out.text('Done.\n')
 }

@@ -1,6 +1,6 @@
-import { Cluster, GroupConsumer, type ReceivedRecord, type TopicPartition } from '@vivarium/kafka-client'
+import { GroupConsumer, type ReceivedRecord, type TopicPartition } from '@vivarium/kafka-client'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 import { untilSignal } from '../until-signal.ts'
@@ -44,11 +44,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     throw new UsageError('--reset-policy takes earliest or latest')
   const sessionTimeoutMs = options.integer('session-timeout', { min: 1 }) ?? 30_000
   const security = await securityIn(options.value('consumer.config'), io)
-  await checkReachable(bootstrapServers, security)
   const say = (name: string, more: object = {}) =>
     io.stdout.write(`${JSON.stringify({ timestamp: Date.now(), name, ...more })}\n`)
 
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: 'vivarium-verifiable-consumer',
     retryForMs: 30_000,
@@ -77,8 +76,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     processed = []
   }
   while (!stop.isOver && (maxMessages < 0 || read < maxMessages)) {
-    const all = await forUser(consumer.poll(100))
-    await forUser(consumer.commit())
+    const all = await consumer.poll(100)
+    await consumer.commit()
     committed()
     const records = maxMessages < 0 ? all : all.slice(0, maxMessages - read)
     consumer.giveBack(all.slice(records.length))

@@ -1,6 +1,6 @@
-import { Cluster, KafkaError, Producer } from '@vivarium/kafka-client'
+import { KafkaError, Producer } from '@vivarium/kafka-client'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 import { untilSignal } from '../until-signal.ts'
@@ -56,17 +56,16 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
   const prefix = options.integer('value-prefix')
   const firstTimeMs = options.integer('message-create-time', { min: 0, max: Number.MAX_SAFE_INTEGER })
   const security = await securityIn(options.value('producer.config'), io)
-  await checkReachable(bootstrapServers, security)
   const say = (name: string, more: object = {}) =>
     io.stdout.write(`${JSON.stringify({ timestamp: Date.now(), name, ...more })}\n`)
 
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: 'vivarium-verifiable-producer',
     retryForMs: 30_000,
     ...security,
   })
-  const { partitions } = await forUser(cluster.retry(() => cluster.topic(topic)))
+  const { partitions } = await cluster.retry(() => cluster.topic(topic))
   const producer = new Producer(cluster, { acks })
   using stop = untilSignal()
   say('startup_complete')

@@ -1,8 +1,8 @@
-import { Cluster, Producer } from '@vivarium/kafka-client'
+import { Producer } from '@vivarium/kafka-client'
 import { type Silence, topics } from '@vivarium/monitor'
 import { maintenanceKey } from '@vivarium/monitor/silencing'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../kafka-tools/cluster.ts'
+import { connectTo } from '../kafka-tools/cluster.ts'
 import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 
@@ -37,13 +37,12 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const isDone = options.has('done')
   const bootstrapServers = options.required('bootstrap-server')
   const security = await securityIn(options.value('command-config'), io)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({ bootstrapServers, clientId: 'vivarium-maintenance', ...security })
+  await using cluster = await connectTo({ bootstrapServers, clientId: 'vivarium-maintenance', ...security })
   const isWatched = (await cluster.refresh([topics.silences])).length > 0
   if (!isWatched) throw new ToolError(`No monitor watches this cluster: it has no topic ${topics.silences}`)
   await using producer = new Producer(cluster, { deliveryTimeoutMs: 10_000 })
   const value = isDone ? null : JSON.stringify(silence)
-  await forUser(producer.send([{ topic: topics.silences, key: maintenanceKey(name), value }]))
+  await producer.send([{ topic: topics.silences, key: maintenanceKey(name), value }])
   const end = new Date(until).toTimeString().slice(0, 5)
   const text = isDone
     ? `Alerts about ${name} are no longer silenced.`

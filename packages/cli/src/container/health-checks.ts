@@ -1,12 +1,13 @@
 // The commands with which Compose files check the other images: `zkServer.sh status` and Confluent's `cub`.
 import { parseArgs } from 'node:util'
+import { Cluster } from '@vivarium/kafka-client'
 import { parseProperties, sleep } from '@vivarium/platform'
 import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import { serverMode } from '../commands/up/probe.ts'
 import { clientProperties } from '../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../kafka-tools/client-security.ts'
-import { Cluster } from '../kafka-tools/cluster.ts'
+import { metadataOf } from '../kafka-tools/cluster.ts'
 import { zooKeeperAccess } from '../zookeeper-access.ts'
 import { type Container, EnvironmentError } from './environment.ts'
 
@@ -104,10 +105,9 @@ async function withSession(connect: string, use: (zk: ZooKeeper) => Promise<void
 
 async function countBrokers(bootstrapServers: string, config: string | null): Promise<number> {
   const security = await clientSecurity(await clientProperties(config))
-  const options = { clientId: 'cub', requestTimeoutMs: attemptMs, totalTimeoutMs: 0, isProbe: true }
-  const cluster = await Cluster.connect(bootstrapServers, { ...options, ...security })
-  await cluster.close()
-  return cluster.firstMetadata.brokers.length
+  const options = { clientId: 'cub', requestTimeoutMs: attemptMs, retryForMs: 0 }
+  await using cluster = new Cluster({ bootstrapServers, ...options, ...security })
+  return (await metadataOf(cluster, [])).brokers.length
 }
 
 async function askRegistry(address: string): Promise<void> {

@@ -1,10 +1,12 @@
 import { readFile } from 'node:fs/promises'
+import { type Cluster, ServerError } from '@vivarium/kafka-client'
 import { parseProperties } from '@vivarium/platform'
 import type { CommandIo } from '../io.ts'
 import { configOptions, type Options, UsageError } from '../tool/options.ts'
 import { ToolError } from '../tool/tool.ts'
 import { type ClientSecurity, clientSecurity, securityKeys } from './client-security.ts'
-import { Cluster } from './cluster.ts'
+import { connectTo } from './cluster.ts'
+import { failureText } from './server-error.ts'
 
 /** Reads client properties from a file and from `key=value` words. The words override the file. */
 export async function clientProperties(
@@ -69,18 +71,19 @@ export const zooKeeperOptions = {
   },
 } as const
 
-/** Connects to the cluster of `--bootstrap-server`, and closes the connections when `use` has ended. */
+/** Connects to the cluster of `--bootstrap-server` for the duration of `use`. Errors of brokers get the messages of Apache's tools. */
 export async function withCluster<T>(
   options: Options<'bootstrap-server'>,
   io: CommandIo,
   use: (cluster: Cluster) => Promise<T>,
+  { retryForMs, fileOptions = configOptions }: { retryForMs?: number; fileOptions?: readonly string[] } = {},
 ): Promise<T> {
-  const file = configOptions.map(name => (options as Options).value(name)).find(value => value !== null)
-  const cluster = await connect(options.required('bootstrap-server'), file ?? null, io)
+  const file = fileOptions.map(name => (options as Options).value(name)).find(value => value !== null)
+  await using cluster = await connect(options.required('bootstrap-server'), file ?? null, io, retryForMs)
   try {
     return await use(cluster)
-  } finally {
-    await cluster.close()
+  } catch (error) {
+    throw error instanceof ServerError ? new ToolError(failureText(error)) : error
   }
 }
 
@@ -89,15 +92,16 @@ export async function connect(
   bootstrapServers: string,
   commandConfig: string | null,
   io: CommandIo,
-  totalTimeoutMs?: number,
+  retryForMs?: number,
 ): Promise<Cluster> {
   const properties = await clientProperties(commandConfig)
   warnOfUnused(properties, adminKeys, io)
-  return Cluster.connect(bootstrapServers, {
+  return connectTo({
+    bootstrapServers,
     clientId: properties.get('client.id') ?? 'vivarium-admin',
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
     ...(await clientSecurity(properties)),
-    totalTimeoutMs: totalTimeoutMs ?? milliseconds(properties, 'default.api.timeout.ms', 60_000),
+    retryForMs: retryForMs ?? milliseconds(properties, 'default.api.timeout.ms', 60_000),
   })
 }
 

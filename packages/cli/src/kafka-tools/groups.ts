@@ -1,8 +1,14 @@
-import type { GroupType } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type GroupType,
+  type PartitionOffset,
+  PartitionsError,
+  type TopicPartition,
+} from '@vivarium/kafka-client'
 import { ToolError } from '../tool/tool.ts'
-import type { Cluster } from './cluster.ts'
-import { byTopicAndPartition, partitionName, type TopicPartition } from './offsets.ts'
-import { ServerError } from './server-error.ts'
+import { byTopicAndPartition, partitionName } from './offsets.ts'
+import { rejectionOf } from './server-error.ts'
 
 export interface ListedGroup {
   id: string
@@ -36,7 +42,7 @@ export async function groupsOf(
   types: readonly string[] = [],
 ): Promise<ListedGroup[]> {
   const filter = { states, types: types as readonly GroupType[] }
-  const groups = await cluster.admin(admin => admin.listGroups(filter))
+  const groups = await new Admin(cluster).listGroups(filter)
   return groups
     .filter(({ protocolType }) => protocolType === 'consumer' || protocolType === '')
     .map(({ groupId, protocolType, state, type }) => ({
@@ -49,7 +55,7 @@ export async function groupsOf(
 
 /** Describes a group that reads topics; null if it does not exist. */
 export async function describeGroup(cluster: Cluster, id: string): Promise<GroupDescription | null> {
-  const [group] = await cluster.admin(admin => admin.describeConsumerGroups([id]))
+  const [group] = await new Admin(cluster).describeConsumerGroups([id])
   if (group.state === 'Dead' || group.type === 'share') return null
   // Kafka Connect and schema registries use groups, too.
   if (group.protocolType !== 'consumer' && group.protocolType !== '')
@@ -68,21 +74,12 @@ export async function describeGroup(cluster: Cluster, id: string): Promise<Group
   }
 }
 
-export interface CommittedOffset extends TopicPartition {
-  offset: number
-}
-
 /** Returns the committed offsets of a group, by topic and partition. */
-export async function committedOffsets(cluster: Cluster, id: string): Promise<CommittedOffset[]> {
-  const topicPartitions = await cluster.admin(admin => admin.listConsumerGroupOffsets(id))
+export async function committedOffsets(cluster: Cluster, id: string): Promise<PartitionOffset[]> {
+  const topicPartitions = await new Admin(cluster).listConsumerGroupOffsets(id)
   return topicPartitions
     .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
     .sort(byTopicAndPartition)
-}
-
-/** Sets the committed offsets of a group without members. */
-export function setOffsets(cluster: Cluster, groupId: string, offsets: readonly CommittedOffset[]) {
-  return cluster.admin(admin => admin.alterConsumerGroupOffsets(groupId, offsets))
 }
 
 /** Deletes committed offsets, and returns an error code for each partition. */
@@ -93,21 +90,15 @@ export async function deleteOffsets(
 ): Promise<(TopicPartition & { code: number })[]> {
   const codes = new Map<string, number>()
   try {
-    await cluster.admin(admin => admin.deleteConsumerGroupOffsets(id, partitions))
+    await new Admin(cluster).deleteConsumerGroupOffsets(id, partitions)
   } catch (error) {
-    if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
+    if (!(error instanceof PartitionsError)) throw error
     for (const refusal of error.refusals) codes.set(partitionName(refusal), refusal.error.code)
   }
   return partitions.map(tp => ({ ...tp, code: codes.get(partitionName(tp)) ?? 0 }))
 }
 
-/** Deletes a group. Returns the error, or null. */
-export async function deleteGroup(cluster: Cluster, id: string): Promise<ServerError | null> {
-  try {
-    await cluster.admin(admin => admin.deleteConsumerGroups([id]))
-    return null
-  } catch (error) {
-    if (error instanceof ServerError) return error
-    throw error
-  }
+/** Resolves to the reason why the brokers refuse, or to null. */
+export function deleteGroup(cluster: Cluster, id: string): Promise<string | null> {
+  return rejectionOf(new Admin(cluster).deleteConsumerGroups([id]))
 }

@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
+import type { TopicPartition } from '@vivarium/kafka-client'
 import { decodeText } from '@vivarium/platform'
 import { ToolError } from '../tool/tool.ts'
-import type { TopicPartition } from './offsets.ts'
 
 /** Reads a JSON file that an option names. */
 export async function readJsonFile(file: string): Promise<unknown> {

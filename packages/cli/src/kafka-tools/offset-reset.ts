@@ -1,8 +1,7 @@
+import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import { splitLines } from '@vivarium/platform'
 import { UsageError } from '../tool/options.ts'
-import type { Cluster } from './cluster.ts'
-import type { CommittedOffset } from './groups.ts'
-import { earliest, latest, offsetsAt, partitionName, type TopicPartition } from './offsets.ts'
+import { earliest, latest, offsetsAt, partitionName } from './offsets.ts'
 
 /** The new offsets of a group. */
 export type ResetTarget =
@@ -10,7 +9,7 @@ export type ResetTarget =
   | { to: 'offset'; offset: number }
   | { to: 'shift'; by: number }
   | { to: 'time'; timestampMs: number }
-  | { to: 'given'; offsets: readonly CommittedOffset[] }
+  | { to: 'given'; offsets: readonly PartitionOffset[] }
 
 /**
  * Computes the new offset of each partition. An offset outside the log is replaced by the log's start or end offset, with a
@@ -19,10 +18,10 @@ export type ResetTarget =
 export async function resetOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
-  committed: readonly CommittedOffset[],
+  committed: readonly PartitionOffset[],
   target: ResetTarget,
   warn: (message: string) => void,
-): Promise<CommittedOffset[]> {
+): Promise<PartitionOffset[]> {
   const first = await offsetsAt(cluster, partitions, earliest)
   const last = await offsetsAt(cluster, partitions, latest)
   const current = new Map(committed.map(entry => [partitionName(entry), entry.offset]))
@@ -109,8 +108,8 @@ export function parseDuration(text: string): number {
  * Parses lines of `topic,partition,offset`, or `group,topic,partition,offset` for several groups. Spreadsheets also write semicolons or tabs,
  * empty cells at the end of a line, and a first line that names the separator.
  */
-export function parseCsv(text: string, groups: readonly string[]): Map<string, CommittedOffset[]> {
-  const result = new Map<string, CommittedOffset[]>()
+export function parseCsv(text: string, groups: readonly string[]): Map<string, PartitionOffset[]> {
+  const result = new Map<string, PartitionOffset[]>()
   for (const [index, line] of splitLines(text).entries()) {
     if (/^[\s,;]*$/.test(line) || (index === 0 && /^sep=.$/.test(line))) continue
     const cells = line

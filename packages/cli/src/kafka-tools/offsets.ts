@@ -1,6 +1,8 @@
+import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from './cluster.ts'
-import { ServerError } from './server-error.ts'
+import { ToolError } from '../tool/tool.ts'
+import { metadataOf } from './cluster.ts'
+import { check } from './server-error.ts'
 
 // Kafka's special timestamps for ListOffsets. Options accept these numbers, too.
 export const latest = -1
@@ -9,25 +11,17 @@ export const maxTimestamp = -3
 export const earliestLocal = -4
 export const latestTiered = -5
 
-export interface TopicPartition {
-  topic: string
-  partition: number
-}
-
 export function partitionName({ topic, partition }: TopicPartition): string {
   return `${topic}-${partition}`
 }
 
-/** Lists all partitions of the topics, in order. Throws a ServerError if a topic does not exist. */
+/** Lists all partitions of the topics, in order. Throws if a topic does not exist. */
 export async function partitionsOf(cluster: Cluster, topics: readonly string[]): Promise<TopicPartition[]> {
-  const answer = await cluster.metadata(topics)
+  const answer = await metadataOf(cluster, topics)
   return answer.topics
     .flatMap(({ name, errorCode: code, partitions }) => {
-      if (code !== errorCode.NONE && code !== errorCode.LEADER_NOT_AVAILABLE)
-        throw new ServerError(
-          code,
-          code === errorCode.UNKNOWN_TOPIC_OR_PARTITION ? `Topic '${name}' does not exist` : null,
-        )
+      if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw new ToolError(`Topic '${name}' does not exist`)
+      if (code !== errorCode.LEADER_NOT_AVAILABLE) check(code)
       return partitions.map(({ partitionIndex }) => ({ topic: name!, partition: partitionIndex }))
     })
     .sort(byTopicAndPartition)
@@ -39,7 +33,7 @@ export function byTopicAndPartition(a: TopicPartition, b: TopicPartition): numbe
 
 /** Returns the leader of each partition, by `topic-partition`. Partitions without a leader are missing. */
 export async function leadersOf(cluster: Cluster, topics: Iterable<string>): Promise<Map<string, number>> {
-  const { topics: found } = await cluster.metadata([...new Set(topics)])
+  const { topics: found } = await metadataOf(cluster, [...new Set(topics)])
   const leaders = new Map<string, number>()
   for (const { name, partitions } of found)
     for (const { partitionIndex, leaderId } of partitions)
@@ -58,7 +52,7 @@ export async function offsetsAt(
 ): Promise<Map<string, number>> {
   const offsets = new Map(partitions.map(tp => [partitionName(tp), -1]))
   if (partitions.length === 0) return offsets
-  for (const { offset, ...tp } of await cluster.admin(admin => admin.listOffsets(partitions, timestamp)))
+  for (const { offset, ...tp } of await new Admin(cluster).listOffsets(partitions, timestamp))
     offsets.set(partitionName(tp), offset)
   return offsets
 }

@@ -1,7 +1,6 @@
-import { Cluster, KafkaError, Producer, type ProducerOptions } from '@vivarium/kafka-client'
+import { type Cluster, Producer, type ProducerOptions } from '@vivarium/kafka-client'
 import { errorCode, metadata } from '@vivarium/kafka-protocol'
 import { ToolError } from '../tool/tool.ts'
-import type { ClientSecurity } from './client-security.ts'
 
 export interface RecordToSend {
   key: Buffer | null
@@ -15,47 +14,24 @@ export class RecordSender {
   readonly #producer: Producer
   readonly #topic: string
 
-  constructor(
-    options: {
-      bootstrapServers: string
-      clientId: string
-      requestTimeoutMs: number
-      topic: string
-    } & ClientSecurity &
-      ProducerOptions,
-  ) {
-    const { bootstrapServers, clientId, requestTimeoutMs, tls, sasl, topic, ...producerOptions } = options
-    this.#cluster = new Cluster({ bootstrapServers, clientId, requestTimeoutMs, tls, sasl })
-    this.#producer = new Producer(this.#cluster, producerOptions)
+  constructor(cluster: Cluster, topic: string, options: ProducerOptions) {
+    this.#cluster = cluster
+    this.#producer = new Producer(cluster, options)
     this.#topic = topic
   }
 
   /**
-   * Resolves when all records have been acknowledged. Rejects with a ToolError if one was not. Keys decide the partition. Records
+   * Resolves when all records have been acknowledged. Rejects if one was not. Keys decide the partition. Records
    * without a key go to a random one per call.
    */
   async send(records: readonly RecordToSend[]): Promise<void> {
     const topic = this.#topic
-    try {
-      const partition = Math.floor(Math.random() * (await countPartitions(this.#cluster, topic)))
-      await this.#producer.send(
-        records.map(({ key, value, headers }) => ({
-          topic,
-          key,
-          value,
-          headers,
-          ...(key === null && { partition }),
-        })),
-      )
-    } catch (error) {
-      if (!(error instanceof KafkaError)) throw error
-      throw new ToolError(error.message)
-    }
+    const partition = Math.floor(Math.random() * (await countPartitions(this.#cluster, topic)))
+    await this.#producer.send(records.map(one => ({ ...one, topic, ...(one.key === null && { partition }) })))
   }
 
-  async close(): Promise<void> {
+  stop(): void {
     this.#producer.stop()
-    await this.#cluster.close()
   }
 }
 

@@ -1,6 +1,6 @@
-import type { Refusal } from '@vivarium/kafka-client'
-import { type ErrorName, errorCode, errorName, retriableErrors } from '@vivarium/kafka-protocol'
-import { ToolError } from '../tool/tool.ts'
+import { KafkaError, ServerError } from '@vivarium/kafka-client'
+import { type ErrorName, errorCode, errorName } from '@vivarium/kafka-protocol'
+import { ToolError } from '../tool/tool-error.ts'
 
 /** Apache's texts for error codes that brokers send without a message. */
 const texts: Partial<Record<ErrorName, string>> = {
@@ -30,22 +30,24 @@ const texts: Partial<Record<ErrorName, string>> = {
     'Deleting offsets of a topic is forbidden while the consumer group is actively subscribed to it.',
 }
 
-/** A broker rejected a request. */
-export class ServerError extends ToolError {
-  override name = 'ServerError'
-  readonly code: number
-  /** The partitions concerned; empty if the whole request was rejected. */
-  readonly refusals: readonly Refusal[]
+/** Whether an error is one to report to the user, and not a bug. */
+export function isFailure(error: unknown): error is ToolError | KafkaError {
+  return error instanceof ToolError || error instanceof KafkaError
+}
 
-  constructor(code: number, message: string | null = null, refusals: readonly Refusal[] = []) {
-    super(message === null || message === '' ? errorText(code) : message)
-    this.code = code
-    this.refusals = refusals
-  }
+/** The message of an error, in the words of Apache's tools if it comes from a broker. */
+export function failureText(error: Error): string {
+  return error instanceof ServerError ? error.detail || errorText(error.code) : error.message
+}
 
-  /** Whether a retry may succeed. */
-  get isRetriable(): boolean {
-    return retriableErrors.has(this.code) && this.code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION
+/** Resolves to the explanation if the brokers reject a request, and to null if it succeeds. */
+export async function rejectionOf(request: Promise<unknown>): Promise<string | null> {
+  try {
+    await request
+    return null
+  } catch (error) {
+    if (error instanceof ServerError) return failureText(error)
+    throw error
   }
 }
 
@@ -56,7 +58,7 @@ export function errorText(code: number): string {
 
 /** Throws a ServerError unless the code means success. */
 export function check(code: number, message: string | null = null): void {
-  if (code !== errorCode.NONE) throw new ServerError(code, message)
+  if (code !== errorCode.NONE) throw new ServerError(code, 'the request', message)
 }
 
 /** Formats an error as Apache's tools print it in results: with the name of the Java class. */

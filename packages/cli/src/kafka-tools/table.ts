@@ -12,6 +12,26 @@ export function row(widths: readonly number[], cells: readonly (string | number)
   return `${cells.map((cell, i) => String(cell).padEnd(widths[i] ?? 0)).join(' ')}\n`
 }
 
+/** A column has a fixed width, or grows from `min` to its widest cell. A null cell is printed as `-`. */
+type Column<Item> = [
+  title: string,
+  width: number | { min: number },
+  cell: (item: Item) => string | number | null,
+]
+
+/** Prints an empty line, the titles and a row for each item; or the items as JSON. `false` leaves a column out. */
+export function printTable<Item>(out: Output, items: readonly Item[], all: (Column<Item> | false)[]): void {
+  const columns = all.filter(column => column !== false)
+  const titles = columns.map(([title]) => title)
+  const rows = items.map(item => columns.map(([, , cell]) => `${cell(item) ?? '-'}`))
+  const cellsAt = (i: number) => rows.map(cells => cells[i]!)
+  const widths = columns.map(([, width], i) =>
+    typeof width === 'number' ? width : columnWidth(width.min, cellsAt(i)),
+  )
+  out.text(`\n${row(widths, titles)}`)
+  for (const [i, item] of items.entries()) out.result(item, row(widths, rows[i]!))
+}
+
 /** Prints a table whose columns are as wide as their widest cell and are separated by tabs, as Apache's newer tools do. */
 export function tabTable(
   out: Output,

@@ -1,15 +1,25 @@
-import type { NewTopic, OngoingReassignment, Replicas } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type NewTopic,
+  type OngoingReassignment,
+  type Replicas,
+  ServerError,
+} from '@vivarium/kafka-client'
 import { errorCode, type MetadataResponse, ZERO_UUID } from '@vivarium/kafka-protocol'
-import { ToolError } from '../tool/tool.ts'
-import type { Cluster } from './cluster.ts'
-import { ServerError } from './server-error.ts'
+import { metadataOf } from './cluster.ts'
+import { isFailure } from './server-error.ts'
 import type { PartitionDescription, TopicDescription } from './topic-description.ts'
 
 /** Creates a topic. Rejects if it exists. */
 export async function createTopic(cluster: Cluster, topic: NewTopic): Promise<void> {
   // Like Apache's tool, do not wait for leaders: the user may not be allowed to see the topic.
   const options = { mustBeNew: true, awaitsLeaders: false }
-  await cluster.admin(admin => admin.createTopics([topic], options))
+  await new Admin(cluster).createTopics([topic], options)
+}
+
+export function topicNames(cluster: Cluster): Promise<string[]> {
+  return new Admin(cluster).listTopics({ listInternal: true })
 }
 
 /** Lists the wanted topics by name. */
@@ -17,7 +27,7 @@ export async function listTopics(
   cluster: Cluster,
   isWanted: (name: string) => boolean,
 ): Promise<MetadataResponse['topics']> {
-  const { topics } = await cluster.metadata(null)
+  const { topics } = await metadataOf(cluster, null)
   return topics
     .filter(topic => topic.name !== null && isWanted(topic.name))
     .sort((a, b) => (a.name! < b.name! ? -1 : 1))
@@ -35,14 +45,14 @@ export async function describeTopics(
   isWanted: (topic: { name: string; topicId: string }) => boolean,
   { needsController = true }: { needsController?: boolean } = {},
 ): Promise<Described> {
-  const { topics, brokers } = await cluster.metadata(null)
+  const { topics, brokers } = await metadataOf(cluster, null)
   const wanted = topics
     .filter(({ name, topicId }) => name !== null && isWanted({ name, topicId }))
     .sort((a, b) => (a.name! < b.name! ? -1 : 1))
   const names = wanted.map(({ name }) => name!)
-  const configs = await cluster.admin(admin => admin.describeTopicConfigs(names))
+  const configs = await new Admin(cluster).describeTopicConfigs(names)
   const moves = await reassignments(cluster, names).catch((error: unknown) => {
-    if (needsController || !(error instanceof ToolError)) throw error
+    if (needsController || !isFailure(error)) throw error
     return noReassignments
   })
   const described = wanted.map(topic => ({
@@ -83,7 +93,7 @@ const noReassignments: Reassignments = new Map()
 async function reassignments(cluster: Cluster, names: readonly string[]): Promise<Reassignments> {
   if (names.length === 0) return noReassignments
   try {
-    const moves = await cluster.admin(admin => admin.listPartitionReassignments())
+    const moves = await new Admin(cluster).listPartitionReassignments()
     return new Map(moves.map(move => [`${move.topic} ${move.partition}`, move]))
   } catch (error) {
     const mayNotAsk: readonly number[] = [
@@ -105,13 +115,9 @@ export async function addPartitions(
   const outcomes = await Promise.allSettled(
     topics.map(({ name, partitions }) => {
       const replicas = assignment?.slice(partitions.length) ?? null
-      return cluster.admin(admin => admin.createPartitions(name!, count, { replicas }))
+      return new Admin(cluster).createPartitions(name!, count, { replicas })
     }),
   )
   const failure = outcomes.find(({ status }) => status === 'rejected')
   if (failure !== undefined) throw (failure as PromiseRejectedResult).reason
-}
-
-export function removeTopics(cluster: Cluster, names: readonly string[]): Promise<void> {
-  return cluster.admin(admin => admin.deleteTopics(names))
 }

@@ -1,7 +1,7 @@
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { UsageError } from '../tool/options.ts'
 import { ToolError } from '../tool/tool.ts'
-import type { Cluster } from './cluster.ts'
-import { byTopicAndPartition, partitionsOf, type TopicPartition } from './offsets.ts'
+import { byTopicAndPartition, partitionsOf } from './offsets.ts'
 
 /** Reads `--topic`: `orders` for all partitions of a topic, `orders:0,1` for some. */
 export async function namedPartitions(cluster: Cluster, words: readonly string[]): Promise<TopicPartition[]> {

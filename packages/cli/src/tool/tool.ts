@@ -22,7 +22,7 @@ export type Given<Spec extends ToolSpec> = Options<(keyof Spec['options'] & stri
 
 /**
  * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` returns the exit code. If it throws
- * a UsageError or ToolError, the command prints the message and exits with 1, as Apache's tools do.
+ * a UsageError, ToolError or KafkaError, the command prints the message and exits with 1, as Apache's tools do.
  */
 export function tool<Name extends string>(
   spec: ToolSpec<Name>,
@@ -54,11 +54,13 @@ export function tool<Name extends string>(
         io.stderr.write(`${error.message}\nRun ${spec.name} --help for the options.\n`)
         return spec.misuseExitCode ?? 1
       }
-      if (!(error instanceof ToolError)) throw error
+      // Loaded only here, so that commands without the client start faster.
+      const { KafkaError } = await import('@vivarium/kafka-client')
+      if (!(error instanceof ToolError || error instanceof KafkaError)) throw error
       // Some of Apache's tools print errors to standard output, which is reserved for the JSON here.
       if (out.isJson) io.stderr.write(`${error.message}\n`)
       else report(error.message, io)
-      return error.exitCode
+      return error instanceof ToolError ? error.exitCode : 1
     }
   }
   return Object.assign(command, { spec })

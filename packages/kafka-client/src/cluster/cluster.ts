@@ -279,8 +279,12 @@ export class Cluster implements AsyncDisposable {
   }
 
   /** Sends a request to any broker that can be reached. Retries while no broker can be reached. */
-  any<Q extends Fields, R extends Fields>(api: Api<Q, R>, body: Encodable<Infer<Q>>): Promise<Infer<R>> {
-    return this.#ask(api, body, this.retryForMs, () => {})
+  any<Q extends Fields, R extends Fields>(
+    api: Api<Q, R>,
+    body: Encodable<Infer<Q>>,
+    { retryForMs = this.retryForMs }: { retryForMs?: number } = {},
+  ): Promise<Infer<R>> {
+    return this.#ask(api, body, retryForMs, () => {})
   }
 
   /** Tries all brokers in turn. `verify` throws if an answer is unusable. */

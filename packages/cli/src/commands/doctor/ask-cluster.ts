@@ -1,4 +1,5 @@
 import { readBroker } from '@vivarium/broker/metadata'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { describeCluster, describeLogDirs } from '@vivarium/kafka-protocol'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import {
@@ -7,10 +8,10 @@ import {
   parseConnectString,
   type ZooKeeper,
 } from '@vivarium/zookeeper-client'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
+import { isFailure } from '../../kafka-tools/server-error.ts'
 import { describeTopics } from '../../kafka-tools/topics-by-broker.ts'
 import { speaksTls } from '../../speaks-tls.ts'
-import { ToolError } from '../../tool/tool.ts'
 import type { BrokerFacts } from './brokers.ts'
 import type { ServerFacts } from './ensemble.ts'
 
@@ -18,7 +19,7 @@ const timeoutMs = 3_000
 
 /** Asks every broker for its view of the cluster. */
 export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
-  const { brokers, controllerId, clusterId } = await cluster.metadata([])
+  const { brokers, controllerId, clusterId } = await metadataOf(cluster, [])
   const { topics, minIsrOf } = await describeTopics(cluster, () => true, { needsController: false })
   return {
     clusterId,
@@ -34,7 +35,7 @@ export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
             .map(({ logDir: path, totalBytes, usableBytes: freeBytes }) => ({ path, totalBytes, freeBytes }))
           return { ...facts, error: null, clusterId: answer.clusterId, directories }
         } catch (error) {
-          if (!(error instanceof ToolError)) throw error
+          if (!isFailure(error)) throw error
           return { ...facts, error: error.message, clusterId: null }
         }
       }),
@@ -59,7 +60,7 @@ export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
 /** Returns `zookeeper.connect` of a broker, or null if it has none. */
 export async function zookeeperOf(cluster: Cluster, id: number): Promise<string | null> {
   const owner = { type: 'broker', name: String(id) } as const
-  const [setting] = await cluster.admin(admin => admin.describeConfigs(owner, ['zookeeper.connect']))
+  const [setting] = await new Admin(cluster).describeConfigs(owner, ['zookeeper.connect'])
   return setting?.value || null
 }
 

@@ -5,9 +5,10 @@ import { styleText } from 'node:util'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, connect, securityIn, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
 import { TlsNeededError } from '../../kafka-tools/cluster.ts'
+import { failureText, isFailure } from '../../kafka-tools/server-error.ts'
 import { readClusterFile } from '../../local-cluster/cluster-file.ts'
 import { chosenProfile, type Profile } from '../../tool/profiles.ts'
-import { type Given, ToolError, tool } from '../../tool/tool.ts'
+import { type Given, tool } from '../../tool/tool.ts'
 import { zooKeeperAccess } from '../../zookeeper-access.ts'
 import { askBrokers, askEnsemble, askRegistrations, zookeeperOf } from './ask-cluster.ts'
 import { examineBrokers } from './brokers.ts'
@@ -93,32 +94,28 @@ async function examineCluster(options: Given<typeof spec>, io: CommandIo): Promi
     ]
   try {
     const login = options.value('command-config') ?? profile.commandConfig ?? null
-    const cluster = await connect(servers, login, io, 5_000)
-    try {
-      const facts = await askBrokers(cluster)
-      findings.push(...examineBrokers(facts))
-      const answering = facts.brokers.find(({ error }) => error === null)
-      if (answering !== undefined) {
-        connectText ??= await zookeeperOf(cluster, answering.id)
-        const factors = await askReplicationFactors(cluster, answering.id)
-        findings.push(...examineInternalTopics(facts, factors))
-      }
-      const remote = await askRemotePartitions(cluster)
-      const requests = remote.length === 0 ? null : await askRemoteRequests(cluster)
-      const unreadable = await examineRemoteReads(cluster, remote)
-      findings.push(...(unreadable.length > 0 ? unreadable : examineRemoteStorage(remote, requests)))
-      findings.push(...(await examineNextRecords(cluster)))
-      findings.push(...(await examineSchemas(servers, await securityIn(login, io))))
-    } finally {
-      await cluster.close()
+    await using cluster = await connect(servers, login, io, 5_000)
+    const facts = await askBrokers(cluster)
+    findings.push(...examineBrokers(facts))
+    const answering = facts.brokers.find(({ error }) => error === null)
+    if (answering !== undefined) {
+      connectText ??= await zookeeperOf(cluster, answering.id)
+      const factors = await askReplicationFactors(cluster, answering.id)
+      findings.push(...examineInternalTopics(facts, factors))
     }
+    const remote = await askRemotePartitions(cluster)
+    const requests = remote.length === 0 ? null : await askRemoteRequests(cluster)
+    const unreadable = await examineRemoteReads(cluster, remote)
+    findings.push(...(unreadable.length > 0 ? unreadable : examineRemoteStorage(remote, requests)))
+    findings.push(...(await examineNextRecords(cluster)))
+    findings.push(...(await examineSchemas(servers, await securityIn(login, io))))
   } catch (error) {
-    if (!(error instanceof ToolError)) throw error
+    if (!isFailure(error)) throw error
     // Kerberos errors bring their own fix.
     const [
       text,
       fix = 'start them, or correct --bootstrap-server. `vivarium doctor <server.properties>` says why one does not start',
-    ] = error.message.split('. Fix: ')
+    ] = failureText(error).split('. Fix: ')
     findings.push(
       error instanceof TlsNeededError
         ? warning(

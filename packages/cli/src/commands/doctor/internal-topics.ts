@@ -1,4 +1,4 @@
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { BrokerFacts } from './brokers.ts'
 import { counted, type Finding, problem } from './finding.ts'
 
@@ -15,7 +15,7 @@ export async function askReplicationFactors(
 ): Promise<ReadonlyMap<string, number>> {
   const names = internalTopics.map(([, setting]) => setting)
   const owner = { type: 'broker', name: String(id) } as const
-  const configs = await cluster.admin(admin => admin.describeConfigs(owner, names))
+  const configs = await new Admin(cluster).describeConfigs(owner, names)
   return new Map(configs.map(({ name, value }) => [name, Number(value)]))
 }
 

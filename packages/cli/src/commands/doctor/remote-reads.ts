@@ -1,5 +1,5 @@
+import type { Cluster } from '@vivarium/kafka-client'
 import { errorCode, fetch } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { leadersOf } from '../../kafka-tools/offsets.ts'
 import { type Finding, problem } from './finding.ts'
 import type { RemotePartition } from './remote-storage.ts'
@@ -30,7 +30,7 @@ export async function examineRemoteReads(
         const { name, topic, partition, fetchOffset } = first!
         const topics = [{ topic, partitions: [{ partition, fetchOffset, partitionMaxBytes: 1 }] }]
         const limits = { replicaId: -1, maxWaitMs, minBytes: 1, maxBytes: 1 }
-        const answer = await cluster.broker(leader, fetch, { ...limits, topics }, 'fetch')
+        const answer = await cluster.broker(leader, fetch, { ...limits, topics }, { lane: 'fetch' })
         const { errorCode: code, records } = answer.responses[0]?.partitions[0] ?? {}
         // Apache's brokers answer with an error. Other errors, such as a missing ACL, say nothing about the bucket.
         const hasFailed = code === errorCode.NONE ? !records?.length : code === errorCode.UNKNOWN_SERVER_ERROR

@@ -1,6 +1,6 @@
-import { Admin } from '@vivarium/kafka-client'
+import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import {
   earliest,
   earliestLocal,
@@ -9,7 +9,6 @@ import {
   offsetsAt,
   partitionName,
 } from '../../kafka-tools/offsets.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
 import { counted, type Finding, ok, some } from './finding.ts'
 
 /** Offsets of a partition with segments in remote storage. */
@@ -26,7 +25,7 @@ export interface RemotePartition {
 
 /** Finds the partitions that have segments in remote storage. None if the brokers do not support it. */
 export async function askRemotePartitions(cluster: Cluster): Promise<RemotePartition[]> {
-  const { topics } = await cluster.metadata(null)
+  const { topics } = await metadataOf(cluster, null)
   const led = topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ leaderId }) => leaderId >= 0)
@@ -57,12 +56,12 @@ const timeoutMs = 2_000
 
 /** Reads from the brokers' metrics how many requests they have sent to remote storage. Null if one of them cannot be read from here. */
 export async function askRemoteRequests(cluster: Cluster): Promise<number | null> {
-  const { brokers } = await cluster.metadata([])
+  const { brokers } = await metadataOf(cluster, [])
   const counts = await Promise.all(
     brokers.map(async ({ nodeId, host }) => {
       const owner = { type: 'broker', name: String(nodeId) } as const
       try {
-        const configs = await cluster.once(client => new Admin(client).describeConfigs(owner, [portKey]))
+        const configs = await new Admin(cluster).describeConfigs(owner, [portKey])
         const port = configs.find(({ name }) => name === portKey)?.value
         const url = `http://${host.includes(':') ? `[${host}]` : host}:${port}/metrics?name[]=${requestsMetric}`
         const response = await fetch(url, { signal: AbortSignal.timeout(timeoutMs) })

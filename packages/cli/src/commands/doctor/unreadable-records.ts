@@ -1,4 +1,5 @@
 import { MalformedBytesError } from '@vivarium/bytes'
+import { type Cluster, ConnectionError, ServerError, type TopicPartition } from '@vivarium/kafka-client'
 import {
   BatchCursor,
   batchHeaderBytes,
@@ -8,10 +9,9 @@ import {
   decompress,
   fetch,
 } from '@vivarium/kafka-protocol'
-import { type Cluster, ConnectionError } from '../../kafka-tools/cluster.ts'
 import { committedOffsets, groupsOf } from '../../kafka-tools/groups.ts'
-import { leadersOf, partitionName, type TopicPartition } from '../../kafka-tools/offsets.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
+import { leadersOf, partitionName } from '../../kafka-tools/offsets.ts'
+import { failureText } from '../../kafka-tools/server-error.ts'
 import { type Finding, problem, warning } from './finding.ts'
 
 const mostUnpackedBytes = 256 * 1024 * 1024
@@ -46,7 +46,9 @@ export async function examineNextRecords(cluster: Cluster): Promise<Finding[]> {
     // Other findings already report brokers that do not respond.
     if (error instanceof ConnectionError) return []
     if (!(error instanceof ServerError)) throw error
-    return [warning('groups', `could not be examined: ${error.message}`, 'retry as a user who may read them')]
+    return [
+      warning('groups', `could not be examined: ${failureText(error)}`, 'retry as a user who may read them'),
+    ]
   }
 }
 
@@ -67,7 +69,12 @@ async function recordsAt(cluster: Cluster, leader: number, position: Position): 
   // A broker sends one whole batch, however small the limit is.
   const partitions = [{ partition, fetchOffset, partitionMaxBytes: 1 }]
   const limits = { replicaId: -1, maxWaitMs: 0, minBytes: 0, maxBytes: 1 }
-  const answer = await cluster.broker(leader, fetch, { ...limits, topics: [{ topic, partitions }] }, 'fetch')
+  const answer = await cluster.broker(
+    leader,
+    fetch,
+    { ...limits, topics: [{ topic, partitions }] },
+    { lane: 'fetch' },
+  )
   return answer.responses[0]?.partitions[0]?.records ?? null
 }
 

@@ -1,6 +1,5 @@
-import type { Acl } from '@vivarium/kafka-client'
+import { type Acl, Admin, type Cluster } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { tool } from '../../tool/tool.ts'
@@ -83,18 +82,17 @@ async function add(cluster: Cluster, options: AclOptions, out: Output): Promise<
     )
   for (const [resource, list] of Map.groupBy(acls, resourceText))
     out.text(`Adding ACLs for resource \`${resource}\`: \n ${list.map(aclLine).join('\n')} \n\n`)
-  await cluster.admin(admin => admin.createAcls(acls))
+  await new Admin(cluster).createAcls(acls)
 }
 
 async function remove(cluster: Cluster, options: AclOptions): Promise<void> {
-  for (const filter of filtersOf(options, aclsIn(options)))
-    await cluster.admin(admin => admin.deleteAcls(filter))
+  for (const filter of filtersOf(options, aclsIn(options))) await new Admin(cluster).deleteAcls(filter)
 }
 
 async function list(cluster: Cluster, options: AclOptions, out: Output): Promise<void> {
   const principals = options.values('principal')
   for (const filter of filtersOf(options, [])) {
-    const acls = await cluster.admin(admin => admin.describeAcls(filter))
+    const acls = await new Admin(cluster).describeAcls(filter)
     const wanted = acls.filter(({ principal }) => principals.length === 0 || principals.includes(principal))
     for (const [resource, found] of Map.groupBy(wanted, resourceText))
       out.result(found, `Current ACLs for resource \`${resource}\`: \n ${found.map(aclLine).join('\n')} \n\n`)

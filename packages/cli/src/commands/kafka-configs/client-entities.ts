@@ -1,6 +1,5 @@
-import type { QuotaEntity } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type QuotaEntity } from '@vivarium/kafka-client'
 import type { ScramMechanism } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 
@@ -21,15 +20,13 @@ export async function describeClients(
 ): Promise<void> {
   const named = entities.filter(({ name }) => name !== undefined)
   const filter = Object.fromEntries(named.map(({ type, name }) => [type, name!]))
-  const quotas = await cluster.admin(admin => admin.describeClientQuotas(filter))
+  const quotas = await new Admin(cluster).describeClientQuotas(filter)
   for (const { entity, limits } of quotas.filter(quota => entities.every(({ type }) => type in quota.entity)))
     printQuota(entity, limits, out)
   const [first] = entities
   if (entities.length > 1 || first?.type !== 'user' || first.name === null) return
   const asked = first.name === undefined ? null : [first.name]
-  for (const { name: user, iterations } of await cluster.admin(admin =>
-    admin.describeUserScramCredentials(asked),
-  )) {
+  for (const { name: user, iterations } of await new Admin(cluster).describeUserScramCredentials(asked)) {
     const found = Object.entries(iterations)
     out.result(
       {
@@ -91,7 +88,7 @@ async function alterQuotas(
     limits[key] = Number(text)
   }
   const entity = Object.fromEntries(entities.map(({ type, name }) => [type, name ?? null]))
-  await cluster.admin(admin => admin.alterClientQuotas(entity, limits))
+  await new Admin(cluster).alterClientQuotas(entity, limits)
 }
 
 async function alterPasswords(
@@ -111,9 +108,7 @@ async function alterPasswords(
     return { mechanism: key as ScramMechanism, password, iterations: Number(iterations) }
   })
   for (const { password, ...options } of changes)
-    await cluster.admin(admin => admin.alterUserScramCredentials(name, password, options))
+    await new Admin(cluster).alterUserScramCredentials(name, password, options)
   for (const mechanism of deleted)
-    await cluster.admin(admin =>
-      admin.alterUserScramCredentials(name, null, { mechanism: mechanism as ScramMechanism }),
-    )
+    await new Admin(cluster).alterUserScramCredentials(name, null, { mechanism: mechanism as ScramMechanism })
 }

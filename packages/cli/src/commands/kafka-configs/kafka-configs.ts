@@ -1,10 +1,15 @@
 import { readFile } from 'node:fs/promises'
-import type { ConfigEntry, ConfigResource } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type ConfigEntry,
+  type ConfigResource,
+  ServerError,
+} from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { parseProperties } from '@vivarium/platform'
-import { connect } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
+import { withCluster } from '../../kafka-tools/client-properties.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
@@ -89,16 +94,13 @@ export const run = tool<Name>(
     const clients = clientsOf(options)
     const entity = clients === null ? entityOf(options) : null
     const changes = action === 'alter' ? await changesOf(options) : null
-    const cluster = await connect(options.required('bootstrap-server'), options.value('command-config'), io)
-    try {
+    await withCluster(options, io, async cluster => {
       if (entity !== null) {
         if (changes === null) await describe(cluster, entity, options, out)
         else await alter(cluster, entity, changes, out)
       } else if (changes === null) await describeClients(cluster, clients!, out)
       else await alterClients(cluster, clients!, changes, out)
-    } finally {
-      await cluster.close()
-    }
+    })
     return 0
   },
   // Unlike Apache's tool, do not repeat the arguments: they may contain secrets.
@@ -231,8 +233,8 @@ async function describe(cluster: Cluster, entity: Entity, options: Given, out: O
 
 async function namesOf(cluster: Cluster, { type, name }: Entity): Promise<string[]> {
   if (name !== null) return [name]
-  if (type === 'groups') return cluster.admin(admin => admin.listConfigResources('group'))
-  const { topics, brokers } = await cluster.metadata(type === 'topics' ? null : [])
+  if (type === 'groups') return new Admin(cluster).listConfigResources('group')
+  const { topics, brokers } = await metadataOf(cluster, type === 'topics' ? null : [])
   if (type === 'topics') return topics.map(topic => topic.name!).sort()
   return [
     ...brokers
@@ -262,10 +264,10 @@ function lineOf({ name, value, isSecret, synonyms }: ConfigEntry): string {
 
 async function configsOf(cluster: Cluster, owner: ConfigResource): Promise<ConfigEntry[]> {
   try {
-    return await cluster.admin(admin => admin.describeConfigs(owner))
+    return await new Admin(cluster).describeConfigs(owner)
   } catch (error) {
     if (!(error instanceof ServerError) || error.code !== errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw error
-    throw new ServerError(error.code, `Topic '${owner.name}' does not exist.`)
+    throw new ToolError(`Topic '${owner.name}' does not exist.`)
   }
 }
 
@@ -281,9 +283,7 @@ async function alter(cluster: Cluster, entity: Entity, changes: Changes, out: Ou
   if (entity.type !== 'broker-loggers' && unset.length > 0)
     throw new UsageError(`Invalid config(s): ${unset.join(',')}`)
   const deletions = changes.deleted.map(key => [key, null] as const)
-  await cluster.admin(admin =>
-    admin.alterConfigs(owner, Object.fromEntries([...changes.added, ...deletions])),
-  )
+  await new Admin(cluster).alterConfigs(owner, Object.fromEntries([...changes.added, ...deletions]))
   const what =
     name === ''
       ? 'default config for brokers in the cluster'

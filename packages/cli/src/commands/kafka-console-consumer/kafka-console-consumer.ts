@@ -2,26 +2,20 @@ import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { setTimeout as sleep } from 'node:timers/promises'
 import {
   type ClientWarning,
+  type Cluster,
   DamagedRecordsError,
   GroupConsumer,
-  Cluster as KafkaCluster,
-  KafkaError,
   type ReceivedRecord,
+  type TopicPartition,
 } from '@vivarium/kafka-client'
 import { type Fetched, PartitionReader } from '@vivarium/kafka-client/internal'
 import { CorruptBatchError } from '@vivarium/kafka-protocol'
 import { nearest } from '@vivarium/platform'
 import type { CommandIo } from '../../io.ts'
-import { Cluster, forUser } from '../../kafka-tools/cluster.ts'
-import {
-  earliest,
-  latest,
-  offsetsAt,
-  partitionName,
-  partitionsOf,
-  type TopicPartition,
-} from '../../kafka-tools/offsets.ts'
+import { connectTo } from '../../kafka-tools/cluster.ts'
+import { earliest, latest, offsetsAt, partitionName, partitionsOf } from '../../kafka-tools/offsets.ts'
 import { topicFilter } from '../../kafka-tools/topic-names.ts'
+import { topicNames } from '../../kafka-tools/topics-by-broker.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
 import { type Name, type Settings, settingsOf, spec } from './consumer-options.ts'
 import { lastRecords } from './last-records.ts'
@@ -38,22 +32,17 @@ const pollMs = 250
 export const run = tool<Name>(spec, async (options, io, out) => {
   out.printsEvents = true
   const settings = await settingsOf(options, io)
-  const cluster = await Cluster.connect(settings.servers, {
-    clientId: settings.clientId,
-    requestTimeoutMs: settings.requestTimeoutMs,
-    ...settings.security,
-    totalTimeoutMs: 60_000,
-  })
+  const { servers: bootstrapServers, clientId, requestTimeoutMs, security } = settings
+  await using cluster = await connectTo({ bootstrapServers, clientId, requestTimeoutMs, ...security })
   const printing = new Printing(settings, io)
   try {
     const topics = await topicsOf(cluster, settings, printing, io)
     if (topics.length === 0) return 0
     if (settings.groupId !== null && settings.partition === null)
-      await readAsMember(settings, settings.groupId, topics, printing, io)
+      await readAsMember(cluster, settings, settings.groupId, topics, printing, io)
     else await readAlone(cluster, settings, topics, printing, io)
   } finally {
     await printing.finish()
-    await cluster.close()
   }
   return 0
 })
@@ -67,26 +56,21 @@ async function topicsOf(
 ): Promise<string[]> {
   const { topicOption: name } = settings
   if (name !== null) {
-    let isKnown = await cluster.hasTopic(name)
+    const exists = async () => ((await cluster.refresh([name]))[0]?.partitions.length ?? 0) > 0
+    let isKnown = await exists()
     if (!isKnown) {
-      const { topics } = await cluster.metadata(null)
-      const similar = nearest(
-        name,
-        topics.map(topic => topic.name!),
-      )
+      const similar = nearest(name, await topicNames(cluster))
       const hint = similar === null ? '' : `; did you mean ${similar}?`
       if (settings.last !== null) throw new ToolError(`Topic '${name}' does not exist${hint}`)
       io.stderr.write(`WARN Topic '${name}' does not exist yet${hint ? `${hint} ` : '. '}Waiting for it.\n`)
     }
     while (!isKnown && !printing.isOver) {
       await printing.orEnd(sleep(pollMs))
-      isKnown = await cluster.hasTopic(name)
+      isKnown = await exists()
     }
     return isKnown ? [name] : []
   }
-  const { topics } = await cluster.metadata(null)
-  const isWanted = topicFilter(settings.pattern, true)
-  const names = topics.map(({ name }) => name!).filter(isWanted)
+  const names = (await topicNames(cluster)).filter(topicFilter(settings.pattern, true))
   if (names.length === 0) throw new ToolError(`No topic matches ${settings.pattern}`)
   return names
 }
@@ -103,12 +87,11 @@ async function readAlone(
     ({ partition }) => settings.partition === null || partition === settings.partition,
   )
   if (wanted.length === 0) throw new ToolError(`Topic ${topics[0]} has no partition ${settings.partition}`)
-  await using client = connect(settings)
-  if (settings.last !== null) return await printLast(cluster, client, wanted, settings, printing)
+  if (settings.last !== null) return await printLast(cluster, wanted, settings, printing)
   const offsets = await startingOffsets(cluster, wanted, settings)
   const outOfRange = settings.start === earliest ? 'earliest' : 'latest'
   const { isReadCommitted } = settings
-  const reader = new PartitionReader(client, { isReadCommitted, outOfRange, awaitsPartitions: true })
+  const reader = new PartitionReader(cluster, { isReadCommitted, outOfRange, awaitsPartitions: true })
   for (const partition of wanted) reader.add(partition, offsets.get(partitionName(partition))!)
   let lastProblem = ''
   const warn = (problem: string) => {
@@ -119,7 +102,7 @@ async function readAlone(
   subscribe(warnings, listener)
   try {
     while (!printing.isOver) {
-      for (const fetched of (await printing.orEnd(forUser(reader.poll(pollMs)))) ?? [])
+      for (const fetched of (await printing.orEnd(reader.poll(pollMs))) ?? [])
         for (const record of soundRecords(fetched, warn)) {
           if (printing.isOver) break
           await printing.print(record)
@@ -149,7 +132,6 @@ async function startingOffsets(
 
 async function printLast(
   cluster: Cluster,
-  client: KafkaCluster,
   partitions: readonly TopicPartition[],
   { last, isReadCommitted }: Settings,
   printing: Printing,
@@ -162,12 +144,8 @@ async function printLast(
     const name = partitionName(partition)
     return { ...partition, start: starts.get(name)!, end: ends.get(name)! }
   })
-  const records = await printing.orEnd(forUser(lastRecords(client, extents, last!, isReadCommitted)))
+  const records = await printing.orEnd(lastRecords(cluster, extents, last!, isReadCommitted))
   for (const record of records ?? []) await printing.print({ ...record, timestamp: timeOf(record) })
-}
-
-function connect({ servers, clientId, requestTimeoutMs, security }: Settings): KafkaCluster {
-  return new KafkaCluster({ bootstrapServers: servers, clientId, requestTimeoutMs, ...security })
 }
 
 /** Skips records that were invalid when they were written: nobody can read them, and waiting does not help. */
@@ -203,6 +181,7 @@ function timeOf({
 
 /** Reads as a member of a group. */
 async function readAsMember(
+  cluster: Cluster,
   settings: Settings,
   groupId: string,
   topics: readonly string[],
@@ -210,7 +189,6 @@ async function readAsMember(
   io: CommandIo,
 ): Promise<void> {
   const { isReadCommitted, commits } = settings
-  await using cluster = connect(settings)
   const startAt = settings.start === earliest ? 'earliest' : 'latest'
   const consumer = new GroupConsumer(cluster, { groupId, topics, startAt, isReadCommitted, commits })
   const timer = setInterval(() => {
@@ -229,9 +207,6 @@ async function readAsMember(
       await printing.flush()
     }
     await consumer.close()
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    throw new ToolError(error.message)
   } finally {
     clearInterval(timer)
   }

@@ -2,11 +2,12 @@ import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { CommandIo } from '../../io.ts'
 import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../../kafka-tools/client-security.ts'
-import { Cluster } from '../../kafka-tools/cluster.ts'
+import { connectTo } from '../../kafka-tools/cluster.ts'
 import { RecordSender, type RecordToSend } from '../../kafka-tools/record-sender.ts'
+import { isFailure } from '../../kafka-tools/server-error.ts'
 import { Lines } from '../../lines.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
-import { ToolError, tool } from '../../tool/tool.ts'
+import { tool } from '../../tool/tool.ts'
 import { lineLayout, lineProperties, parseLine } from './line-reader.ts'
 
 const spec = {
@@ -98,9 +99,9 @@ export const run = tool<Name>(spec, async (options, io) => {
   warnOfUnused(properties, lineProperties, io)
   const settings = await senderSettings(options, io)
   // Fails immediately if no broker is reachable, instead of after the first line.
-  const { clientId, requestTimeoutMs, tls, sasl } = settings
-  await (await Cluster.connect(servers, { clientId, requestTimeoutMs, tls, sasl, totalTimeoutMs: 0 })).close()
-  const sender = new RecordSender({ bootstrapServers: servers, topic, ...settings })
+  const { clientId, requestTimeoutMs, tls, sasl, ...producerOptions } = settings
+  await using cluster = await connectTo({ bootstrapServers: servers, clientId, requestTimeoutMs, tls, sasl })
+  const sender = new RecordSender(cluster, topic, producerOptions)
   try {
     return await sendLines(sender, io, {
       layout: lineLayout(properties),
@@ -111,7 +112,7 @@ export const run = tool<Name>(spec, async (options, io) => {
       topic,
     })
   } finally {
-    await sender.close()
+    sender.stop()
   }
 })
 
@@ -262,7 +263,7 @@ class Outbox {
       try {
         await this.#sender.send(batch)
       } catch (error) {
-        if (!(error instanceof ToolError)) throw error
+        if (!isFailure(error)) throw error
         this.hasFailed = true
         this.#onError(error)
       }

@@ -1,8 +1,8 @@
-import { Cluster, type Job, JobQueue } from '@vivarium/kafka-client'
+import { type Job, JobQueue } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
 import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../../kafka-tools/client-security.ts'
-import { checkReachable, forUser } from '../../kafka-tools/cluster.ts'
+import { connectTo } from '../../kafka-tools/cluster.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { Printing } from '../kafka-console-consumer/printing.ts'
@@ -71,8 +71,7 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   warnOfUnused(properties, consumerProperties, io)
   const security = await clientSecurity(properties)
   const printer = await printerOf(options, io)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: properties.get('client.id') ?? 'console-share-consumer',
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
@@ -91,7 +90,7 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   void printing.ended.then(() => queue.close())
   const verdict = options.has('reject') ? 'reject' : options.has('release') ? 'release' : 'accept'
   try {
-    await forUser(print(queue, printing, verdict))
+    await print(queue, printing, verdict)
   } finally {
     await printing.finish()
   }

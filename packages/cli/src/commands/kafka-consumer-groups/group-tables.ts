@@ -1,15 +1,9 @@
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
 import { committedOffsets, type GroupDescription } from '../../kafka-tools/groups.ts'
-import {
-  byTopicAndPartition,
-  latest,
-  offsetsAt,
-  partitionName,
-  type TopicPartition,
-} from '../../kafka-tools/offsets.ts'
-import { columnWidth, row } from '../../kafka-tools/table.ts'
+import { byTopicAndPartition, latest, offsetsAt, partitionName } from '../../kafka-tools/offsets.ts'
+import { isFailure } from '../../kafka-tools/server-error.ts'
+import { columnWidth, printTable, row } from '../../kafka-tools/table.ts'
 import type { Output } from '../../tool/output.ts'
-import { ToolError } from '../../tool/tool.ts'
 
 // Columns and their widths equal those of Apache's kafka-consumer-groups, because scripts parse them.
 
@@ -26,70 +20,42 @@ export async function printOffsets(cluster: Cluster, group: GroupDescription, ou
   for (const entry of await committedOffsets(cluster, group.id))
     rows.set(partitionName(entry), { ...entry, consumerId: '-', host: '-', clientId: '-' })
   for (const { memberId, host, clientId, assignment } of group.members)
-    for (const coordinatorText of assignment) {
-      const offset = rows.get(partitionName(coordinatorText))?.offset ?? null
-      rows.set(partitionName(coordinatorText), {
-        ...coordinatorText,
-        offset,
-        consumerId: memberId,
-        host,
-        clientId,
-      })
+    for (const one of assignment) {
+      const offset = rows.get(partitionName(one))?.offset ?? null
+      rows.set(partitionName(one), { ...one, offset, consumerId: memberId, host, clientId })
     }
   const sorted = [...rows.values()].sort(byTopicAndPartition)
-  const ends = await endsOf(cluster, sorted)
-  const widths = [
-    columnWidth(15, [group.id]),
-    columnWidth(
-      15,
-      sorted.map(({ topic }) => topic),
-    ),
-    10,
-    15,
-    15,
-    15,
-    columnWidth(
-      15,
-      sorted.map(({ consumerId }) => consumerId),
-    ),
-    columnWidth(
-      15,
-      sorted.map(({ host }) => host),
-    ),
-    0,
-  ]
   if (sorted.length === 0) return
-  out.text(
-    `\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', 'CURRENT-OFFSET', 'LOG-END-OFFSET', 'LAG', 'CONSUMER-ID', 'HOST', 'CLIENT-ID'])}`,
-  )
-  for (const { topic, partition, offset, consumerId, host, clientId } of sorted) {
-    const end = ends.get(partitionName({ topic, partition }))
-    const lag = end === undefined || offset === null ? '-' : end - offset
-    out.result(
-      {
-        group: group.id,
-        topic,
-        partition,
-        offset,
-        end: end ?? null,
-        lag: lag === '-' ? null : lag,
-        consumerId,
-        host,
-        clientId,
-      },
-      row(widths, [group.id, topic, partition, offset ?? '-', end ?? '-', lag, consumerId, host, clientId]),
-    )
-  }
+  const ends = await endsOf(cluster, sorted)
+  const items = sorted.map(({ consumerId, host, clientId, ...position }) => {
+    const end = ends.get(partitionName(position)) ?? null
+    const lag = end === null || position.offset === null ? null : end - position.offset
+    return { group: group.id, ...position, end, lag, consumerId, host, clientId }
+  })
+  printTable(out, items, [
+    ['GROUP', { min: 15 }, one => one.group],
+    ['TOPIC', { min: 15 }, one => one.topic],
+    ['PARTITION', 10, one => one.partition],
+    ['CURRENT-OFFSET', 15, one => one.offset],
+    ['LOG-END-OFFSET', 15, one => one.end],
+    ['LAG', 15, one => one.lag],
+    ['CONSUMER-ID', { min: 15 }, one => one.consumerId],
+    ['HOST', { min: 15 }, one => one.host],
+    ['CLIENT-ID', 0, one => one.clientId],
+  ])
 }
 
 /** Returns the log end offset of each partition. Those that have been deleted or have no leader are missing. */
 async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promise<Map<string, number>> {
   const ends = new Map<string, number>()
-  for (const list of Map.groupBy(rows, ({ topic }) => topic).values()) {
+  // The client would wait for a deleted topic to appear.
+  const existing = new Set(await new Admin(cluster).listTopics({ listInternal: true }))
+  for (const [topic, list] of Map.groupBy(rows, row => row.topic)) {
+    if (!existing.has(topic)) continue
     try {
       for (const [name, end] of await offsetsAt(cluster, list, latest)) ends.set(name, end)
     } catch (error) {
-      if (!(error instanceof ToolError)) throw error
+      if (!isFailure(error)) throw error
     }
   }
   return ends
@@ -98,41 +64,16 @@ async function endsOf(cluster: Cluster, rows: readonly TopicPartition[]): Promis
 export function printMembers(groups: readonly GroupDescription[], isVerbose: boolean, out: Output): void {
   for (const { id, members } of groups) {
     const hasInstances = members.some(({ instanceId }) => instanceId !== null)
-    const widths = [
-      columnWidth(15, [id]),
-      columnWidth(
-        15,
-        members.map(({ memberId }) => memberId),
-      ),
-      ...(hasInstances
-        ? [
-            columnWidth(
-              17,
-              members.map(({ instanceId }) => instanceId ?? ''),
-            ),
-          ]
-        : []),
-      columnWidth(
-        15,
-        members.map(({ host }) => host),
-      ),
-      columnWidth(
-        15,
-        members.map(({ clientId }) => clientId),
-      ),
-      15,
-      0,
-    ]
-    const instanceHeading = hasInstances ? ['GROUP-INSTANCE-ID'] : []
-    const last = isVerbose ? ['ASSIGNMENT'] : ['']
-    const heading = ['GROUP', 'CONSUMER-ID', ...instanceHeading, 'HOST', 'CLIENT-ID', '#PARTITIONS', ...last]
-    out.text(`\n${row(widths, heading)}`)
-    for (const member of members) {
-      const { memberId, instanceId, host, clientId, assignment } = member
-      const cells = [id, memberId, ...(hasInstances ? [instanceId ?? ''] : []), host, clientId]
-      const assigned = isVerbose ? [assignmentText(assignment)] : ['']
-      out.result({ group: id, ...member }, row(widths, [...cells, assignment.length, ...assigned]))
-    }
+    const items = members.map(member => ({ group: id, ...member }))
+    printTable(out, items, [
+      ['GROUP', columnWidth(15, [id]), () => id],
+      ['CONSUMER-ID', { min: 15 }, one => one.memberId],
+      hasInstances && ['GROUP-INSTANCE-ID', { min: 17 }, one => one.instanceId ?? ''],
+      ['HOST', { min: 15 }, one => one.host],
+      ['CLIENT-ID', { min: 15 }, one => one.clientId],
+      ['#PARTITIONS', 15, one => one.assignment.length],
+      isVerbose ? ['ASSIGNMENT', 0, one => assignmentText(one.assignment)] : ['', 0, () => ''],
+    ])
   }
 }
 
@@ -150,7 +91,7 @@ export async function printStates(
   out: Output,
 ): Promise<void> {
   for (const { id, state, assignor, members } of groups) {
-    const coordinator = await cluster.groupCoordinator(id)
+    const coordinator = await cluster.coordinatorOf('group', id)
     const coordinatorText = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
     const widths = [columnWidth(25, [id]), columnWidth(25, [coordinatorText]), 20, 15, 0]
     out.text(`\n${row(widths, ['GROUP', 'COORDINATOR (ID)', 'ASSIGNMENT-STRATEGY', 'STATE', '#MEMBERS'])}`)

@@ -1,20 +1,25 @@
 import { readFile } from 'node:fs/promises'
+import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
 import { decodeText } from '@vivarium/platform'
 import type { CommandIo } from '../../io.ts'
-import { connect } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { withCluster } from '../../kafka-tools/client-properties.ts'
 import {
-  type CommittedOffset,
+  actions,
+  groupOptions,
+  printDeletions,
+  printNewOffsets,
+  statesIn,
+} from '../../kafka-tools/group-tools.ts'
+import {
   committedOffsets,
   deleteGroup,
   deleteOffsets,
   describeGroup,
   type GroupDescription,
   groupsOf,
-  setOffsets,
 } from '../../kafka-tools/groups.ts'
 import { parseCsv, type ResetTarget, resetOffsets } from '../../kafka-tools/offset-reset.ts'
-import { partitionsOf, type TopicPartition } from '../../kafka-tools/offsets.ts'
+import { partitionsOf } from '../../kafka-tools/offsets.ts'
 import { resetOptions, resetScenarios, resetTargetOf } from '../../kafka-tools/reset-target.ts'
 import { errorText } from '../../kafka-tools/server-error.ts'
 import { row } from '../../kafka-tools/table.ts'
@@ -27,40 +32,17 @@ import { printMembers, printOffsets, printStates } from './group-tables.ts'
 const spec = {
   name: 'kafka-consumer-groups',
   about: 'List, describe, delete and reset consumer groups.',
-  plainWords: {
-    actions: ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'],
-    subject: 'group',
-  },
+  plainWords: { actions, subject: 'group' },
   options: {
-    'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-    'command-config': { argument: '<file>', about: 'Client properties file.' },
-    list: { about: 'List groups.' },
-    describe: { about: 'Print the committed offsets and consumer lag of groups.' },
-    delete: { about: 'Delete groups without members.' },
-    'reset-offsets': { about: 'Reset the offsets of a group without members.' },
-    'delete-offsets': { about: 'Delete a group’s committed offsets for some topics.' },
-    group: { argument: '<id>', isRepeatable: true, about: 'The group.' },
-    'all-groups': { about: 'All groups.' },
-    topic: { argument: '<name[:0,1]>', isRepeatable: true, about: 'The topic, or some of its partitions.' },
-    'all-topics': { about: 'All topics in which the group has offsets.' },
+    ...groupOptions,
     timeout: { argument: '<ms>', about: 'How long to retry.', default: '5000' },
-    members: { about: 'Describe members instead of offsets.' },
-    offsets: { about: 'Describe offsets, which is the default.' },
-    state: {
-      argument: '[states]',
-      valueWhenBare: '',
-      about: 'Describe the state. With --list: show states, or only groups in the given ones.',
-    },
     type: {
       argument: '[types]',
       valueWhenBare: '',
       about: 'With --list: show types, or only groups of the given ones (classic, consumer).',
     },
-    verbose: { about: 'Show more details.' },
     ...resetOptions,
     'from-file': { argument: '<csv>', about: 'Reset to the offsets in a file (topic,partition,offset).' },
-    'dry-run': { about: 'Only show what a reset would do.' },
-    execute: { about: 'Execute the reset.' },
     export: { about: 'Print a reset as CSV.' },
   },
   examples: [
@@ -73,7 +55,6 @@ const spec = {
 type Name = keyof typeof spec.options
 type Given = Options<Name | CommonOption>
 
-const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const scenarios = [...resetScenarios, 'from-file'] as const
 
 /** Apache's kafka-consumer-groups. */
@@ -81,18 +62,8 @@ export const run = tool<Name>(
   spec,
   async (options, io, out) => {
     const action = checkedAction(options)
-    const timeoutMs = options.integer('timeout', { min: 1 }) ?? 5_000
-    const cluster = await connect(
-      options.required('bootstrap-server'),
-      options.value('command-config'),
-      io,
-      timeoutMs,
-    )
-    try {
-      return await handlers[action](cluster, options, io, out)
-    } finally {
-      await cluster.close()
-    }
+    const retryForMs = options.integer('timeout', { min: 1 }) ?? 5_000
+    return withCluster(options, io, cluster => handlers[action](cluster, options, io, out), { retryForMs })
   },
   (message, io) => io.stdout.write(`\nError: ${message}\n`),
 )
@@ -138,8 +109,8 @@ const handlers: Record<
   async list(cluster, options, _, out) {
     const showsState = options.has('state')
     const showsType = options.has('type')
-    const states = splitList(options.value('state'))
-    const groups = await groupsOf(cluster, states.map(stateName), splitList(options.value('type')))
+    const wanted = statesIn(options.value('state'), states)
+    const groups = await groupsOf(cluster, wanted, splitList(options.value('type')))
     if (!showsState && !showsType) {
       for (const group of groups) out.result(group, `${group.id}\n`)
       return 0
@@ -185,18 +156,11 @@ const handlers: Record<
     for (const id of await groupIds(cluster, options)) {
       const problem = await deleteGroup(cluster, id)
       if (problem === null) deleted.push(id)
-      else failures.push(`* Group '${id}' could not be deleted due to: ${problem.message}`)
+      else failures.push(`* Group '${id}' could not be deleted due to: ${problem}`)
     }
-    const names = deleted.map(id => `'${id}'`).join(', ')
     for (const id of deleted) out.result({ deleted: id }, '')
     for (const failure of failures) out.result({ error: failure }, '')
-    if (failures.length === 0) {
-      out.text(`Deletion of requested consumer groups (${names}) was successful.\n`)
-      return 0
-    }
-    out.text(`\nError: Deletion of some consumer groups failed:\n${failures.join('\n')}\n`)
-    if (deleted.length > 0) out.text(`\nThese consumer groups were deleted successfully: ${names}\n`)
-    return 1
+    return printDeletions('consumer', deleted, failures, out)
   },
 
   async 'reset-offsets'(cluster, options, io, out) {
@@ -212,7 +176,7 @@ const handlers: Record<
       [...byTopic].map(([topic, all]) => `${topic}:${all.map(({ partition }) => partition)}`),
     )
     let exitCode = 0
-    const results: (CommittedOffset & { group: string })[] = []
+    const results: (PartitionOffset & { group: string })[] = []
     for (const group of groups) {
       const state = (await describeGroup(cluster, group))?.state ?? 'Dead'
       if (state !== 'Empty' && state !== 'Dead') {
@@ -231,7 +195,8 @@ const handlers: Record<
       const offsets = await resetOffsets(cluster, topicPartitions, committed, target, message =>
         io.stderr.write(`${message}\n`),
       )
-      if (options.has('execute') && offsets.length > 0) await setOffsets(cluster, group, offsets)
+      if (options.has('execute') && offsets.length > 0)
+        await new Admin(cluster).alterConsumerGroupOffsets(group, offsets)
       results.push(...offsets.map(entry => ({ group, ...entry })))
     }
     if (options.has('export')) {
@@ -242,12 +207,7 @@ const handlers: Record<
         )
       return exitCode
     }
-    const widths = [30, 30, 10, 15]
-    out.text(`\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'])}`)
-    for (const result of results) {
-      const { group, topic, partition, offset } = result
-      out.result(result, row(widths, [group, topic, partition, offset]))
-    }
+    printNewOffsets(results, out)
     return exitCode
   },
 
@@ -282,7 +242,7 @@ async function groupIds(cluster: Cluster, options: Given): Promise<string[]> {
 async function scopeOf(
   cluster: Cluster,
   options: Given,
-  committed: readonly CommittedOffset[],
+  committed: readonly PartitionOffset[],
 ): Promise<TopicPartition[]> {
   if (options.has('topic')) return namedPartitions(cluster, options.values('topic'))
   return partitionsOf(cluster, [...new Set(committed.map(({ topic }) => topic))])
@@ -305,10 +265,3 @@ const states = [
   'Assigning',
   'Reconciling',
 ]
-
-function stateName(text: string): string {
-  const known = states.find(state => state.toLowerCase() === text.toLowerCase())
-  if (known === undefined)
-    throw new UsageError(`Invalid state list '${text}'. Valid states are: ${states.join(', ')}`)
-  return known
-}

@@ -1,7 +1,5 @@
-import type { ConfigResource } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type ConfigResource, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
 
 /**
  * Alters configs; a null value deletes one. It does not wait for the brokers: partitions are often reassigned because a broker is
@@ -12,7 +10,7 @@ export function changeConfigs(
   owner: ConfigResource,
   changes: Readonly<Record<string, string | null>>,
 ): Promise<void> {
-  return cluster.admin(admin => admin.alterConfigs(owner, changes, { awaitsBrokers: false }))
+  return new Admin(cluster).alterConfigs(owner, changes, { awaitsBrokers: false })
 }
 
 /** Returns the config overrides of a topic or broker; null if it does not exist. */
@@ -22,7 +20,7 @@ export async function ownConfigs(
   keys: readonly string[],
 ): Promise<Map<string, string> | null> {
   try {
-    const configs = await cluster.admin(admin => admin.describeConfigs(owner, keys))
+    const configs = await new Admin(cluster).describeConfigs(owner, keys)
     return new Map(configs.filter(({ isOwn }) => isOwn).map(({ name, value }) => [name, value ?? '']))
   } catch (error) {
     if (error instanceof ServerError && error.code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return null

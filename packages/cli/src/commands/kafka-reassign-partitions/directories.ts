@@ -1,9 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin } from '@vivarium/kafka-client'
+import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
 import { partitionName } from '../../kafka-tools/offsets.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'
@@ -41,9 +39,7 @@ async function hasMoved(
   { topic, partition, broker, directory }: DirectoryMove,
 ): Promise<boolean> {
   try {
-    await cluster.once(client =>
-      new Admin(client).alterReplicaLogDirs(broker, directory, [{ topic, partition }]),
-    )
+    await new Admin(cluster).alterReplicaLogDirs(broker, directory, [{ topic, partition }])
     return true
   } catch (error) {
     if (!(error instanceof ServerError)) throw error
@@ -51,7 +47,7 @@ async function hasMoved(
     if (code === errorCode.REPLICA_NOT_AVAILABLE || code === errorCode.UNKNOWN_TOPIC_OR_PARTITION)
       return false
     if (code !== errorCode.LOG_DIR_NOT_FOUND) throw error
-    throw new ServerError(code, `Broker ${broker} has no log directory ${directory}.`)
+    throw new ToolError(`Broker ${broker} has no log directory ${directory}.`)
   }
 }
 
@@ -63,7 +59,7 @@ export async function verifyDirectories(
 ): Promise<boolean> {
   let isMoving = false
   for (const move of moves) {
-    const directories = await cluster.admin(admin => admin.describeLogDirs(move.broker, [move]))
+    const directories = await cluster.retry(() => new Admin(cluster).describeLogDirs(move.broker, [move]))
     const places = directories.flatMap(({ path, replicas }) =>
       replicas.map(({ isFuture }) => ({ path, isFuture })),
     )

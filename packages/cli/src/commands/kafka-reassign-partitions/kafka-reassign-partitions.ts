@@ -1,7 +1,8 @@
 import { type AssignableBroker, assignReplicas, machineOf } from '@vivarium/broker/metadata'
+import type { Cluster } from '@vivarium/kafka-client'
 import { nodeRandom } from '@vivarium/platform/node'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { byTopicAndPartition, partitionName } from '../../kafka-tools/offsets.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
@@ -99,7 +100,7 @@ async function generate(cluster: Cluster, options: Options, out: Output): Promis
     cluster,
     await readTopicsToMove(options.required('topics-to-move-json-file')),
   )
-  const { brokers } = await cluster.metadata([])
+  const { brokers } = await metadataOf(cluster, [])
   const places = new Map(
     brokers.map(({ nodeId: id, rack, host }) => [id, { id, rack, machine: machineOf([host]) }]),
   )
@@ -137,7 +138,7 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
   const throttle = options.integer('throttle', { max: Number.MAX_SAFE_INTEGER }) ?? -1
   const directoryThrottle =
     options.integer('replica-alter-log-dirs-throttle', { max: Number.MAX_SAFE_INTEGER }) ?? -1
-  const { brokers } = await cluster.metadata([])
+  const { brokers } = await metadataOf(cluster, [])
   const unknown = plan
     .flatMap(({ replicas }) => replicas)
     .filter(id => !brokers.some(({ nodeId }) => nodeId === id))
@@ -211,7 +212,7 @@ async function list(cluster: Cluster, _: Options, out: Output): Promise<number> 
 async function verify(cluster: Cluster, options: Options, out: Output): Promise<number> {
   const plan = await readPlan(options.required('reassignment-json-file'))
   const topics = [...new Set(plan.map(({ topic }) => topic))]
-  const { topics: found } = await cluster.metadata(topics)
+  const { topics: found } = await metadataOf(cluster, topics)
   const present = new Map<string, readonly number[]>(
     found.flatMap(({ name, partitions }) =>
       partitions.map(
@@ -269,7 +270,7 @@ async function cancel(cluster: Cluster, options: Options, out: Output): Promise<
 }
 
 async function clearThrottles(cluster: Cluster, topics: string[], out: Output): Promise<void> {
-  const { brokers } = await cluster.metadata([])
+  const { brokers } = await metadataOf(cluster, [])
   const ids = brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
   out.text(`Clearing broker-level throttles on broker${ids.length === 1 ? '' : 's'} ${ids.join(',')}\n`)
   await clearBrokerThrottles(cluster, ids)

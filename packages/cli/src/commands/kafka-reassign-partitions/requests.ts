@@ -1,14 +1,20 @@
-import type { OngoingReassignment, PartitionReassignment } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type OngoingReassignment,
+  type PartitionReassignment,
+  PartitionsError,
+} from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { byTopicAndPartition, partitionName } from '../../kafka-tools/offsets.ts'
-import { errorText, ServerError } from '../../kafka-tools/server-error.ts'
+import { failureText } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { Placement } from './plan.ts'
 
 /** The current placement of all partitions of the topics. Throws a ToolError if one does not exist. */
 export async function placementsOf(cluster: Cluster, topics: Iterable<string>): Promise<Placement[]> {
-  const { topics: found } = await cluster.metadata([...new Set(topics)])
+  const { topics: found } = await metadataOf(cluster, [...new Set(topics)])
   return found
     .flatMap(({ name, errorCode: code, partitions }) => {
       if (code === errorCode.UNKNOWN_TOPIC_OR_PARTITION) throw new ToolError(`Topic ${name} not found.`)
@@ -25,17 +31,15 @@ export async function placementsOf(cluster: Cluster, topics: Iterable<string>): 
 /** Asks the controller for new replicas. Null cancels the reassignment of a partition. */
 export async function submit(cluster: Cluster, partitions: readonly PartitionReassignment[]): Promise<void> {
   try {
-    await cluster.admin(admin => admin.alterPartitionReassignments(partitions))
+    await new Admin(cluster).alterPartitionReassignments(partitions)
   } catch (error) {
-    if (!(error instanceof ServerError) || error.refusals.length === 0) throw error
-    const failures = error.refusals.map(
-      refusal => `${partitionName(refusal)}: ${refusal.error.detail || errorText(refusal.error.code)}`,
-    )
+    if (!(error instanceof PartitionsError)) throw error
+    const failures = error.refusals.map(refusal => `${partitionName(refusal)}: ${failureText(refusal.error)}`)
     throw new ToolError(`Error reassigning partition(s):\n${failures.join('\n')}`)
   }
 }
 
 /** Lists all reassignments in progress. */
 export async function ongoingReassignments(cluster: Cluster): Promise<OngoingReassignment[]> {
-  return (await cluster.admin(admin => admin.listPartitionReassignments())).sort(byTopicAndPartition)
+  return (await new Admin(cluster).listPartitionReassignments()).sort(byTopicAndPartition)
 }

@@ -1,4 +1,4 @@
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import type { Cluster } from '@vivarium/kafka-client'
 import { changeConfigs, ownConfigs } from './config-changes.ts'
 import type { Placement } from './plan.ts'
 

@@ -1,5 +1,6 @@
+import type { Cluster } from '@vivarium/kafka-client'
 import { clusterOptions, securityIn } from '../../kafka-tools/client-properties.ts'
-import { Cluster } from '../../kafka-tools/cluster.ts'
+import { connectTo, metadataOf } from '../../kafka-tools/cluster.ts'
 import { earliest, latest, offsetsAt, partitionName } from '../../kafka-tools/offsets.ts'
 import { wholeName } from '../../kafka-tools/topic-names.ts'
 import { UsageError } from '../../tool/options.ts'
@@ -42,30 +43,26 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const maxBytes = options.integer('fetch-size', { min: 1 }) ?? 1024 * 1024
   const time = options.integer('time', { min: -2, max: Number.MAX_SAFE_INTEGER }) ?? latest
   if (time > latest && time < 0) throw new UsageError('--time takes a time in milliseconds, -1 or -2')
-  const cluster = await Cluster.connect(servers, {
+  await using cluster = await connectTo({
+    bootstrapServers: servers,
     clientId: 'vivarium-replica-verification',
-    requestTimeoutMs: 30_000,
-    totalTimeoutMs: 30_000,
+    retryForMs: 30_000,
     ...(await securityIn(options.value('command-config'), io)),
   })
   using stop = untilSignal()
-  try {
-    const partitions = await partitionsToCompare(cluster, name => isWanted.test(name), time)
-    out.text(`${now()}: verification process is started\n`)
-    while (!stop.isOver) {
-      await stop.wait(intervalMs)
-      const { differences, slowest } = await compareReplicas(cluster, partitions, maxBytes)
-      for (const difference of differences) out.event(difference, `${now()}: ${difference.text}\n`)
-      const { lag, offset } = slowest
-      out.event(
-        { partition: partitionName(slowest), lag, offset },
-        `${now()}: max lag is ${lag} for partition ${partitionName(slowest)} at offset ${offset} among ${partitions.length} partitions\n`,
-      )
-    }
-    return 0
-  } finally {
-    await cluster.close()
+  const partitions = await partitionsToCompare(cluster, name => isWanted.test(name), time)
+  out.text(`${now()}: verification process is started\n`)
+  while (!stop.isOver) {
+    await stop.wait(intervalMs)
+    const { differences, slowest } = await compareReplicas(cluster, partitions, maxBytes)
+    for (const difference of differences) out.event(difference, `${now()}: ${difference.text}\n`)
+    const { lag, offset } = slowest
+    out.event(
+      { partition: partitionName(slowest), lag, offset },
+      `${now()}: max lag is ${lag} for partition ${partitionName(slowest)} at offset ${offset} among ${partitions.length} partitions\n`,
+    )
   }
+  return 0
 })
 
 async function partitionsToCompare(
@@ -73,7 +70,7 @@ async function partitionsToCompare(
   isWanted: (topic: string) => boolean,
   time: number,
 ): Promise<ReplicatedPartition[]> {
-  const { topics } = await cluster.metadata(null)
+  const { topics } = await metadataOf(cluster, null)
   const topicPartitions = topics
     .filter(({ name }) => isWanted(name!))
     .flatMap(({ name, partitions }) =>

@@ -1,8 +1,7 @@
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { BatchCursor, errorCode, fetch } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { partitionName, type TopicPartition } from '../../kafka-tools/offsets.ts'
-import { check } from '../../kafka-tools/server-error.ts'
-import { ToolError } from '../../tool/tool.ts'
+import { partitionName } from '../../kafka-tools/offsets.ts'
+import { check, isFailure } from '../../kafka-tools/server-error.ts'
 
 /** A partition with its replicas, and the next offset to compare. */
 export interface ReplicatedPartition extends TopicPartition {
@@ -78,7 +77,7 @@ async function read(
         topics: [{ topic, partitions: [{ partition, fetchOffset: offset, partitionMaxBytes: maxBytes }] }],
         forgottenTopicsData: [],
       },
-      'fetch',
+      { lane: 'fetch' },
     )
     const found = answer.responses[0]!.partitions[0]!
     // A follower may not have the offset yet.
@@ -94,7 +93,7 @@ async function read(
     return { broker, checksums, highWatermark: found.highWatermark }
   } catch (error) {
     // A replica that is down lags until it is back.
-    if (error instanceof ToolError) return { broker, checksums, highWatermark: -1 }
+    if (isFailure(error)) return { broker, checksums, highWatermark: -1 }
     throw error
   }
 }

@@ -1,13 +1,19 @@
-import type { ShareGroupInfo } from '@vivarium/kafka-client'
+import { Admin, type Cluster, type ShareGroupInfo } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
-import { clusterOptions, connect } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { withCluster } from '../../kafka-tools/client-properties.ts'
+import {
+  actions,
+  groupOptions,
+  printDeletions,
+  printNewOffsets,
+  statesIn,
+} from '../../kafka-tools/group-tools.ts'
 import { deleteGroup } from '../../kafka-tools/groups.ts'
 import { resetOffsets } from '../../kafka-tools/offset-reset.ts'
 import { resetOptions, resetTargetOf } from '../../kafka-tools/reset-target.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
+import { rejectionOf } from '../../kafka-tools/server-error.ts'
 import { columnWidth, row } from '../../kafka-tools/table.ts'
-import { namedPartitions, splitList } from '../../kafka-tools/words.ts'
+import { namedPartitions } from '../../kafka-tools/words.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
@@ -16,35 +22,15 @@ import { printMembers, printProgress, printStates } from './share-group-tables.t
 const spec = {
   name: 'kafka-share-groups',
   about: 'List, describe, delete and reset share groups (queues).',
-  plainWords: {
-    actions: ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'],
-    subject: 'group',
-  },
+  plainWords: { actions, subject: 'group' },
   options: {
-    ...clusterOptions,
-    list: { about: 'List groups.' },
+    ...groupOptions,
     describe: { about: 'Print the start offsets and lag of groups.' },
-    delete: { about: 'Delete groups without members.' },
-    'reset-offsets': { about: 'Reset the offsets of a group without members.' },
     'delete-offsets': { about: 'Delete the offsets of a group without members for some topics.' },
-    group: { argument: '<id>', isRepeatable: true, about: 'The group.' },
-    'all-groups': { about: 'All groups.' },
-    topic: { argument: '<name[:0,1]>', isRepeatable: true, about: 'The topic, or some of its partitions.' },
-    'all-topics': { about: 'All topics that the group has read.' },
     timeout: { argument: '<ms>', about: 'How long to retry.', default: '30000' },
-    members: { about: 'Describe members instead of offsets.' },
-    offsets: { about: 'Describe offsets, which is the default.' },
-    state: {
-      argument: '[states]',
-      valueWhenBare: '',
-      about: 'Describe the state. With --list: show states, or only groups in the given ones.',
-    },
-    verbose: { about: 'Show more details.' },
     'to-earliest': resetOptions['to-earliest'],
     'to-latest': resetOptions['to-latest'],
     'to-datetime': resetOptions['to-datetime'],
-    'dry-run': { about: 'Only show what a reset would do.' },
-    execute: { about: 'Execute the reset.' },
   },
   examples: [
     'kafka-share-groups.sh --bootstrap-server 127.0.0.1:9092 --describe --group thumbnails',
@@ -57,7 +43,6 @@ type Name = keyof typeof spec.options
 type Given = Options<Name | CommonOption>
 type Action = (typeof actions)[number]
 
-const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 const scenarios = ['to-datetime', 'to-earliest', 'to-latest'] as const
 const states = ['Empty', 'Stable', 'Dead']
 
@@ -66,18 +51,8 @@ export const run = tool<Name>(
   spec,
   async (options, io, out) => {
     const action = checkedAction(options)
-    const timeoutMs = options.integer('timeout', { min: 1 }) ?? 30_000
-    const cluster = await connect(
-      options.required('bootstrap-server'),
-      options.value('command-config'),
-      io,
-      timeoutMs,
-    )
-    try {
-      return await handlers[action](cluster, options, io, out)
-    } finally {
-      await cluster.close()
-    }
+    const retryForMs = options.integer('timeout', { min: 1 }) ?? 30_000
+    return withCluster(options, io, cluster => handlers[action](cluster, options, io, out), { retryForMs })
   },
   (message, io) => io.stdout.write(`\nError: ${message}\n`),
 )
@@ -121,13 +96,13 @@ const handlers: Record<
   (cluster: Cluster, options: Given, io: CommandIo, out: Output) => Promise<number>
 > = {
   async list(cluster, options, _, out) {
-    const wanted = splitList(options.value('state')).map(stateName)
+    const wanted = statesIn(options.value('state'), states)
     const ids = await shareGroupIds(cluster)
     if (!options.has('state')) {
       for (const id of ids) out.result({ id }, `${id}\n`)
       return 0
     }
-    const groups = await cluster.admin(admin => admin.describeShareGroups(ids))
+    const groups = await new Admin(cluster).describeShareGroups(ids)
     const widths = [columnWidth(15, ids), 0]
     out.text(row(widths, ['GROUP', 'STATE']))
     for (const { groupId: id, state } of groups)
@@ -139,7 +114,7 @@ const handlers: Record<
     let exitCode = 0
     const isVerbose = options.has('verbose')
     for (const id of await groupIds(cluster, options)) {
-      const [group] = await cluster.admin(admin => admin.describeShareGroups([id]))
+      const [group] = await new Admin(cluster).describeShareGroups([id])
       if (group.state === 'Dead') {
         out.result({ group: id, error: 'does not exist' }, `\nError: Share group '${id}' does not exist.\n`)
         exitCode = 1
@@ -147,8 +122,9 @@ const handlers: Record<
       }
       if (group.state === 'Empty') io.stderr.write(`\nShare group '${id}' has no active members.\n`)
       if (options.has('members')) printMembers(group, isVerbose, out)
-      else if (options.has('state')) printStates(group, await cluster.groupCoordinator(id), isVerbose, out)
-      else printProgress(id, await cluster.admin(admin => admin.listShareGroupOffsets(id)), isVerbose, out)
+      else if (options.has('state'))
+        printStates(group, await cluster.coordinatorOf('group', id), isVerbose, out)
+      else printProgress(id, await new Admin(cluster).listShareGroupOffsets(id), isVerbose, out)
     }
     return exitCode
   },
@@ -157,39 +133,30 @@ const handlers: Record<
     const deleted: string[] = []
     const failures: string[] = []
     for (const id of await groupIds(cluster, options)) {
-      const [group] = await cluster.admin(admin => admin.describeShareGroups([id]))
-      const problem = problemWithDeletion(group) ?? (await deleteGroup(cluster, id))?.message ?? null
+      const [group] = await new Admin(cluster).describeShareGroups([id])
+      const problem = problemWithDeletion(group) ?? (await deleteGroup(cluster, id))
       out.result(problem === null ? { deleted: id } : { group: id, error: problem }, '')
-      if (problem === null) deleted.push(`'${id}'`)
+      if (problem === null) deleted.push(id)
       else failures.push(`* Group '${id}' could not be deleted due to: ${problem}`)
     }
-    if (failures.length === 0) {
-      out.text(`Deletion of requested share groups (${deleted.join(', ')}) was successful.\n`)
-      return 0
-    }
-    out.text(`\nError: Deletion of some share groups failed:\n${failures.join('\n')}\n`)
-    if (deleted.length > 0)
-      out.text(`\nThese share groups were deleted successfully: ${deleted.join(', ')}\n`)
-    return 1
+    return printDeletions('share', deleted, failures, out)
   },
 
   async 'reset-offsets'(cluster, options, io, out) {
     const id = options.required('group')
-    const [{ state }] = await cluster.admin(admin => admin.describeShareGroups([id]))
+    const [{ state }] = await new Admin(cluster).describeShareGroups([id])
     if (state !== 'Empty' && state !== 'Dead') throw new ToolError(`Share group '${id}' is not empty.`)
     const partitions = options.has('topic')
       ? await namedPartitions(cluster, options.values('topic'))
-      : await cluster.admin(admin => admin.listShareGroupOffsets(id))
+      : await new Admin(cluster).listShareGroupOffsets(id)
     const topicPartitions = partitions.map(({ topic, partition }) => ({ topic, partition }))
     const offsets = await resetOffsets(cluster, topicPartitions, [], resetTargetOf(options), message =>
       io.stderr.write(`${message}\n`),
     )
     if (options.has('execute') && offsets.length > 0)
-      await cluster.admin(admin => admin.alterShareGroupOffsets(id, offsets))
-    const widths = [30, 30, 10, 15]
-    out.text(`\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'])}`)
-    for (const { topic, partition, offset } of offsets)
-      out.result({ group: id, topic, partition, offset }, row(widths, [id, topic, partition, offset]))
+      await new Admin(cluster).alterShareGroupOffsets(id, offsets)
+    const results = offsets.map(offset => ({ group: id, ...offset }))
+    printNewOffsets(results, out)
     return 0
   },
 
@@ -200,9 +167,7 @@ const handlers: Record<
     out.text(`\n${row(widths, ['TOPIC', 'STATUS'])}`)
     let exitCode = 0
     for (const topic of topics) {
-      const problem = await problemOfServer(
-        cluster.admin(admin => admin.deleteShareGroupOffsets(id, [topic])),
-      )
+      const problem = await rejectionOf(new Admin(cluster).deleteShareGroupOffsets(id, [topic]))
       if (problem !== null) exitCode = 1
       out.result(
         { topic, error: problem },
@@ -222,25 +187,7 @@ function problemWithDeletion({ groupId, state }: ShareGroupInfo): string | null 
   return state === 'Empty' ? null : `Share group '${groupId}' is not EMPTY.`
 }
 
-/** Returns the explanation if the brokers reject a request, or null. */
-async function problemOfServer(request: Promise<void>): Promise<string | null> {
-  try {
-    await request
-    return null
-  } catch (error) {
-    if (error instanceof ServerError) return error.message
-    throw error
-  }
-}
-
-function stateName(text: string): string {
-  const known = states.find(state => state.toLowerCase() === text.toLowerCase())
-  if (known === undefined)
-    throw new UsageError(`Invalid state list '${text}'. Valid states are: ${states.join(', ')}`)
-  return known
-}
-
 async function shareGroupIds(cluster: Cluster): Promise<string[]> {
-  const groups = await cluster.admin(admin => admin.listGroups({ types: ['share'] }))
+  const groups = await new Admin(cluster).listGroups({ types: ['share'] })
   return groups.map(({ groupId }) => groupId)
 }

@@ -1,6 +1,6 @@
-import type { ShareGroupInfo, ShareGroupProgress } from '@vivarium/kafka-client'
-import { byTopicAndPartition, type TopicPartition } from '../../kafka-tools/offsets.ts'
-import { columnWidth, row } from '../../kafka-tools/table.ts'
+import type { ShareGroupInfo, ShareGroupProgress, TopicPartition } from '@vivarium/kafka-client'
+import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
+import { printTable } from '../../kafka-tools/table.ts'
 import type { Output } from '../../tool/output.ts'
 
 // Columns and their widths equal those of Apache's kafka-share-groups, because scripts parse them.
@@ -13,23 +13,17 @@ export function printProgress(
   out: Output,
 ): void {
   if (progress.length === 0) return out.text(`\nShare group '${group}' has no offset information.\n`)
-  const topicWidth = columnWidth(
-    15,
-    progress.map(({ topic }) => topic),
-  )
-  const widths = [columnWidth(15, [group]), topicWidth, 10, 13, ...(isVerbose ? [13] : []), 0]
-  const epoch = (cell: string | number) => (isVerbose ? [cell] : [])
-  out.text(
-    `\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', ...epoch('LEADER-EPOCH'), 'START-OFFSET', 'LAG'])}`,
-  )
-  for (const { topic, partition, offset, lag, leaderEpoch } of progress.toSorted(byTopicAndPartition)) {
-    const startOffset = offset < 0 ? '-' : offset
-    const cells = [...epoch(leaderEpoch < 0 ? '-' : leaderEpoch), startOffset, lag ?? '-']
-    out.result(
-      { group, topic, partition, offset: offset < 0 ? null : offset, lag, leaderEpoch },
-      row(widths, [group, topic, partition, ...cells]),
-    )
-  }
+  const items = progress
+    .toSorted(byTopicAndPartition)
+    .map(one => ({ group, ...one, offset: one.offset < 0 ? null : one.offset }))
+  printTable(out, items, [
+    ['GROUP', { min: 15 }, () => group],
+    ['TOPIC', { min: 15 }, one => one.topic],
+    ['PARTITION', 10, one => one.partition],
+    isVerbose && ['LEADER-EPOCH', 13, one => (one.leaderEpoch < 0 ? null : one.leaderEpoch)],
+    ['START-OFFSET', 13, one => one.offset],
+    ['LAG', 0, one => one.lag],
+  ])
   out.text('\n')
 }
 
@@ -40,49 +34,31 @@ export function printStates(
   out: Output,
 ): void {
   const { groupId, state, epoch, assignmentEpoch, members } = group
-  const tp = `${coordinator.host}:${coordinator.port}  (${coordinator.id})`
-  const widths = [columnWidth(15, [groupId]), columnWidth(25, [tp]), 15, ...(isVerbose ? [12, 17] : []), 0]
-  const epochs = (...cells: (string | number)[]) => (isVerbose ? cells : [])
-  const titles = [
-    'GROUP',
-    'COORDINATOR (ID)',
-    'STATE',
-    ...epochs('GROUP-EPOCH', 'ASSIGNMENT-EPOCH'),
-    '#MEMBERS',
-  ]
-  out.text(`\n${row(widths, titles)}`)
-  out.result(
-    { group: groupId, coordinator, state, epoch, assignmentEpoch, members: members.length },
-    row(widths, [groupId, tp, state, ...epochs(epoch, assignmentEpoch), members.length]),
-  )
+  const items = [{ group: groupId, coordinator, state, epoch, assignmentEpoch, members: members.length }]
+  printTable(out, items, [
+    ['GROUP', { min: 15 }, () => groupId],
+    ['COORDINATOR (ID)', { min: 25 }, () => `${coordinator.host}:${coordinator.port}  (${coordinator.id})`],
+    ['STATE', 15, () => state],
+    isVerbose && ['GROUP-EPOCH', 12, () => epoch],
+    isVerbose && ['ASSIGNMENT-EPOCH', 17, () => assignmentEpoch],
+    ['#MEMBERS', 0, () => members.length],
+  ])
   out.text('\n')
 }
 
 export function printMembers({ groupId, members }: ShareGroupInfo, isVerbose: boolean, out: Output): void {
   if (members.length === 0) return
-  const width = (name: 'memberId' | 'host' | 'clientId') =>
-    columnWidth(
-      15,
-      members.map(member => member[name]),
-    )
-  const epoch = (cell: string | number) => (isVerbose ? [cell] : [])
-  const widths = [columnWidth(15, [groupId]), width('memberId'), width('host'), width('clientId'), 12]
-  if (isVerbose) widths.push(13)
-  const titles = [
-    'GROUP',
-    'CONSUMER-ID',
-    'HOST',
-    'CLIENT-ID',
-    '#PARTITIONS',
-    ...epoch('MEMBER-EPOCH'),
-    'ASSIGNMENT',
-  ]
-  out.text(`\n${row(widths, titles)}`)
-  for (const member of members.toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1))) {
-    const { memberId, host, clientId, partitions } = member
-    const cells = [partitions.length, ...epoch(member.epoch), assignmentText(partitions)]
-    out.result({ group: groupId, ...member }, row(widths, [groupId, memberId, host, clientId, ...cells]))
-  }
+  const items = members.map(member => ({ group: groupId, ...member }))
+  items.sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
+  printTable(out, items, [
+    ['GROUP', { min: 15 }, () => groupId],
+    ['CONSUMER-ID', { min: 15 }, one => one.memberId],
+    ['HOST', { min: 15 }, one => one.host],
+    ['CLIENT-ID', { min: 15 }, one => one.clientId],
+    ['#PARTITIONS', 12, one => one.partitions.length],
+    isVerbose && ['MEMBER-EPOCH', 13, one => one.epoch],
+    ['ASSIGNMENT', 0, one => assignmentText(one.partitions)],
+  ])
   out.text('\n')
 }
 

@@ -1,7 +1,8 @@
 import { internalTopics } from '@vivarium/broker/metadata'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { nearest } from '@vivarium/platform'
-import { connect, keyValues, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { keyValues, withCluster, zooKeeperOptions } from '../../kafka-tools/client-properties.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import {
   type DescribeOptions,
   describe,
@@ -14,7 +15,7 @@ import {
   createTopic,
   describeTopics,
   listTopics,
-  removeTopics,
+  topicNames,
 } from '../../kafka-tools/topics-by-broker.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
@@ -101,12 +102,9 @@ export const run = tool<Name>(
     const options = hidesInternal ? given : given.with(new Map([['internal', []]]))
     const zookeeper = options.value('zookeeper')
     if (zookeeper !== null) return await withZooKeeper(zookeeper, action, options, out)
-    const cluster = await connect(options.required('bootstrap-server'), options.value('command-config'), io)
-    try {
-      return await byBroker[action](cluster, options, out)
-    } finally {
-      await cluster.close()
-    }
+    // This tool's --config is the topic's configuration.
+    const fileOptions = ['command-config']
+    return withCluster(options, io, cluster => byBroker[action](cluster, options, out), { fileOptions })
   },
   (message, io) => io.stdout.write(`Error while executing topic command : ${message}\n`),
 )
@@ -199,10 +197,6 @@ async function checkExists(
   throw new ToolError(`Topic '${pattern}' does not exist as expected${hint}`)
 }
 
-async function namesOf(cluster: Cluster): Promise<string[]> {
-  return (await cluster.metadata(null)).topics.map(({ name }) => name!)
-}
-
 const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) => Promise<number>> = {
   async create(cluster, options, out) {
     const name = options.required('topic')
@@ -212,7 +206,7 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     checkTopicName(name)
     if (mayCollide(name)) out.text(collisionWarning)
     if (options.has('if-not-exists')) {
-      const { topics } = await cluster.metadata([name])
+      const { topics } = await metadataOf(cluster, [name])
       if (topics[0]?.errorCode === 0) return 0
     }
     await createTopic(cluster, topic)
@@ -234,7 +228,7 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     )
     if (id !== null && topics.length === 0 && !options.has('if-exists'))
       throw new ToolError(`TopicId '${id}' does not exist as expected`)
-    await checkExists(topics, options, () => namesOf(cluster))
+    await checkExists(topics, options, () => topicNames(cluster))
     const choice = { ...choiceOf(options), liveBrokers, minIsrOf, withElr: true }
     describe(topics, choice, out)
     return 0
@@ -243,7 +237,7 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
   async alter(cluster, options, out) {
     const { partitions, assignment } = shape(options)
     const topics = await listTopics(cluster, filterOf(options))
-    await checkExists(topics, options, () => namesOf(cluster))
+    await checkExists(topics, options, () => topicNames(cluster))
     if (topics.length > 0) await addPartitions(cluster, topics, partitions, assignment)
     for (const { name } of topics) out.result({ updated: name, partitions }, '')
     return 0
@@ -251,12 +245,8 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
 
   async delete(cluster, options, out) {
     const topics = await listTopics(cluster, filterOf(options))
-    await checkExists(topics, options, () => namesOf(cluster))
-    if (topics.length > 0)
-      await removeTopics(
-        cluster,
-        topics.map(({ name }) => name!),
-      )
+    await checkExists(topics, options, () => topicNames(cluster))
+    if (topics.length > 0) await new Admin(cluster).deleteTopics(topics.map(({ name }) => name!))
     for (const { name } of topics) out.result({ deleted: name }, '')
     return 0
   },

@@ -1,6 +1,5 @@
-import type { ProducerInfo } from '@vivarium/kafka-client'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { byTopicAndPartition, type TopicPartition } from '../../kafka-tools/offsets.ts'
+import { Admin, type Cluster, type ProducerInfo, type TopicPartition } from '@vivarium/kafka-client'
+import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 
 /**
  * Finds hanging transactions: those that are open in a partition although their coordinator has forgotten them (KIP-664). Such a
@@ -11,14 +10,14 @@ export async function hangingTransactions(
   partitions: readonly TopicPartition[],
   { broker, longestTransactionMs }: { broker: number | null; longestTransactionMs: number },
 ): Promise<ProducerInfo[]> {
-  const producers = await cluster.admin(admin => admin.describeProducers(partitions, { broker }))
+  const producers = await new Admin(cluster).describeProducers(partitions, { broker })
   const suspects = producers.filter(
     ({ openSince, lastTimestampMs }) =>
       openSince !== null && Date.now() - lastTimestampMs > longestTransactionMs,
   )
   if (suspects.length === 0) return []
   const producerIds = [...new Set(suspects.map(({ producerId }) => producerId))]
-  const transactions = await cluster.admin(admin => admin.listTransactions({ producerIds }))
+  const transactions = await new Admin(cluster).listTransactions({ producerIds })
   const idOf = new Map(transactions.map(({ producerId, transactionalId }) => [producerId, transactionalId]))
   const hanging: ProducerInfo[] = []
   for (const suspect of suspects)
@@ -33,7 +32,7 @@ async function isKnown(
   transactionalId: string | undefined,
 ): Promise<boolean> {
   if (transactionalId === undefined) return false
-  const [transaction] = await cluster.admin(admin => admin.describeTransactions([transactionalId]))
+  const [transaction] = await new Admin(cluster).describeTransactions([transactionalId])
   return (
     transaction.producerId === suspect.producerId &&
     transaction.partitions.some(

@@ -1,9 +1,15 @@
-import type { ProducerInfo, TransactionInfo } from '@vivarium/kafka-client'
+import {
+  Admin,
+  type Cluster,
+  type ProducerInfo,
+  ServerError,
+  type TopicPartition,
+  type TransactionInfo,
+} from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { partitionName, partitionsOf, type TopicPartition } from '../../kafka-tools/offsets.ts'
-import { ServerError } from '../../kafka-tools/server-error.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
+import { partitionName, partitionsOf } from '../../kafka-tools/offsets.ts'
 import { tabTable } from '../../kafka-tools/table.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
@@ -98,7 +104,7 @@ function topicPartitionOf(options: Options): TopicPartition {
 async function list(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const olderThanMs = options.integer('duration-filter', largest)
   const filter = olderThanMs === null ? {} : { olderThanMs }
-  const found = await cluster.admin(admin => admin.listTransactions(filter))
+  const found = await new Admin(cluster).listTransactions(filter)
   tabTable(
     out,
     ['TransactionalId', 'Coordinator', 'ProducerId', 'TransactionState'],
@@ -161,12 +167,11 @@ async function describe(cluster: Cluster, options: Options, out: Output): Promis
 
 async function transactionOf(cluster: Cluster, id: string): Promise<TransactionInfo> {
   try {
-    const [transaction] = await cluster.admin(admin => admin.describeTransactions([id]))
+    const [transaction] = await new Admin(cluster).describeTransactions([id])
     return transaction
   } catch (error) {
     if (!(error instanceof ServerError) || error.code !== errorCode.TRANSACTIONAL_ID_NOT_FOUND) throw error
-    throw new ServerError(
-      error.code,
+    throw new ToolError(
       `Failed to describe transaction state of transactional-id \`${id}\`: DescribeTransactions request for transactionalId \`${id}\` failed because the ID could not be found. Enable debug logging for additional detail.`,
     )
   }
@@ -180,7 +185,7 @@ function dataOf({ openSince, lastTimestampMs, ...producer }: ProducerInfo) {
 async function listProducers(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const broker = options.integer('broker-id', { min: 0 })
   const tp = topicPartitionOf(options)
-  const producers = await cluster.admin(admin => admin.describeProducers([tp], { broker }))
+  const producers = await new Admin(cluster).describeProducers([tp], { broker })
   tabTable(
     out,
     [
@@ -257,7 +262,7 @@ async function searched(
     const all = await partitionsOf(cluster, [topic])
     return partition === null ? all : all.filter(tp => tp.partition === partition)
   }
-  const { topics } = await cluster.metadata(topic === null ? null : [topic])
+  const { topics } = await metadataOf(cluster, topic === null ? null : [topic])
   return topics.flatMap(({ name, partitions }) =>
     partitions
       .filter(({ replicaNodes }) => replicaNodes.includes(broker!))
@@ -269,7 +274,7 @@ async function searched(
 async function abort(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const tp = topicPartitionOf(options)
   const producer = await producerToAbort(cluster, tp, options)
-  await cluster.admin(admin => admin.abortTransaction(tp, producer))
+  await new Admin(cluster).abortTransaction(tp, producer)
   out.result({ ...tp, ...producer }, '')
 }
 
@@ -281,7 +286,7 @@ async function producerToAbort(cluster: Cluster, tp: TopicPartition, options: Op
       producerEpoch: options.integer('producer-epoch', { min: 0, max: 32_767 })!,
       coordinatorEpoch: options.integer('coordinator-epoch', { min: 0 })!,
     }
-  const producers = await cluster.admin(admin => admin.describeProducers([tp]))
+  const producers = await new Admin(cluster).describeProducers([tp])
   const found = producers.find(({ openSince }) => openSince === startOffset)
   if (found === undefined)
     throw new ToolError(

@@ -1,9 +1,9 @@
-import { Admin } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { committedOffsets } from '../../kafka-tools/groups.ts'
 import { latest, offsetsAt, partitionName } from '../../kafka-tools/offsets.ts'
-import { check } from '../../kafka-tools/server-error.ts'
+import { check, isFailure } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 import { isInLog, type Lineage, type RemoteLog, remoteLogs } from './remote-logs.ts'
 
@@ -153,7 +153,7 @@ function planPartition(
 
 function existingTopic(cluster: Cluster, name: string): Promise<ExistingTopic | null> {
   return cluster.retry(async () => {
-    const [topic] = (await cluster.metadata([name])).topics
+    const [topic] = (await metadataOf(cluster, [name])).topics
     if (topic === undefined || topic.errorCode === errorCode.UNKNOWN_TOPIC_OR_PARTITION) return null
     check(topic.errorCode)
     const { topicId, partitions } = topic
@@ -167,7 +167,7 @@ function existingTopic(cluster: Cluster, name: string): Promise<ExistingTopic | 
 
 /** Throws unless the topic uses remote storage. Returns warnings about its retention. */
 async function checkTarget(cluster: Cluster, name: string): Promise<string[]> {
-  const entries = await cluster.use(client => new Admin(client).describeConfigs({ type: 'topic', name }))
+  const entries = await new Admin(cluster).describeConfigs({ type: 'topic', name })
   const configs = new Map(entries.map(entry => [entry.name, entry.value]))
   if (configs.get('remote.storage.enable')?.toLowerCase() !== 'true')
     throw new ToolError(
@@ -185,16 +185,16 @@ async function groupOffsets(
   warnings: string[],
 ): Promise<GroupOffset[]> {
   const found: GroupOffset[] = []
-  for (const { groupId, type } of await cluster.use(client => new Admin(client).listGroups())) {
+  for (const { groupId, type } of await new Admin(cluster).listGroups()) {
     try {
       const offsets =
         type === 'share'
-          ? await cluster.use(client => new Admin(client).listShareGroupOffsets(groupId))
+          ? await new Admin(cluster).listShareGroupOffsets(groupId)
           : await committedOffsets(cluster, groupId)
       for (const { topic, partition, offset } of offsets)
         if (topics.includes(topic)) found.push({ groupId, topic, partition, offset })
     } catch (error) {
-      if (!(error instanceof ToolError)) throw error
+      if (!isFailure(error)) throw error
       warnings.push(`The offsets of the group ${groupId} were not checked: ${error.message}`)
     }
   }

@@ -1,3 +1,4 @@
+import { type Cluster, ServerError, type TopicPartition } from '@vivarium/kafka-client'
 import {
   describeRemoteLogs,
   errorCode,
@@ -6,9 +7,9 @@ import {
   restoreRemoteLog,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
-import { leadersOf, partitionName, type TopicPartition } from '../../kafka-tools/offsets.ts'
-import { check, ServerError } from '../../kafka-tools/server-error.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
+import { leadersOf, partitionName } from '../../kafka-tools/offsets.ts'
+import { check } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 
 export type RemoteLog = Infer<typeof describeRemoteLogs.response>['logs'][number]
@@ -31,10 +32,10 @@ export async function remoteLogs(
   topic: string,
   { topicId, partition }: { topicId: string; partition: number } = { topicId: ZERO_UUID, partition: -1 },
 ): Promise<readonly RemoteLog[]> {
-  for (const { nodeId } of cluster.firstMetadata.brokers) {
-    if (!(await cluster.versionsOf(nodeId)).has(describeRemoteLogs.key)) continue
-    const answer = await cluster.use(client =>
-      client.broker(
+  for (const { nodeId } of (await metadataOf(cluster, [])).brokers) {
+    if (!(await cluster.connection(nodeId)).versions.has(describeRemoteLogs.key)) continue
+    const answer = await cluster.retry(() =>
+      cluster.broker(
         nodeId,
         describeRemoteLogs,
         { topic, topicId, partition },
@@ -51,7 +52,7 @@ export async function remoteLogs(
 
 async function leaderOf(cluster: Cluster, partition: TopicPartition): Promise<number> {
   const leader = (await leadersOf(cluster, [partition.topic])).get(partitionName(partition))
-  if (leader === undefined) throw new ServerError(errorCode.LEADER_NOT_AVAILABLE)
+  if (leader === undefined) throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, 'the restore')
   return leader
 }
 
@@ -87,7 +88,7 @@ export async function restore(
     const answer = await cluster.retry(async () => {
       const polled = await cluster.broker(await leaderOf(cluster, target), restoreRemoteLog, request)
       if (notReady.has(polled.errorCode))
-        throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, polled.errorMessage)
+        throw new ServerError(errorCode.LEADER_NOT_AVAILABLE, 'the restore', polled.errorMessage)
       return polled
     })
     if (answer.errorCode !== errorCode.REQUEST_TIMED_OUT) {

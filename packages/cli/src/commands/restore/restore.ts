@@ -1,10 +1,10 @@
-import { Admin } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
-import type { Cluster } from '../../kafka-tools/cluster.ts'
+import { failureText, isFailure } from '../../kafka-tools/server-error.ts'
 import { splitList } from '../../kafka-tools/words.ts'
 import { UsageError } from '../../tool/options.ts'
-import { type Given, ToolError, tool } from '../../tool/tool.ts'
+import { type Given, tool } from '../../tool/tool.ts'
 import { type PartitionPlan, type Plan, planRestore, type Wishes } from './plan.ts'
 import { restore } from './remote-logs.ts'
 import { describePartition, headingOf, megabytes } from './report.ts'
@@ -110,9 +110,7 @@ async function execute(
   const pending = partitions.filter(({ status }) => status === 'restorable')
   if (newTopic !== null && pending.length > 0) {
     const created = { ...newTopic, ...(replicationFactor !== null && { replicationFactor }) }
-    await cluster.use(client =>
-      new Admin(client).createTopics([{ name: target, ...created, configs: newTopicConfigs }]),
-    )
+    await new Admin(cluster).createTopics([{ name: target, ...created, configs: newTopicConfigs }])
   }
   const outcomes = new Map<PartitionPlan, Outcome>()
   const restoreOne = async ({ partition, lineage }: PartitionPlan): Promise<Outcome> => {
@@ -131,8 +129,8 @@ async function execute(
       )
       return { status: 'restored', logEndOffset }
     } catch (error) {
-      if (!(error instanceof ToolError)) throw error
-      return { status: 'failed', problem: error.message }
+      if (!isFailure(error)) throw error
+      return { status: 'failed', problem: failureText(error) }
     }
   }
   const work = async () => {

@@ -1,8 +1,8 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Cluster, KafkaError } from '@vivarium/kafka-client'
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, securityIn } from '../../kafka-tools/client-properties.ts'
-import { checkReachable, forUser } from '../../kafka-tools/cluster.ts'
+import { connectTo } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { tool } from '../../tool/tool.ts'
@@ -45,8 +45,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     throw new UsageError('--interval takes 0.2 to 3600 seconds')
   const bootstrapServers = options.required('bootstrap-server')
   const security = await securityIn(options.value('command-config'), io)
-  await checkReachable(bootstrapServers, security)
-  await using cluster = new Cluster({
+  await using cluster = await connectTo({
     bootstrapServers,
     clientId: 'vivarium-top',
     requestTimeoutMs: 5_000,
@@ -91,7 +90,7 @@ async function watch(
   out: Output,
   quit: AbortSignal,
 ): Promise<void> {
-  let before = await forUser(takeSample(cluster))
+  let before = await takeSample(cluster)
   if (isLive) {
     io.stdout.write(enterPage)
     show(screen(activityBetween(before, before), clock(), sizeOf(io)), io)

@@ -1,10 +1,11 @@
 import { get as httpGet } from 'node:http'
 import { get as httpsGet } from 'node:https'
+import { Cluster } from '@vivarium/kafka-client'
 import type { Address } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { type ClientTls, fourLetterWord } from '@vivarium/zookeeper-client'
 import type { ClientSecurity } from '../../kafka-tools/client-security.ts'
-import { Cluster } from '../../kafka-tools/cluster.ts'
+import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { latest, offsetsAt, partitionsOf } from '../../kafka-tools/offsets.ts'
 import type { PlannedProcess } from './plan/planned.ts'
 
@@ -61,12 +62,12 @@ export async function serverMode(address: Address, tls: ClientTls): Promise<stri
 
 /** Whether a broker accepts requests. */
 export function answersKafka(address: Address, security: ClientSecurity): Promise<boolean> {
-  return connected(address, security, async () => true).catch(() => false)
+  return connected(address, security, cluster => metadataOf(cluster, []).then(() => true)).catch(() => false)
 }
 
 function knowsBrokers(address: Address, count: number, security: ClientSecurity): Promise<boolean> {
   return connected(address, security, async cluster => {
-    const { controllerId, brokers } = cluster.firstMetadata
+    const { controllerId, brokers } = await metadataOf(cluster, [])
     return controllerId >= 0 && brokers.length >= count
   })
 }
@@ -83,18 +84,9 @@ async function connected<T>(
   security: ClientSecurity,
   question: (cluster: Cluster) => Promise<T>,
 ): Promise<T> {
-  const cluster = await Cluster.connect(`${host}:${port}`, {
-    clientId: 'vivarium-up',
-    requestTimeoutMs: probeTimeoutMs,
-    totalTimeoutMs: 0,
-    isProbe: true,
-    ...security,
-  })
-  try {
-    return await question(cluster)
-  } finally {
-    await cluster.close()
-  }
+  const options = { clientId: 'vivarium-up', requestTimeoutMs: probeTimeoutMs, retryForMs: 0, ...security }
+  await using cluster = new Cluster({ bootstrapServers: `${host}:${port}`, ...options })
+  return await question(cluster)
 }
 
 /** Accepts any response: the dashboard may require its token, or lack its web app, of which `vivarium up` has warned. */

@@ -1,0 +1,62 @@
+// The parts that kafka-consumer-groups and kafka-share-groups share.
+import type { PartitionOffset } from '@vivarium/kafka-client'
+import { UsageError } from '../tool/options.ts'
+import type { Output } from '../tool/output.ts'
+import { clusterOptions } from './client-properties.ts'
+import { row } from './table.ts'
+import { splitList } from './words.ts'
+
+export const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
+
+export const groupOptions = {
+  ...clusterOptions,
+  list: { about: 'List groups.' },
+  describe: { about: 'Print the committed offsets and consumer lag of groups.' },
+  delete: { about: 'Delete groups without members.' },
+  'reset-offsets': { about: 'Reset the offsets of a group without members.' },
+  'delete-offsets': { about: 'Delete a group’s committed offsets for some topics.' },
+  group: { argument: '<id>', isRepeatable: true, about: 'The group.' },
+  'all-groups': { about: 'All groups.' },
+  topic: { argument: '<name[:0,1]>', isRepeatable: true, about: 'The topic, or some of its partitions.' },
+  'all-topics': { about: 'All topics in which the group has offsets.' },
+  members: { about: 'Describe members instead of offsets.' },
+  offsets: { about: 'Describe offsets, which is the default.' },
+  state: {
+    argument: '[states]',
+    valueWhenBare: '',
+    about: 'Describe the state. With --list: show states, or only groups in the given ones.',
+  },
+  verbose: { about: 'Show more details.' },
+  'dry-run': { about: 'Only show what a reset would do.' },
+  execute: { about: 'Execute the reset.' },
+} as const
+
+/** Parses the value of `--state`, in any case. */
+export function statesIn(list: string | null, states: readonly string[]): string[] {
+  return splitList(list).map(text => {
+    const known = states.find(state => state.toLowerCase() === text.toLowerCase())
+    if (known !== undefined) return known
+    throw new UsageError(`Invalid state list '${text}'. Valid states are: ${states.join(', ')}`)
+  })
+}
+
+/** Returns the exit code. */
+export function printDeletions(kind: string, deleted: string[], failures: string[], out: Output): number {
+  const names = deleted.map(id => `'${id}'`).join(', ')
+  if (failures.length === 0) {
+    out.text(`Deletion of requested ${kind} groups (${names}) was successful.\n`)
+    return 0
+  }
+  out.text(`\nError: Deletion of some ${kind} groups failed:\n${failures.join('\n')}\n`)
+  if (deleted.length > 0) out.text(`\nThese ${kind} groups were deleted successfully: ${names}\n`)
+  return 1
+}
+
+export function printNewOffsets(
+  offsets: readonly (PartitionOffset & { group: string })[],
+  out: Output,
+): void {
+  const widths = [30, 30, 10, 15]
+  out.text(`\n${row(widths, ['GROUP', 'TOPIC', 'PARTITION', 'NEW-OFFSET'])}`)
+  for (const one of offsets) out.result(one, row(widths, [one.group, one.topic, one.partition, one.offset]))
+}
