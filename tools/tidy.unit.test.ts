@@ -222,11 +222,14 @@ test('pure decisions use no clock, file, socket or random number, and never wait
   }
 })
 
-/** Entries that pass on whole lists, each of which declares its own names: requests, and the client's deprecated aliases. */
+/** Entries that pass on whole lists, each of which declares its own names: requests, records, kafkajs's types, deprecated aliases. */
 const requestLists = [
   'packages/kafka-client/src/index.ts',
   'packages/kafka-protocol/src/index.ts',
   'packages/kafka-protocol/src/messages/index.ts',
+  'packages/kafka-protocol/src/records/index.ts',
+  'packages/kafkajs/src/index.ts',
+  'packages/zookeeper-protocol/src/index.ts',
 ]
 
 test('every export is named', () => {

@@ -1,4 +1,5 @@
 // Building blocks for Vivarium's own packages. They may change in any release.
+export { byTopic, partitionKey } from '@vivarium/kafka-protocol/internal'
 export { groupProgress } from './admin/group-progress.ts'
 export { clusterOptionsOf } from './cluster/cluster-options.ts'
 export {

@@ -1,11 +1,5 @@
-import { crc32c } from '@vivarium/bytes/crc32c'
-import {
-  type BatchCursor,
-  batchHeaderBytes,
-  batchOverheadBytes,
-  compress,
-  decompress,
-} from '@vivarium/kafka-protocol'
+import { type BatchCursor, batchHeaderBytes, compress, decompress } from '@vivarium/kafka-protocol'
+import { headerAt, sealBatch } from '@vivarium/kafka-protocol/internal'
 
 const codecBits = 7
 const horizonBit = 64
@@ -36,26 +30,19 @@ export function withRecords(
   const whole = batch.buffer.subarray(batch.start, batch.position)
   const stored = compress(compression, records, header.compressionLevel)
   const result = Buffer.concat([whole.subarray(0, batchHeaderBytes), stored])
-  result.writeInt32BE(result.length - batchOverheadBytes, 8)
   const attributes = (batch.attributes & ~codecBits) | compression
-  result.writeInt16BE(deleteHorizonMs === null ? attributes : attributes | horizonBit, 21)
-  if (deleteHorizonMs !== null) result.writeBigInt64BE(BigInt(deleteHorizonMs), 27)
-  result.writeBigInt64BE(BigInt(header.maxTimestampMs ?? batch.maxTimestampMs), 35)
-  result.writeInt32BE(header.count ?? batch.recordCount, 57)
-  return sealed(result)
+  result.writeInt16BE(deleteHorizonMs === null ? attributes : attributes | horizonBit, headerAt.attributes)
+  if (deleteHorizonMs !== null) result.writeBigInt64BE(BigInt(deleteHorizonMs), headerAt.baseTimestamp)
+  result.writeBigInt64BE(BigInt(header.maxTimestampMs ?? batch.maxTimestampMs), headerAt.maxTimestamp)
+  result.writeInt32BE(header.count ?? batch.recordCount, headerAt.recordCount)
+  return sealBatch(result)
 }
 
 /** Returns the batch without its records. It still carries its producer's sequence numbers and epoch. */
 export function withoutRecords(batch: BatchCursor): Buffer {
   const header = Buffer.from(batch.buffer.subarray(batch.start, batch.start + batchHeaderBytes))
-  header.writeInt32BE(batchHeaderBytes - batchOverheadBytes, 8)
-  header.writeInt16BE(batch.attributes & ~(codecBits | horizonBit), 21)
-  header.writeBigInt64BE(-1n, 27)
-  header.writeInt32BE(0, 57)
-  return sealed(header)
-}
-
-function sealed(batch: Buffer): Buffer {
-  batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
-  return batch
+  header.writeInt16BE(batch.attributes & ~(codecBits | horizonBit), headerAt.attributes)
+  header.writeBigInt64BE(-1n, headerAt.baseTimestamp)
+  header.writeInt32BE(0, headerAt.recordCount)
+  return sealBatch(header)
 }

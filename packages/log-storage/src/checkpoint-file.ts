@@ -1,17 +1,13 @@
 import type { Disk } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 import { LogDirectoryError } from './log-error.ts'
 
 /**
  * Reads a text checkpoint: version 0, a count, then that many lines of `columns` words. Returns an empty list if there is no file.
  */
 export async function readCheckpoint(disk: Disk, path: string, columns: number): Promise<string[][]> {
-  let text: string
-  try {
-    text = (await disk.readFile(path)).toString('utf8')
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return []
-    throw error
-  }
+  const text = (await disk.readFile(path).catch(nullIfMissing))?.toString('utf8')
+  if (text === undefined) return []
   // Apache Kafka creates empty files.
   if (text === '') return []
   const [version, count, ...rest] = text.split('\n')

@@ -1,4 +1,5 @@
 import { assert } from '@vivarium/platform'
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import type { LeaderEpochs } from './leader-epochs.ts'
 import type { ProducerState } from './producer-state.ts'
 import { type Expiry, expiredSegments } from './retention.ts'
@@ -71,14 +72,7 @@ export class LogCatalogue {
 
   /** Returns the index of the segment for `offset`; −1 if it is before the first. */
   indexOf(offset: number): number {
-    let low = 0
-    let high = this.#segments.length
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#segments[middle]!.baseOffset <= offset) low = middle + 1
-      else high = middle
-    }
-    return low - 1
+    return partitionPoint(this.#segments.length, i => this.#segments[i]!.baseOffset <= offset) - 1
   }
 
   // ---- growing -----------------------------------------------------------------------------------------------------------

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Disk, DiskFile } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 import { offsetName, type SegmentFiles, segmentEndings } from './segment-files.ts'
 import type { SegmentInfo } from './segment-info.ts'
 
@@ -71,10 +72,7 @@ export class LogCopy {
 
   /** Resolves to the number of copied bytes; null if there is no such file. */
   async #copy(source: string, target: string, maxBytes: number): Promise<number | null> {
-    const from = await this.#disk.open(source, 'read').catch((error: NodeJS.ErrnoException) => {
-      if (error.code === 'ENOENT') return null
-      throw error
-    })
+    const from = await this.#disk.open(source, 'read').catch(nullIfMissing)
     if (from === null) return null
     try {
       const to = await this.#disk.open(target, 'append-or-create')

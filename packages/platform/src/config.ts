@@ -1,3 +1,4 @@
+import { splitList } from './base/index.ts'
 import { nearest as nearestName } from './nearest.ts'
 import type { Property } from './properties.ts'
 import { showHidden } from './text.ts'
@@ -128,10 +129,7 @@ export function list(
   return {
     type: 'list',
     parse: text => {
-      const entries = text
-        .split(',')
-        .map(entry => entry.trim())
-        .filter(entry => entry !== '')
+      const entries = splitList(text)
       const unknown = oneOf && entries.find(entry => !oneOf.includes(entry))
       if (unknown !== undefined)
         throw new Error(`contains ${unknown}, which is not one of ${oneOf!.join(', ')}`)

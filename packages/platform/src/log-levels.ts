@@ -1,3 +1,5 @@
+import { getOrInsert } from './base/index.ts'
+
 /** `error`: someone must act. `warn`: someone may have to. `info`: a state has changed. `debug`: everything else. */
 export type Level = 'error' | 'warn' | 'info' | 'debug'
 
@@ -39,12 +41,7 @@ export class LogLevels {
 
   /** Shared by all logs of that name, so that a log need not look anything up for each event. */
   thresholdOf(name: string): Threshold {
-    let threshold = this.#thresholds.get(name)
-    if (threshold === undefined) {
-      threshold = { rank: ranks[this.#levelOf(name)] }
-      this.#thresholds.set(name, threshold)
-    }
-    return threshold
+    return getOrInsert(this.#thresholds, name, () => ({ rank: ranks[this.#levelOf(name)] }))
   }
 
   #levelOf(name: string): Level {

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { Chance } from './chance.ts'
 import { Machine } from './machine.ts'
 import { SimulatedNetwork } from './network.ts'
@@ -19,12 +20,7 @@ export class World {
 
   /** Returns the machine with this address, and creates it if necessary. */
   machine(host: string): Machine {
-    let machine = this.#machines.get(host)
-    if (machine === undefined) {
-      machine = new Machine(host, this)
-      this.#machines.set(host, machine)
-    }
-    return machine
+    return getOrInsert(this.#machines, host, () => new Machine(host, this))
   }
 
   get nowMs(): number {

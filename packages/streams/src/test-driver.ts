@@ -1,5 +1,6 @@
 import type { Header } from '@vivarium/kafka-client'
 import { Fifo, type Timer } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { App } from './app.ts'
 import type { Table } from './dsl/table.ts'
 import { type Duration, toMs } from './duration.ts'
@@ -67,9 +68,7 @@ export class TestDriver {
       },
       send: (topic, _partitioning, key, value, timestampMs, headers) => {
         const sent = { key, value, timestampMs, headers }
-        const written = this.#written.get(topic)
-        if (written === undefined) this.#written.set(topic, [sent])
-        else written.push(sent)
+        pushTo(this.#written, topic, sent)
         if (this.#readerOf(topic) !== undefined) this.#queue.push({ topic, sent })
       },
       globalView: node => this.#globals.view(node),

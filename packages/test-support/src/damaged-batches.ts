@@ -1,7 +1,7 @@
 import { crc32 } from 'node:zlib'
 import { ByteWriter } from '@vivarium/bytes'
-import { crc32c } from '@vivarium/bytes/crc32c'
-import { batchHeaderBytes, batchOverheadBytes, buildBatch, compress } from '@vivarium/kafka-protocol'
+import { batchHeaderBytes, buildBatch, compress } from '@vivarium/kafka-protocol'
+import { headerAt, sealBatch } from '@vivarium/kafka-protocol/internal'
 
 const timestampMs = 1_700_000_000_000
 
@@ -49,10 +49,8 @@ export function rawBatch(
   const one = { key: null, value: null, timestampMs }
   const header = buildBatch({ records: Array.from({ length: count }, () => one), baseOffset })
   const batch = Buffer.concat([header.subarray(0, batchHeaderBytes), records])
-  batch.writeInt32BE(batch.length - batchOverheadBytes, 8)
-  batch.writeInt16BE(attributes | compression, 21)
-  batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
-  return batch
+  batch.writeInt16BE(attributes | compression, headerAt.attributes)
+  return sealBatch(batch)
 }
 
 const sound = [rawRecord({ offsetDelta: 0 }), rawRecord({ offsetDelta: 1 })]

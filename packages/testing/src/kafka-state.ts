@@ -17,6 +17,7 @@ import {
   findCoordinator,
   metadata,
 } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { sleep } from '@vivarium/platform'
 import { nodeClock } from '@vivarium/platform/node'
 import type { CoordinatedKind } from './embedded-broker.ts'
@@ -119,7 +120,7 @@ export class KafkaState {
     return topics.map(({ name, partitions }) => ({
       name,
       partitions: partitions.map((info, partition) => {
-        const key = keyOf({ topic: name, partition })
+        const key = partitionName({ topic: name, partition })
         return { ...info, firstOffset: first.get(key) ?? 0, nextOffset: next.get(key) ?? 0 }
       }),
     }))
@@ -167,10 +168,10 @@ export class KafkaState {
     const [{ type, members }] = await this.#admin.describeConsumerGroups([group])
     if (type === 'share') {
       const progress = await this.#admin.listShareGroupOffsets(group)
-      return new Map(progress.map(topicPartition => [keyOf(topicPartition), topicPartition.lag ?? 0]))
+      return new Map(progress.map(topicPartition => [partitionName(topicPartition), topicPartition.lag ?? 0]))
     }
     const offsets = await this.#admin.listConsumerGroupOffsets(group, null, { requireStable: true })
-    const committed = new Map(offsets.map(one => [keyOf(one), one]))
+    const committed = new Map(offsets.map(one => [partitionName(one), one]))
     const subscribed = members.flatMap(({ metadata }) =>
       metadata.length === 0 ? [] : decodeStored(consumerProtocolSubscription, metadata).value.topics,
     )
@@ -178,7 +179,7 @@ export class KafkaState {
     const { partitions, first, next } = await this.#boundsOf(await this.cluster.refresh([...names]))
     const behind = new Map<string, number>()
     for (const topicPartition of partitions) {
-      const key = keyOf(topicPartition)
+      const key = partitionName(topicPartition)
       const [offset, end] = [committed.get(key)?.offset ?? first.get(key)!, next.get(key)!]
       const isDone = offset >= end || (isExact && (await this.#isEmpty(topicPartition, offset, end)))
       behind.set(key, isDone ? 0 : end - offset)
@@ -202,7 +203,7 @@ export class KafkaState {
   async #boundsOf(topics: readonly TopicInfo[]) {
     const partitions = partitionsOf(topics)
     const offsets = async (at: 'earliest' | 'written') =>
-      new Map((await offsetsOf(this.cluster, partitions, at)).map(one => [keyOf(one), one.offset]))
+      new Map((await offsetsOf(this.cluster, partitions, at)).map(one => [partitionName(one), one.offset]))
     const [first, next] = await Promise.all([offsets('earliest'), offsets('written')])
     return { partitions, first, next }
   }
@@ -247,8 +248,4 @@ export class KafkaState {
   close(): Promise<void> {
     return this.cluster.close()
   }
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
 }

@@ -15,6 +15,7 @@ import {
   receiveInto,
   type Timer,
 } from '@vivarium/platform'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type Block, BlockPool, type Release } from '../requests/block-pool.ts'
 import { FrameReceiver } from './frame-receiver.ts'
 
@@ -261,11 +262,11 @@ export class BrokerChannels {
     { timeoutMs, purpose = 'control', onMemory = null }: RequestOptions,
   ): Promise<Infer<R>> {
     const key = `${formatAddress(address)} ${purpose}`
-    let channel = this.#channels.get(key)
-    if (channel === undefined) {
-      channel = new Channel(this.#world, address, this.#clientId, this.#memory)
-      this.#channels.set(key, channel)
-    }
+    const channel = getOrInsert(
+      this.#channels,
+      key,
+      () => new Channel(this.#world, address, this.#clientId, this.#memory),
+    )
     return (await channel.request(api as unknown as Api, apiVersion, body, timeoutMs, onMemory)) as Infer<R>
   }
 

@@ -1,5 +1,6 @@
 import type { LeaderAndIsrRequest, StopReplicaRequest, UpdateMetadataRequest } from '@vivarium/kafka-protocol'
 import { leaderAndIsrType, updateMetadataType, ZERO_UUID } from '@vivarium/kafka-protocol'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type Endpoint, securityProtocolIds } from '../metadata/zookeeper-layout.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
 import { type ControlRequest, type Deciding, send } from './effects.ts'
@@ -205,10 +206,5 @@ function* inPieces<K, V>(map: ReadonlyMap<K, V>, max: number): Generator<Readonl
 }
 
 function entry<K, V>(map: Map<number, Map<K, V>>, key: number): Map<K, V> {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = new Map()
-    map.set(key, value)
-  }
-  return value
+  return getOrInsert(map, key, () => new Map())
 }

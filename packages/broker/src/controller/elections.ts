@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
 import type { Deciding } from './effects.ts'
@@ -54,9 +55,7 @@ export function* rebalanceLeaders(context: ControllerContext): Deciding<void> {
   for (const partition of context.partitions()) {
     const preferred = partition.replicas[0]
     if (preferred === undefined || context.isDeleting(partition.topic)) continue
-    const list = byPreferred.get(preferred)
-    if (list === undefined) byPreferred.set(preferred, [partition])
-    else list.push(partition)
+    pushTo(byPreferred, preferred, partition)
   }
   for (const [broker, partitions] of byPreferred) {
     const misplaced = partitions.filter(({ leadership }) => leadership?.leader !== broker)

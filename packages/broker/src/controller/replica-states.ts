@@ -1,3 +1,4 @@
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext, ReplicaStatus } from './controller-context.ts'
 import { type Deciding, znodeCode } from './effects.ts'
@@ -89,9 +90,7 @@ export function* removeFromIsr(
   const byBroker = new Map<number, ControlledPartition[]>()
   for (const { partition, broker } of replicas) {
     if (partition.leadership === null) continue
-    const ofBroker = byBroker.get(broker)
-    if (ofBroker === undefined) byBroker.set(broker, [partition])
-    else ofBroker.push(partition)
+    pushTo(byBroker, broker, partition)
   }
   const removed: Replica[] = []
   for (const [broker, partitions] of byBroker) {

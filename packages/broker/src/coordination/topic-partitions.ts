@@ -1,12 +1,6 @@
-export interface TopicPartition {
-  readonly topic: string
-  readonly partition: number
-}
+import { byTopic, partitionKey, type TopicPartition } from '@vivarium/kafka-protocol/internal'
 
-/** The map key for a partition. */
-export function partitionKey({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
-}
+export { partitionKey, type TopicPartition }
 
 export function splitPartition(key: string): TopicPartition {
   const blank = key.lastIndexOf(' ')
@@ -15,6 +9,5 @@ export function splitPartition(key: string): TopicPartition {
 
 /** Groups `topic partition` keys for a message. */
 export function topicsOf(keys: Iterable<string>): { name: string; partitions: number[] }[] {
-  const topics = Map.groupBy(Array.from(keys, splitPartition), ({ topic }) => topic)
-  return Array.from(topics, ([name, list]) => ({ name, partitions: list.map(({ partition }) => partition) }))
+  return byTopic('name', Array.from(keys, splitPartition))
 }

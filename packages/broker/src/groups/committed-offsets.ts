@@ -1,3 +1,5 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
+
 /** A group's committed offset for one partition. */
 export interface CommittedOffset {
   readonly offset: number
@@ -32,8 +34,8 @@ export class CommittedOffsets {
   /** `producerId` is −1 for an offset outside of a transaction. */
   commit(groupId: string, key: string, commit: CommittedOffset, producerId: number): void {
     let groups = this.#groups
-    if (producerId >= 0) groups = getOrAdd(this.#open, producerId, () => new Map())
-    const offsets = getOrAdd(groups, groupId, () => new Map())
+    if (producerId >= 0) groups = getOrInsert(this.#open, producerId, () => new Map())
+    const offsets = getOrInsert(groups, groupId, () => new Map())
     if ((offsets.get(key)?.recordOffset ?? -1) <= commit.recordOffset) offsets.set(key, commit)
   }
 
@@ -58,7 +60,7 @@ export class CommittedOffsets {
   /** Marks offsets as pending while they are written. Call the returned function after the write. */
   begin(groupId: string, keys: readonly string[]): () => void {
     const commit = new Set(keys)
-    const commits = getOrAdd(this.#underWay, groupId, () => new Set())
+    const commits = getOrInsert(this.#underWay, groupId, () => new Set())
     commits.add(commit)
     return () => {
       commits.delete(commit)
@@ -79,11 +81,3 @@ export class CommittedOffsets {
 }
 
 const nothing: ReadonlyMap<string, CommittedOffset> = new Map()
-
-function getOrAdd<K, V>(map: Map<K, V>, key: K, make: () => V): V {
-  const known = map.get(key)
-  if (known !== undefined) return known
-  const made = make()
-  map.set(key, made)
-  return made
-}

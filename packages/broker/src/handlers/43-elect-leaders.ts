@@ -1,5 +1,6 @@
 import type { ElectLeadersRequest } from '@vivarium/kafka-protocol'
 import { electLeaders, errorCode, errorName } from '@vivarium/kafka-protocol'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { changeKnown } from '../controller/known-changes.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { handler } from '../requests/handler.ts'
@@ -50,9 +51,7 @@ export default handler(electLeaders, [0, 2], async (request, { apiVersion }, bro
       errorCode: late,
       errorMessage: late === errorCode.NONE ? null : errorName(late),
     }
-    const list = topics.get(topic)
-    if (list === undefined) topics.set(topic, [entry])
-    else list.push(entry)
+    pushTo(topics, topic, entry)
   }
   return {
     replicaElectionResults: [...topics].map(([topic, partitionResult]) => ({ topic, partitionResult })),

@@ -3,6 +3,7 @@ import {
   type IncrementalAlterConfigsRequest,
   incrementalAlterConfigs,
 } from '@vivarium/kafka-protocol'
+import { splitList } from '@vivarium/platform/internal/base'
 import type { Broker } from '../broker.ts'
 import type { Refusal } from '../metadata/topic-creation.ts'
 import { handler } from '../requests/handler.ts'
@@ -100,16 +101,9 @@ function changedValue(
       code: errorCode.INVALID_CONFIG,
       message: `Config value append/subtract is not allowed for config key: ${name}`,
     }
-  const present = new Set(words(list))
-  const given = new Set(words(value))
+  const present = new Set(splitList(list))
+  const given = new Set(splitList(value))
   return [...(configOperation === operation.append ? present.union(given) : present.difference(given))].join(
     ',',
   )
-}
-
-function words(text: string): string[] {
-  return text
-    .split(',')
-    .map(word => word.trim())
-    .filter(word => word !== '')
 }

@@ -1,4 +1,5 @@
 import { errorCode, listPartitionReassignments } from '@vivarium/kafka-protocol'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 
@@ -22,9 +23,7 @@ export default handler(listPartitionReassignments, [0, 0], (request, _context, {
       addingReplicas: [...adding],
       removingReplicas: [...removing],
     }
-    const list = topics.get(topic)
-    if (list === undefined) topics.set(topic, [entry])
-    else list.push(entry)
+    pushTo(topics, topic, entry)
   }
   return {
     errorCode: errorCode.NONE,

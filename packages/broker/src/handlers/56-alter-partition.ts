@@ -1,4 +1,5 @@
 import { alterPartition, errorCode } from '@vivarium/kafka-protocol'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { handler } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
 
@@ -11,11 +12,7 @@ export default handler(alterPartition, [0, 3], async (request, { apiVersion }, {
   const topics = new Map<string, { topicName: string; topicId: string; partitions: object[] }>()
   for (const { topicName, topicId, partitionIndex, errorCode: code, leadership } of answer.outcomes) {
     const key = `${topicName} ${topicId}`
-    let topic = topics.get(key)
-    if (topic === undefined) {
-      topic = { topicName, topicId, partitions: [] }
-      topics.set(key, topic)
-    }
+    const topic = getOrInsert(topics, key, () => ({ topicName, topicId, partitions: [] }))
     topic.partitions.push({
       partitionIndex,
       errorCode: code,

@@ -6,7 +6,7 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
 import { joining, pausing } from '../groups/consumer/group-state.ts'
-import { byTopic, setOf } from '../groups/consumer/stored-group.ts'
+import { assignedTopics, setOf } from '../groups/consumer/stored-group.ts'
 import { regexProblem, topicsFor } from '../groups/consumer/topics.ts'
 import { handler, type RequestContext } from '../requests/handler.ts'
 import type { Permission } from '../requests/permissions.ts'
@@ -81,7 +81,8 @@ async function beat(
     memberId,
     memberEpoch: member.epoch,
     heartbeatIntervalMs: broker.groups.timeout(request.groupId, 'consumer.heartbeat.interval.ms'),
-    assignment: hasNewPartitions || isWhole(request) ? { topicPartitions: byTopic(member.assigned) } : null,
+    assignment:
+      hasNewPartitions || isWhole(request) ? { topicPartitions: assignedTopics(member.assigned) } : null,
   }
 }
 

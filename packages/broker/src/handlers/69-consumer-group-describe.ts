@@ -3,7 +3,7 @@ import type { Broker } from '../broker.ts'
 import type { Partitions } from '../groups/consumer/assignors.ts'
 import type { ConsumerMember } from '../groups/consumer/group-state.ts'
 import type { LiveGroup } from '../groups/consumer/live-group.ts'
-import { byTopic } from '../groups/consumer/stored-group.ts'
+import { assignedTopics } from '../groups/consumer/stored-group.ts'
 import { preferredAssignor } from '../groups/consumer/targets.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
@@ -62,7 +62,7 @@ function describe(group: LiveGroup, broker: Broker, client: Client) {
   if ([...current.topics.keys()].some(name => !client.may('Describe', 'Topic', name))) return null
   const names = new Map(Array.from(current.topics, ([name, { id }]) => [id, name]))
   const named = (partitions: Partitions) => ({
-    topicPartitions: byTopic(partitions).flatMap(({ topicId, partitions }) => {
+    topicPartitions: assignedTopics(partitions).flatMap(({ topicId, partitions }) => {
       const topicName = names.get(topicId) ?? broker.metadata.topicName(topicId)
       return topicName === null ? [] : [{ topicId, topicName, partitions }]
     }),

@@ -1,6 +1,6 @@
 import { errorCode, type ShareGroupHeartbeatRequest, shareGroupHeartbeat } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
-import { byTopic } from '../groups/consumer/stored-group.ts'
+import { assignedTopics } from '../groups/consumer/stored-group.ts'
 import { topicsFor } from '../groups/consumer/topics.ts'
 import { joining, leaving } from '../groups/share/membership/share-group.ts'
 import { handler } from '../requests/handler.ts'
@@ -45,7 +45,7 @@ export default handler(shareGroupHeartbeat, [1, 1], async (request, context, bro
     memberId,
     memberEpoch: member.epoch,
     heartbeatIntervalMs: broker.groups.timeout(groupId, 'share.heartbeat.interval.ms'),
-    assignment: hasNewPartitions || isWhole ? { topicPartitions: byTopic(member.assigned) } : null,
+    assignment: hasNewPartitions || isWhole ? { topicPartitions: assignedTopics(member.assigned) } : null,
   }
 })
 

@@ -1,6 +1,6 @@
 import { errorCode, shareGroupDescribe } from '@vivarium/kafka-protocol'
 import type { Broker } from '../broker.ts'
-import { byTopic } from '../groups/consumer/stored-group.ts'
+import { assignedTopics } from '../groups/consumer/stored-group.ts'
 import type { LiveShareGroup } from '../groups/share/membership/live-share-group.ts'
 import { handler } from '../requests/handler.ts'
 import { eachId, type Permission } from '../requests/permissions.ts'
@@ -55,7 +55,7 @@ function describe({ id: groupId, state: groupState, current }: LiveShareGroup, {
       clientHost: member.clientHost,
       subscribedTopicNames: member.topicNames,
       assignment: {
-        topicPartitions: byTopic(member.assigned).flatMap(({ topicId, partitions }) => {
+        topicPartitions: assignedTopics(member.assigned).flatMap(({ topicId, partitions }) => {
           const topicName = metadata.topicName(topicId)
           return topicName === null ? [] : [{ topicId, topicName, partitions }]
         }),

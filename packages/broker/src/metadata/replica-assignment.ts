@@ -1,4 +1,5 @@
 import type { Random } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 
 export interface AssignableBroker {
   id: number
@@ -147,9 +148,7 @@ function withRacks(
 function alternatingByRack(brokers: readonly AssignableBroker[]): number[] {
   const racks = new Map<string, number[]>()
   for (const { id, rack } of brokers) {
-    const ids = racks.get(rack!)
-    if (ids === undefined) racks.set(rack!, [id])
-    else ids.push(id)
+    pushTo(racks, rack!, id)
   }
   const queues = [...racks.keys()].sort().map(rack => racks.get(rack)!.sort((a, b) => a - b))
   const ids: number[] = []

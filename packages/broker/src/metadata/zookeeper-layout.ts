@@ -4,6 +4,8 @@
  *
  * Readers ignore unknown fields and accept older versions. Unusable data causes a ZnodeError that names the path.
  */
+
+import type { TopicPartition } from '@vivarium/kafka-protocol/internal'
 import { formatAddress } from '@vivarium/platform'
 import { type Acl, creatorAcl, openAcl, readAcl } from './zookeeper-acl.ts'
 
@@ -397,11 +399,6 @@ export function readFeature(data: Buffer | null): { version: number; status: num
     status: integer(paths.feature, json, 'status'),
     features: isObject(json.features) ? json.features : {},
   }
-}
-
-export interface TopicPartition {
-  topic: string
-  partition: number
 }
 
 /** Reads a list of partitions: from old tools that want preferred leaders elected, or from leaders whose ISR has changed. */

@@ -1,4 +1,5 @@
 import { ZERO_UUID } from '@vivarium/kafka-protocol'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Partition } from './partition.ts'
 
 /** Groups a list for a request: one entry for each topic, in the order in which they first appear. */
@@ -12,11 +13,7 @@ export function byTopic<T, R>(
     const { topic, log } = partitionOf(one)
     const topicId = log.topicId ?? ZERO_UUID
     const key = log.topicId ?? topic
-    let group = topics.get(key)
-    if (group === undefined) {
-      group = { topic, topicId, partitions: [] }
-      topics.set(key, group)
-    }
+    const group = getOrInsert(topics, key, () => ({ topic, topicId, partitions: [] }))
     group.partitions.push(itemOf(one))
   }
   return [...topics.values()]

@@ -1,3 +1,5 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
+
 /** Values by topic and partition. Cheaper than a map with keys like `orders-3`, which each lookup would have to build and hash. */
 export class PartitionMap<T> {
   readonly #topics = new Map<string, Map<number, T>>()
@@ -16,11 +18,7 @@ export class PartitionMap<T> {
   }
 
   set(topic: string, partition: number, value: T): void {
-    let partitions = this.#topics.get(topic)
-    if (partitions === undefined) {
-      partitions = new Map()
-      this.#topics.set(topic, partitions)
-    }
+    const partitions = getOrInsert(this.#topics, topic, () => new Map())
     if (!partitions.has(partition)) this.#size++
     partitions.set(partition, value)
   }

@@ -1,4 +1,5 @@
 import { javaStringHash } from '@vivarium/kafka-protocol'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Partition } from './partition.ts'
 import { type FetcherOptions, ReplicaFetcher } from './replica-fetcher.ts'
 
@@ -21,11 +22,11 @@ export class ReplicaFetchers {
     if (leader < 0) return
     const hash = Math.abs(31 * javaStringHash(partition.topic) + partition.partition)
     const id = hash % this.#perLeader()
-    let fetcher = this.#fetchers.get(`${leader} ${id}`)
-    if (fetcher === undefined) {
-      fetcher = new ReplicaFetcher({ leader, id }, this.#options)
-      this.#fetchers.set(`${leader} ${id}`, fetcher)
-    }
+    const fetcher = getOrInsert(
+      this.#fetchers,
+      `${leader} ${id}`,
+      () => new ReplicaFetcher({ leader, id }, this.#options),
+    )
     this.#fetcherOf.set(partition, fetcher)
     fetcher.add(partition)
   }

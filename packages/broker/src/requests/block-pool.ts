@@ -1,4 +1,5 @@
 import { assert, Fifo } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 
 /** Memory for received requests. Reference-counted, and reused when the count drops to zero. */
 export interface Block {
@@ -123,9 +124,7 @@ export class BlockPool {
 
   #keep(block: Block): void {
     const { length } = block.bytes
-    const alike = this.#kept.get(length)
-    if (alike === undefined) this.#kept.set(length, [block])
-    else alike.push(block)
+    pushTo(this.#kept, length, block)
   }
 
   #discount(block: Block): void {

@@ -1,5 +1,6 @@
 import { isPrivateUrl, type SaslServerExchange, type SaslStep } from '@vivarium/kafka-protocol'
 import { ConfigError } from '@vivarium/platform'
+import { splitList } from '@vivarium/platform/internal/base'
 import type { JWTVerifyGetKey } from 'jose'
 import type { ListenerTexts } from './listener-settings.ts'
 
@@ -37,10 +38,7 @@ export function tokenRules(texts: ListenerTexts): TokenRules {
       cacheMaxAge: Number(texts.get('sasl.oauthbearer.jwks.endpoint.refresh.ms') ?? 3_600_000),
     }),
     issuer: texts.get('sasl.oauthbearer.expected.issuer'),
-    audiences: (texts.get('sasl.oauthbearer.expected.audience') ?? '')
-      .split(',')
-      .map(one => one.trim())
-      .filter(one => one !== ''),
+    audiences: splitList(texts.get('sasl.oauthbearer.expected.audience')),
     clockSkewSeconds: Number(texts.get('sasl.oauthbearer.clock.skew.seconds') ?? 30),
     userField: texts.get('sasl.oauthbearer.sub.claim.name') ?? 'sub',
   }

@@ -15,6 +15,7 @@ import {
   type TlsIdentity,
   type TlsServer,
 } from '@vivarium/platform'
+import { isLoopback } from '@vivarium/platform/internal/base'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
@@ -273,10 +274,6 @@ export class Security {
       return { tls: identity === undefined ? null : { ...identity, checksHost }, sasl }
     })
   }
-}
-
-function isLoopback(host: string): boolean {
-  return host.startsWith('127.') || host === '::1' || host === 'localhost'
 }
 
 function usesTls(securityProtocol: string): boolean {

@@ -2,6 +2,7 @@
 // instead of its controller. Any other node gets an error that lists what to change.
 import { hostname } from 'node:os'
 import { ConfigError, type Property } from '@vivarium/platform'
+import { splitList } from '@vivarium/platform/internal/base'
 
 type Properties = ReadonlyMap<string, Property>
 
@@ -130,8 +131,5 @@ function nodeId(properties: Properties): string | undefined {
 }
 
 function listIn(properties: Properties, key: string): string[] {
-  return (properties.get(key)?.value ?? '')
-    .split(',')
-    .map(entry => entry.trim())
-    .filter(entry => entry !== '')
+  return splitList(properties.get(key)?.value)
 }

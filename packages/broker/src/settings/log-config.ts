@@ -1,5 +1,6 @@
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { LogManagerSettings, TopicLogConfig } from '@vivarium/log-storage'
+import { splitList } from '@vivarium/platform/internal/base'
 import type { BrokerValues } from './keys.ts'
 import { withRemoteStorage } from './remote-log-config.ts'
 
@@ -31,10 +32,9 @@ export function topicLogConfig(
     retentionBytes: ownRetentionBytes,
     localRetention: null,
     maxMessageBytes: number('max.message.bytes', values['message.max.bytes']),
-    cleanupPolicy: text('cleanup.policy', values['log.cleanup.policy'].join(','))
-      .split(',')
-      .map(word => word.trim())
-      .filter(word => word !== '') as TopicLogConfig['cleanupPolicy'],
+    cleanupPolicy: splitList(
+      text('cleanup.policy', values['log.cleanup.policy'].join(',')),
+    ) as TopicLogConfig['cleanupPolicy'],
     messageTimestampType: text(
       'message.timestamp.type',
       values['log.message.timestamp.type'],

@@ -1,3 +1,4 @@
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import {
   folderOf,
   hasSegment,
@@ -103,7 +104,7 @@ export class Inventory {
     } catch (error) {
       if (!this.#discoveries.has(remote))
         this.#log.warn(
-          `[${nameOf(remote)}] Cannot check remote storage for unlisted segments: ${(error as Error).message}`,
+          `[${partitionName(remote)}] Cannot check remote storage for unlisted segments: ${(error as Error).message}`,
         )
       this.#discoveries.set(remote, 'failed')
     }
@@ -126,11 +127,11 @@ export class Inventory {
     const unlisted = stored.filter(({ id }) => remote.stateOf(id) === 'deleted' && !abandoned.has(id))
     const { segments, unreadable } = await readSegments(this.#store, unlisted)
     for (const problem of unreadable)
-      this.#log.error(`[${nameOf(remote)}] Ignoring a remote segment: ${problem}`)
+      this.#log.error(`[${partitionName(remote)}] Ignoring a remote segment: ${problem}`)
     await this.#topic.adopt(segments)
     if (segments.length > 0)
       this.#log.warn(
-        `[${nameOf(remote)}] Found ${segments.length} segments in ${this.#store.address} that ${metadataTopic} did not list`,
+        `[${partitionName(remote)}] Found ${segments.length} segments in ${this.#store.address} that ${metadataTopic} did not list`,
       )
     this.#discoveries.set(remote, 'done')
   }
@@ -145,8 +146,4 @@ export class Inventory {
         `[${log.name}] The log has lost the records of ${orphaned.length} segments that are still in ${this.#store.address}. To see them, run: vivarium restore --topic ${log.topic} --dry-run`,
       )
   }
-}
-
-function nameOf({ topic, partition }: RemoteLog): string {
-  return `${topic}-${partition}`
 }

@@ -1,4 +1,5 @@
 import type { LeaderEpochs, RemotePartition, RemoteSegment } from '@vivarium/log-storage'
+import { partitionPoint } from '@vivarium/platform/internal/base'
 
 /**
  * The states of a segment, in Apache Kafka's order. The state only moves forward, so events may arrive twice:
@@ -160,12 +161,5 @@ export function isPartOf(segment: RemoteSegment, epochs: LeaderEpochs): boolean 
 
 /** Counts the segments that begin at or before `offset`. */
 function countUpTo(segments: readonly RemoteSegment[], offset: number): number {
-  let low = 0
-  let high = segments.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (segments[middle]!.startOffset <= offset) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(segments.length, i => segments[i]!.startOffset <= offset)
 }

@@ -1,5 +1,6 @@
 import { errorCode, writeTxnMarkers } from '@vivarium/kafka-protocol'
 import { background, type Clock, type Log } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { splitPartition, topicsOf } from '../coordination/topic-partitions.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -102,9 +103,7 @@ export class TransactionMarkers {
   #enqueue(broker: number, delivery: Delivery, key: string): void {
     const queue = this.#queues.get(broker) ?? new Map<Delivery, string[]>()
     this.#queues.set(broker, queue)
-    const keys = queue.get(delivery)
-    if (keys === undefined) queue.set(delivery, [key])
-    else keys.push(key)
+    pushTo(queue, delivery, key)
     if (this.#busy.has(broker)) return
     this.#busy.add(broker)
     // Batch all markers queued in this tick of the event loop.

@@ -13,6 +13,7 @@ import {
   sleep,
   type Timer,
 } from '@vivarium/platform'
+import { isLoopback } from '@vivarium/platform/internal/base'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
 import type { MiddlewareHandler } from 'hono'
 import type { Part } from '../api/parts.ts'
@@ -49,7 +50,6 @@ import { openToAll } from './users/permissions.ts'
 import { UsersFile } from './users/users-file.ts'
 import { usersLogin } from './users/users-login.ts'
 import { createApp } from './web-server/app.ts'
-import { isLoopback } from './web-server/guard.ts'
 import { login } from './web-server/login.ts'
 import { basePathOf } from './web-server/public-url.ts'
 import { WebFiles } from './web-server/web-files.ts'

@@ -1,4 +1,5 @@
 import { Admin, type Cluster, type TopicInfo } from '@vivarium/kafka-client'
+import { partitionsOf } from '@vivarium/kafka-client/internal'
 import { type Metric, prometheusText, type Sample } from '@vivarium/platform'
 import { readable } from './brokers/broker-pings.ts'
 import { type GroupOffsets, offsetsOfGroups } from './groups/group-offsets.ts'
@@ -73,9 +74,7 @@ export class Exporter {
 
   async #scrape(): Promise<Scrape> {
     const topics = await this.#cluster.refresh(null)
-    const positions = topics.flatMap(({ name: topic, partitions }) =>
-      partitions.map((_, partition) => ({ topic, partition })),
-    )
+    const positions = partitionsOf(topics)
     const led = await readable(this.#cluster, positions)
     const offsets = async (at: 'earliest' | 'latest') => {
       const found = led.length === 0 ? [] : await new Admin(this.#cluster).listOffsets(led, at)

@@ -9,6 +9,7 @@ import {
   offsetDelete,
   shareGroupDescribe,
 } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import { decodeAssignment, encodeAssignment, encodeSubscription } from '../cluster/consumer-protocol.ts'
@@ -269,10 +270,7 @@ export async function deleteOffsets(
   groupId: string,
   partitions: readonly TopicPartition[],
 ): Promise<void> {
-  const topics = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, list]) => ({
-    name,
-    partitions: list.map(({ partition }) => ({ partitionIndex: partition })),
-  }))
+  const topics = byTopic('name', partitions, ({ partition }) => ({ partitionIndex: partition }))
   const answer = await cluster.coordinator(
     'group',
     groupId,

@@ -1,4 +1,5 @@
 import { alterReplicaLogDirs, describeLogDirs, errorCode } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { check, PartitionsError, ServerError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
@@ -29,13 +30,7 @@ export async function logDirectories(
   partitions: readonly TopicPartition[] | null = null,
   { timeoutMs = cluster.requestTimeoutMs } = {},
 ): Promise<LogDirectory[]> {
-  const topics =
-    partitions === null
-      ? null
-      : [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, list]) => ({
-          topic,
-          partitions: list.map(({ partition }) => partition),
-        }))
+  const topics = partitions === null ? null : byTopic('topic', partitions)
   const answer = await cluster.broker(broker, describeLogDirs, { topics }, { timeoutMs })
   check(answer.errorCode, `the log directories of broker ${broker}`)
   return answer.results.map(({ logDir, errorCode: code, topics: found, totalBytes, usableBytes }) => ({
@@ -66,10 +61,7 @@ export async function moveToDirectory(
   path: string,
   partitions: readonly TopicPartition[],
 ): Promise<void> {
-  const topics = [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, list]) => ({
-    name,
-    partitions: list.map(({ partition }) => partition),
-  }))
+  const topics = byTopic('name', partitions)
   const { results } = await cluster.broker(broker, alterReplicaLogDirs, { dirs: [{ path, topics }] })
   const refusals = results.flatMap(({ topicName: topic, partitions: found }) =>
     found.flatMap(({ partitionIndex: partition, errorCode: code }) => {

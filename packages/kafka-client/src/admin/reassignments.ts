@@ -4,6 +4,7 @@ import {
   errorCode,
   listPartitionReassignments,
 } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { check, PartitionsError, ServerError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
@@ -31,12 +32,9 @@ export async function reassignPartitions(
   cluster: Cluster,
   changes: readonly PartitionReassignment[],
 ): Promise<void> {
-  const topics = [...Map.groupBy(changes, ({ topic }) => topic)].map(([name, list]) => ({
-    name,
-    partitions: list.map(({ partition, replicas }) => ({
-      partitionIndex: partition,
-      replicas: replicas === null ? null : [...replicas],
-    })),
+  const topics = byTopic('name', changes, ({ partition, replicas }) => ({
+    partitionIndex: partition,
+    replicas: replicas === null ? null : [...replicas],
   }))
   const answer = await cluster.controller(
     alterPartitionReassignments,
@@ -86,13 +84,7 @@ export async function electLeaders(
   partitions: readonly TopicPartition[] | null,
   { isUnclean = false } = {},
 ): Promise<Election[]> {
-  const topicPartitions =
-    partitions === null
-      ? null
-      : [...Map.groupBy(partitions, ({ topic }) => topic)].map(([topic, list]) => ({
-          topic,
-          partitions: list.map(({ partition }) => partition),
-        }))
+  const topicPartitions = partitions === null ? null : byTopic('topic', partitions)
   const electionType = isUnclean ? types.unclean : types.preferred
   const answer = await cluster.controller(
     electLeadersApi,

@@ -1,4 +1,5 @@
 import { deleteRecords } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { findMissing, noLeader } from '../cluster/log-offsets.ts'
 import { PartitionsError, ServerError } from '../common/errors.ts'
@@ -57,10 +58,7 @@ async function deleteOnce(
       continue
     }
     const answer = await cluster.broker(leader, deleteRecords, {
-      topics: [...Map.groupBy(list, ({ topic }) => topic)].map(([name, parts]) => ({
-        name,
-        partitions: parts.map(({ partition, offset }) => ({ partitionIndex: partition, offset })),
-      })),
+      topics: byTopic('name', list, ({ partition, offset }) => ({ partitionIndex: partition, offset })),
       timeoutMs: cluster.requestTimeoutMs,
     })
     const entryOf = new Map(list.map(entry => [`${entry.topic} ${entry.partition}`, entry]))

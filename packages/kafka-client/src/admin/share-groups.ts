@@ -6,6 +6,7 @@ import {
   listGroups,
   shareGroupDescribe,
 } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { needShareGroups } from '../cluster/share-support.ts'
 import { check } from '../common/errors.ts'
@@ -120,9 +121,9 @@ export async function resetShareGroup(
   offsets: readonly PartitionOffset[],
 ): Promise<void> {
   await needShareGroups(cluster)
-  const topics = [...Map.groupBy(offsets, ({ topic }) => topic)].map(([topicName, list]) => ({
-    topicName,
-    partitions: list.map(({ partition, offset }) => ({ partitionIndex: partition, startOffset: offset })),
+  const topics = byTopic('topicName', offsets, ({ partition, offset }) => ({
+    partitionIndex: partition,
+    startOffset: offset,
   }))
   const answer = await cluster.coordinator(
     'group',

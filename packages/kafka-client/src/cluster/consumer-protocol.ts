@@ -4,6 +4,7 @@ import {
   decodeStored,
   encodeStored,
 } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { TopicPartition } from '../common/records.ts'
 
 export interface Subscription {
@@ -58,7 +59,7 @@ export function encodeCooperativeSubscription(topics: readonly string[], holding
   return encodeStored(consumerProtocolSubscription, 2, {
     topics: [...topics],
     userData,
-    ownedPartitions: byTopic(holding.owned),
+    ownedPartitions: byTopic('topic', holding.owned),
     generationId: holding.generationId,
   })
 }
@@ -77,7 +78,10 @@ export function decodeHolding(bytes: Buffer): Holding {
 }
 
 export function encodeAssignment({ partitions, userData }: Assignment): Buffer {
-  return encodeStored(consumerProtocolAssignment, 1, { assignedPartitions: byTopic(partitions), userData })
+  return encodeStored(consumerProtocolAssignment, 1, {
+    assignedPartitions: byTopic('topic', partitions),
+    userData,
+  })
 }
 
 /** A member without any partition may get zero bytes instead of an encoded empty assignment. */
@@ -88,13 +92,6 @@ export function decodeAssignment(bytes: Buffer): Assignment {
     withVersion(bytes, 0),
   ).value
   return { partitions: flat(assignedPartitions), userData }
-}
-
-function byTopic(list: readonly TopicPartition[]): { topic: string; partitions: number[] }[] {
-  return [...Map.groupBy(list, ({ topic }) => topic)].map(([topic, own]) => ({
-    topic,
-    partitions: own.map(({ partition }) => partition),
-  }))
 }
 
 function flat(topics: readonly { topic: string; partitions: readonly number[] }[]): TopicPartition[] {

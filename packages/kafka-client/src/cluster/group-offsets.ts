@@ -1,4 +1,5 @@
 import { errorCode, offsetCommit, offsetFetch } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import { check, ServerError } from '../common/errors.ts'
 import type { Membership, PartitionOffset, TopicPartition } from '../common/records.ts'
 import type { Cluster } from './cluster.ts'
@@ -27,14 +28,11 @@ export function commitRequestsOf(groupId: string, offsets: readonly EpochOffset[
     bytes += bytesPerOffset + Buffer.byteLength(`${groupId}${one.topic}${one.metadata ?? ''}`)
   }
   return chunks.map(chunk =>
-    [...Map.groupBy(chunk, ({ topic }) => topic)].map(([name, list]) => ({
-      name,
-      partitions: list.map(({ partition, offset, metadata = '', lastEpoch = -1 }) => ({
-        partitionIndex: partition,
-        committedOffset: offset,
-        committedLeaderEpoch: lastEpoch,
-        committedMetadata: metadata,
-      })),
+    byTopic('name', chunk, ({ partition, offset, metadata = '', lastEpoch = -1 }) => ({
+      partitionIndex: partition,
+      committedOffset: offset,
+      committedLeaderEpoch: lastEpoch,
+      committedMetadata: metadata,
     })),
   )
 }

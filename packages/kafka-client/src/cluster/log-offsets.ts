@@ -1,4 +1,5 @@
 import { errorCode, listOffsets as listOffsetsApi } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import { checkChoice } from '../common/checks.ts'
 import { type Refusal, ServerError } from '../common/errors.ts'
 import type { PartitionOffset, TopicPartition } from '../common/records.ts'
@@ -146,13 +147,10 @@ async function listedOffsets(
         const answer = await cluster.broker(leader, listOffsetsApi, {
           replicaId,
           isolationLevel: isReadCommitted ? 1 : 0,
-          topics: [...Map.groupBy(list, ({ topic }) => topic)].map(([name, parts]) => ({
-            name,
-            partitions: parts.map(({ partition }) => ({
-              partitionIndex: partition,
-              currentLeaderEpoch: cluster.leaderEpochOf(name, partition),
-              timestamp,
-            })),
+          topics: byTopic('name', list, ({ topic, partition }) => ({
+            partitionIndex: partition,
+            currentLeaderEpoch: cluster.leaderEpochOf(topic, partition),
+            timestamp,
           })),
         })
         return answer.topics.flatMap(({ name, partitions: parts }) =>

@@ -1,5 +1,6 @@
 import type { Timer } from '@vivarium/platform'
-import { KafkaError } from '../common/errors.ts'
+import { ConnectionError, KafkaError } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
 import type { Cluster } from './cluster.ts'
 import { internalsOf, logOf } from './internals.ts'
 import type { TopicInfo } from './known-topics.ts'
@@ -139,4 +140,22 @@ export class TopicWatch {
     // If no broker answers, the next search finds the changes.
     this.#timer = this.#cluster.clock.after(ms, () => void this.#refresh().catch(() => this.#refreshLater()))
   }
+}
+
+/** The partitions of a member with the consumer protocol or in a share group, as its coordinator names them. */
+export type AssignedTopics = readonly { topicId: string; partitions: readonly number[] }[]
+
+/** Finds the names of assigned topics. Throws a retriable error if a broker does not know one: it is new, or was deleted. */
+export async function resolveAssignment(
+  cluster: Cluster,
+  watch: TopicWatch,
+  assigned: AssignedTopics,
+): Promise<(TopicPartition & { topicId: string })[]> {
+  const found = assigned.length === 0 ? [] : await cluster.refresh(await watch.names())
+  const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
+  return assigned.flatMap(({ topicId, partitions }) => {
+    const topic = names.get(topicId)
+    if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
+    return partitions.map(partition => ({ topic, partition, topicId }))
+  })
 }

@@ -1,7 +1,6 @@
-export interface TopicPartition {
-  topic: string
-  partition: number
-}
+import { partitionKey, type TopicPartition } from '@vivarium/kafka-protocol/internal'
+
+export type { TopicPartition }
 
 export interface PartitionOffset extends TopicPartition {
   offset: number
@@ -47,7 +46,7 @@ export interface Membership {
   groupInstanceId: string | null
 }
 
-/** Indexes items by `${topic} ${partition}`. */
+/** Indexes items by their `partitionKey`. */
 export function byPartition<T extends TopicPartition>(items: readonly T[]): Map<string, T> {
-  return new Map(items.map(item => [`${item.topic} ${item.partition}`, item]))
+  return new Map(items.map(item => [partitionKey(item), item]))
 }

@@ -1,3 +1,4 @@
+import { pushTo } from '@vivarium/platform/internal/base'
 import { DamagedRecordsError, type KafkaError } from '../common/errors.ts'
 import type { ReceivedRecord, TopicPartition } from '../common/records.ts'
 import type { Fetched } from './partition-reader.ts'
@@ -43,9 +44,7 @@ export class Inbox {
   add(fetched: readonly Fetched[]): void {
     for (const part of fetched) {
       const key = `${part.topic} ${part.partition}`
-      const parts = this.#fetched.get(key)
-      if (parts === undefined) this.#fetched.set(key, [part])
-      else parts.push(part)
+      pushTo(this.#fetched, key, part)
     }
   }
 

@@ -1,3 +1,4 @@
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import { DamagedRecordsError } from '../common/errors.ts'
 import type { RecordCursor } from '../common/record-cursor.ts'
@@ -42,7 +43,7 @@ export async function findNewest(
   const searches = new Map<string, Search>()
   const searchBefore = (wanted: Newest, to: number, length: number, missing: number) => {
     const from = Math.max(wanted.start, to - length)
-    searches.set(keyOf(wanted), { wanted, missing, from, to, offsets: [] })
+    searches.set(partitionKey(wanted), { wanted, missing, from, to, offsets: [] })
     reader.add(wanted, from)
   }
   try {
@@ -50,7 +51,7 @@ export async function findNewest(
     while (searches.size > 0 && signal?.aborted !== true && !cluster.isClosed) {
       const complete = new Set<Search>()
       for (const fetched of await reader.poll(100)) {
-        const search = searches.get(keyOf(fetched))!
+        const search = searches.get(partitionKey(fetched))!
         if (complete.has(search)) continue
         collect(search, fetched.records)
         if (fetched.records.nextOffset >= search.to || fetched.isRewind === true) complete.add(search)
@@ -59,8 +60,8 @@ export async function findNewest(
         if (offsets.length < missing && from > wanted.start)
           searchBefore(wanted, from, 2 * (to - from), missing - offsets.length)
         else {
-          found.set(keyOf(wanted), offsets.at(-missing) ?? from)
-          searches.delete(keyOf(wanted))
+          found.set(partitionKey(wanted), offsets.at(-missing) ?? from)
+          searches.delete(partitionKey(wanted))
           reader.remove(wanted)
         }
     }
@@ -81,8 +82,4 @@ function collect(search: Search, records: RecordCursor): void {
       if (error.firstOffset < search.to) search.offsets.push(Math.max(search.from, error.firstOffset))
     }
   if (search.offsets.length > 2 * search.missing) search.offsets = search.offsets.slice(-search.missing)
-}
-
-function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
 }

@@ -1,5 +1,6 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
@@ -225,9 +226,7 @@ export class PartitionReader {
       }
       reading.missingSinceMs = null
       if (!this.#busyLeaders.has(leader)) {
-        const list = byLeader.get(leader)
-        if (list === undefined) byLeader.set(leader, [reading])
-        else list.push(reading)
+        pushTo(byLeader, leader, reading)
       }
     }
     // While some partitions wait for `poll`, fetches for the others return sooner, so that these can be added to the next one.
@@ -345,9 +344,7 @@ export class PartitionReader {
   #offer(reading: Reading, fetched: Fetched, bytes: number): void {
     reading.bufferedBytes += bytes
     this.#readyBytes += bytes
-    const parts = this.#ready.get(reading)
-    if (parts === undefined) this.#ready.set(reading, [fetched])
-    else parts.push(fetched)
+    pushTo(this.#ready, reading, fetched)
     this.#wake?.()
   }
 

@@ -1,4 +1,5 @@
 import { errorCode, offsetForLeaderEpoch, ZERO_UUID } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { ServerError } from '../common/errors.ts'
@@ -133,15 +134,12 @@ export async function validate(
   list: readonly Reading[],
 ): Promise<Validation[]> {
   const validations = new Map<string, Validation>()
-  const topics = [...Map.groupBy(list, ({ topic }) => topic)].map(([topic, readings]) => ({
-    topic,
-    partitions: readings.map(reading => {
-      const { partition, position, epochs } = reading
-      const leaderEpoch = cluster.leaderEpochOf(topic, partition)
-      validations.set(`${topic} ${partition}`, { reading, leaderEpoch, commonEnd: position, error: null })
-      return { partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epochs.epochBefore(position) }
-    }),
-  }))
+  const topics = byTopic('topic', list, reading => {
+    const { topic, partition, position, epochs } = reading
+    const leaderEpoch = cluster.leaderEpochOf(topic, partition)
+    validations.set(`${topic} ${partition}`, { reading, leaderEpoch, commonEnd: position, error: null })
+    return { partition, currentLeaderEpoch: leaderEpoch, leaderEpoch: epochs.epochBefore(position) }
+  })
   const connection = await cluster.connection(leader, lane)
   if (connection.versionOf(offsetForLeaderEpoch, consumerVersions) === null) return [...validations.values()]
   const answer = await cluster.broker(

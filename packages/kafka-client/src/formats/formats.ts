@@ -1,5 +1,5 @@
 import { inspect } from 'node:util'
-import { refuseHidden } from './exact-json.ts'
+import { refuseHidden } from './strict-json.ts'
 
 /** A serde: serializes and deserializes the keys or values of a topic. */
 export interface Format<T> extends WriteFormat<T> {

@@ -1,10 +1,11 @@
-import { parseExact, stringifyExact } from './exact-json.ts'
+import { parseExact } from '@vivarium/platform/internal/base'
 import type { Format } from './formats.ts'
 import { registeredFormat } from './registered-format.ts'
 import type { SchemaRegistry } from './registry.ts'
 import type { RegistrySession } from './registry-session.ts'
 import type { JsonSchemaValue } from './schema-values.ts'
 import { Lazy } from './steps.ts'
+import { stringifyExact } from './strict-json.ts'
 import { headBytes, readId, withId } from './wire-format.ts'
 
 export { type RegisteredSchema, type SchemaRegistry, schemaRegistry, schemasInMemory } from './registry.ts'

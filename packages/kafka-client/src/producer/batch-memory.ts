@@ -1,3 +1,5 @@
+import { pushTo } from '@vivarium/platform/internal/base'
+
 /** Node takes smaller buffers from memory that it shares between them, which is cheap. */
 const smallestBytes = 16 * 1024
 /** Most memory that is kept for reuse. */
@@ -26,8 +28,6 @@ export class BatchMemory {
     const size = buffer.length
     if (size < smallestBytes || this.#keptBytes + size > maxKeptBytes) return
     this.#keptBytes += size
-    const list = this.#free.get(size)
-    if (list === undefined) this.#free.set(size, [buffer])
-    else list.push(buffer)
+    pushTo(this.#free, size, buffer)
   }
 }

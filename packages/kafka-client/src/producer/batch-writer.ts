@@ -1,5 +1,5 @@
-import { crc32c } from '@vivarium/bytes/crc32c'
-import { batchHeaderBytes, batchOverheadBytes, withCompressedRecords } from '@vivarium/kafka-protocol'
+import { batchHeaderBytes, withCompressedRecords } from '@vivarium/kafka-protocol'
+import { headerAt, sealBatch, writeInt64 } from '@vivarium/kafka-protocol/internal'
 import { describe } from '../common/checks.ts'
 import { KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader } from '../common/records.ts'
@@ -145,19 +145,17 @@ export class BatchWriter {
         ? withCompressedRecords(this.#buffer.subarray(0, this.#length), compression)
         : Buffer.concat([this.#buffer.subarray(0, batchHeaderBytes), compressed])
     batch.fill(0, 0, 8)
-    batch.writeInt32BE(batch.length - batchOverheadBytes, 8)
-    batch.writeInt32BE(-1, 12)
-    batch[16] = 2
-    batch.writeInt16BE(compression | (stamp.isTransactional ? 16 : 0), 21)
-    batch.writeInt32BE(this.#count - 1, 23)
-    writeInt64(batch, this.#baseTimestampMs, 27)
-    writeInt64(batch, this.#maxTimestampMs, 35)
-    writeInt64(batch, stamp.producerId, 43)
-    batch.writeInt16BE(stamp.producerEpoch, 51)
-    batch.writeInt32BE(stamp.baseSequence, 53)
-    batch.writeInt32BE(this.#count, 57)
-    batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
-    return batch
+    batch.writeInt32BE(-1, headerAt.partitionLeaderEpoch)
+    batch[headerAt.magic] = 2
+    batch.writeInt16BE(compression | (stamp.isTransactional ? 16 : 0), headerAt.attributes)
+    batch.writeInt32BE(this.#count - 1, headerAt.lastOffsetDelta)
+    writeInt64(batch, this.#baseTimestampMs, headerAt.baseTimestamp)
+    writeInt64(batch, this.#maxTimestampMs, headerAt.maxTimestamp)
+    writeInt64(batch, stamp.producerId, headerAt.producerId)
+    batch.writeInt16BE(stamp.producerEpoch, headerAt.producerEpoch)
+    batch.writeInt32BE(stamp.baseSequence, headerAt.baseSequence)
+    batch.writeInt32BE(this.#count, headerAt.recordCount)
+    return sealBatch(batch)
   }
 }
 
@@ -209,9 +207,4 @@ function writeField(buffer: Buffer, start: number, content: Content, length: num
   if (typeof content === 'string') buffer.write(content, at, length, 'utf8')
   else buffer.set(content, at)
   return at + length
-}
-
-function writeInt64(buffer: Buffer, value: number, at: number): void {
-  buffer.writeInt32BE(Math.floor(value / 0x1_0000_0000), at)
-  buffer.writeUInt32BE(value >>> 0, at + 4)
 }

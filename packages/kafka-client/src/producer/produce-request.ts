@@ -1,4 +1,5 @@
 import { compressionTypes } from '@vivarium/kafka-protocol'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { Identity } from './identity.ts'
 import type { Outbox } from './outbox.ts'
 import type { SenderOptions } from './producer-options.ts'
@@ -44,9 +45,7 @@ export class ProduceRequest {
     const sizeBytes = this.sizeBytes + records.length + topic.length + partitionOverheadBytes
     if (sizeBytes > maxBytes) return false
     this.sizeBytes = sizeBytes
-    const partitions = this.#topics.get(topic)
-    if (partitions === undefined) this.#topics.set(topic, [{ index: partition, records }])
-    else partitions.push({ index: partition, records })
+    pushTo(this.#topics, topic, { index: partition, records })
     return true
   }
 

@@ -1,5 +1,6 @@
 import { errorCode, produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
@@ -274,9 +275,7 @@ export class Sender {
         const size = sizes.get(leader) ?? 0
         if (size > fullRequestBytes) continue
         sizes.set(leader, size + batch.writer.sizeBytes)
-        const list = byLeader.get(leader)
-        if (list === undefined) byLeader.set(leader, [outbox])
-        else list.push(outbox)
+        pushTo(byLeader, leader, outbox)
       }
     }
     for (const [leader, list] of byLeader) {

@@ -6,6 +6,7 @@ import {
   initProducerId,
   txnOffsetCommit,
 } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import { anyBroker } from '../cluster/any-broker.ts'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { VersionRange } from '../cluster/connection.ts'
@@ -160,10 +161,7 @@ export class TransactionState implements Terms {
       v3AndBelowTransactionalId: this.transactionalId,
       v3AndBelowProducerId: identity.producerId,
       v3AndBelowProducerEpoch: identity.producerEpoch,
-      v3AndBelowTopics: [...Map.groupBy(partitions, ({ topic }) => topic)].map(([name, list]) => ({
-        name,
-        partitions: list.map(({ partition }) => partition),
-      })),
+      v3AndBelowTopics: byTopic('name', partitions),
     }
     await this.#cluster.retry(async () => {
       const answer = await this.#cluster.coordinator(

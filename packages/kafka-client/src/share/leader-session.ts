@@ -7,6 +7,7 @@ import {
   shareAcknowledge,
   shareFetch,
 } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Cluster } from '../cluster/cluster.ts'
 import type { Lane } from '../cluster/connection-pool.ts'
 import { logOf } from '../cluster/internals.ts'
@@ -103,7 +104,11 @@ export class LeaderSession {
           problem
       if (result === undefined) continue
       if (result.errorCode !== errorCode.NONE)
-        problem = new ServerError(result.errorCode, `jobs of ${nameOf(partition)}`, result.errorMessage)
+        problem = new ServerError(
+          result.errorCode,
+          `jobs of ${partitionName(partition)}`,
+          result.errorMessage,
+        )
       for (const job of partition.acquire(result.acquiredRecords, result.records, {
         sentMs,
         lockMs: answer.acquisitionLockTimeoutMs,
@@ -201,7 +206,7 @@ export class LeaderSession {
       partition.takeBack()
       return new ServerError(
         code ?? errorCode.UNKNOWN_SERVER_ERROR,
-        `what became of jobs of ${nameOf(partition)}`,
+        `what became of jobs of ${partitionName(partition)}`,
       )
     }
     return null
@@ -210,13 +215,9 @@ export class LeaderSession {
   #reportLost(partition: SharedPartition, offsets: readonly number[]): void {
     if (offsets.length === 0) return
     const others = offsets.length > 1 ? ` and ${offsets.length - 1} more` : ''
-    const problem = `the lock on the job of ${nameOf(partition)} at offset ${offsets[0]}${others} has ended, so it will be delivered again`
+    const problem = `the lock on the job of ${partitionName(partition)} at offset ${offsets[0]}${others} has ended, so it will be delivered again`
     logOf(this.#cluster).warn(new KafkaError(problem))
   }
-}
-
-function nameOf({ topic, partition }: SharedPartition): string {
-  return `${topic}-${partition}`
 }
 
 function topicsOf(partitions: readonly SharedPartition[], report: Report) {

@@ -2,16 +2,16 @@ import { errorCode, randomUuid, shareGroupHeartbeat } from '@vivarium/kafka-prot
 import type { Cluster } from '../cluster/cluster.ts'
 import { logOf } from '../cluster/internals.ts'
 import { switchedOff } from '../cluster/share-support.ts'
-import type { TopicWatch } from '../cluster/topic-watch.ts'
-import { ConnectionError, check, isRetriable, KafkaError } from '../common/errors.ts'
+import { type AssignedTopics, resolveAssignment, type TopicWatch } from '../cluster/topic-watch.ts'
+import { Condition } from '../common/condition.ts'
+import { check, isRetriable, KafkaError } from '../common/errors.ts'
 import type { TopicPartition } from '../common/records.ts'
 import { settlesWithin } from '../common/timeouts.ts'
+import { sendLeave } from '../consumer/membership/leave-group.ts'
 
 export interface AssignedPartition extends TopicPartition {
   topicId: string
 }
-
-type Assignment = readonly { topicId: string; partitions: readonly number[] }[]
 
 /** Member epochs with a special meaning. */
 const joining = 0
@@ -41,7 +41,7 @@ export class ShareMember {
   #intervalMs = hopefulMs
   #hopes = maxHopeful
   /** The assignment whose topics are not looked up yet. */
-  #target: Assignment | null = null
+  #target: AssignedTopics | null = null
   /** The topics that the coordinator knows of. */
   #toldTopics = ''
   /** Whether this member has room for more jobs. Other members get the partitions of one that has not. */
@@ -49,7 +49,7 @@ export class ShareMember {
   /** Whether the coordinator must hear of a change at once. */
   #hasChanged = false
   #isClosed = false
-  #wake: (() => void) | null = null
+  readonly #changes: Condition
   #running: Promise<void> | null = null
 
   constructor(
@@ -59,6 +59,7 @@ export class ShareMember {
     onAssigned: (partitions: readonly AssignedPartition[]) => void | Promise<void>,
   ) {
     this.#cluster = cluster
+    this.#changes = new Condition(cluster.clock)
     this.#groupId = groupId
     this.#rackId = rackId
     this.#topics = topics
@@ -74,7 +75,7 @@ export class ShareMember {
 
   topicsChanged(): void {
     this.#hasChanged = true
-    this.#wake?.()
+    this.#changes.notify()
   }
 
   /** Lets other members have the partitions while this one has no room for more jobs. It keeps the jobs that it has. */
@@ -87,7 +88,7 @@ export class ShareMember {
   /** Leaves the group, which also releases the jobs that this member still has. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#wake?.()
+    this.#changes.notify()
     // If no broker answers, the group removes this member after the session timeout.
     if (this.#running !== null) await settlesWithin(this.#cluster.clock, this.#running, leaveTimeoutMs)
   }
@@ -102,8 +103,10 @@ export class ShareMember {
           continue
         }
         await this.#beat(this.#isHungry || this.#epoch === joining ? topics : [])
-        if (this.#target !== null) await this.#name(this.#target)
-        else if (this.#epoch !== joining)
+        if (this.#target !== null) {
+          await this.#onAssigned(await resolveAssignment(this.#cluster, this.#topics, this.#target))
+          this.#target = null
+        } else if (this.#epoch !== joining)
           await this.#wait(this.#hopes-- > 0 ? Math.min(hopefulMs, this.#intervalMs) : this.#intervalMs)
       } catch (error) {
         if (this.#isClosed) break
@@ -116,13 +119,7 @@ export class ShareMember {
 
   /** Waits until something has changed, but not longer than `ms`. */
   async #wait(ms: number): Promise<void> {
-    if (this.#isClosed || this.#hasChanged) return
-    const { promise, resolve } = Promise.withResolvers<void>()
-    const timer = this.#cluster.clock.after(ms, resolve)
-    this.#wake = resolve
-    await promise
-    timer.cancel()
-    this.#wake = null
+    await this.#changes.until(() => this.#isClosed || this.#hasChanged, ms)
   }
 
   async #beat(topics: readonly string[]): Promise<void> {
@@ -160,19 +157,6 @@ export class ShareMember {
     if (assignment.topicPartitions.length > 0) this.#hopes = 0
   }
 
-  /** Finds the names of assigned topics. Retried with the next heartbeat if a broker does not know a new topic yet. */
-  async #name(target: Assignment): Promise<void> {
-    const found = target.length === 0 ? [] : await this.#cluster.refresh(await this.#topics.names())
-    const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
-    const partitions = target.flatMap(({ topicId, partitions: list }) => {
-      const topic = names.get(topicId)
-      if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
-      return list.map(partition => ({ topic, partition, topicId }))
-    })
-    await this.#onAssigned(partitions)
-    this.#target = null
-  }
-
   /** The group has removed this member, which joins again. */
   async #lose(): Promise<void> {
     this.#epoch = joining
@@ -183,14 +167,7 @@ export class ShareMember {
   async #leave(): Promise<void> {
     if (this.#epoch === joining || this.#cluster.isClosed) return
     const body = { groupId: this.#groupId, memberId: this.id, memberEpoch: leaving }
-    try {
-      await this.#cluster.coordinator('group', this.#groupId, shareGroupHeartbeat, body, a => a.errorCode, {
-        retryForMs: 1_000,
-        timeoutMs: 5_000,
-      })
-    } catch {
-      // Ignored: the group removes this member after the session timeout.
-    }
+    await sendLeave(this.#cluster, shareGroupHeartbeat, body)
   }
 }
 

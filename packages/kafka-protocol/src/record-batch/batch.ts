@@ -1,5 +1,6 @@
 import { crc32 } from 'node:zlib'
 import { crc32c } from '@vivarium/bytes/crc32c'
+import { headerAt, sealBatch } from './header.ts'
 
 /** Size of a batch's header, which precedes its records. */
 export const batchHeaderBytes = 61
@@ -8,6 +9,7 @@ export const batchOverheadBytes = 12
 
 /** Checksum, format, attributes, and the lengths of key and value: the smallest message of formats 0 and 1. */
 const minMessageBytes = 14
+const legacyAt = { crc: 12, attributes: 17, timestamp: 18 } as const
 
 export const compressionTypes = ['none', 'gzip', 'snappy', 'lz4', 'zstd'] as const
 
@@ -49,8 +51,9 @@ export class BatchCursor {
   next(): boolean {
     const start = this.#next
     if (this.end - start < batchOverheadBytes + minMessageBytes) return false
-    const length = this.buffer.readInt32BE(start + 8)
-    const smallest = this.buffer[start + 16]! < 2 ? minMessageBytes : batchHeaderBytes - batchOverheadBytes
+    const length = this.buffer.readInt32BE(start + headerAt.length)
+    const smallest =
+      this.buffer[start + headerAt.magic]! < 2 ? minMessageBytes : batchHeaderBytes - batchOverheadBytes
     if (length < smallest) throw new CorruptBatchError(`invalid batch size ${length} at position ${start}`)
     if (this.end - start < batchOverheadBytes + length) return false
     this.start = start
@@ -68,11 +71,11 @@ export class BatchCursor {
   }
 
   get partitionLeaderEpoch(): number {
-    return this.isLegacy ? -1 : this.buffer.readInt32BE(this.start + 12)
+    return this.isLegacy ? -1 : this.buffer.readInt32BE(this.start + headerAt.partitionLeaderEpoch)
   }
 
   get magic(): number {
-    return this.buffer[this.start + 16]!
+    return this.buffer[this.start + headerAt.magic]!
   }
 
   /** A message of format 0 or 1. */
@@ -81,11 +84,13 @@ export class BatchCursor {
   }
 
   get crc(): number {
-    return this.buffer.readUInt32BE(this.start + 17)
+    return this.buffer.readUInt32BE(this.start + headerAt.crc)
   }
 
   get attributes(): number {
-    return this.isLegacy ? this.buffer[this.start + 17]! : this.buffer.readInt16BE(this.start + 21)
+    return this.isLegacy
+      ? this.buffer[this.start + legacyAt.attributes]!
+      : this.buffer.readInt16BE(this.start + headerAt.attributes)
   }
 
   /** Index into `compressionTypes`. */
@@ -106,11 +111,11 @@ export class BatchCursor {
   }
 
   get lastOffsetDelta(): number {
-    return this.isLegacy ? 0 : this.buffer.readInt32BE(this.start + 23)
+    return this.isLegacy ? 0 : this.buffer.readInt32BE(this.start + headerAt.lastOffsetDelta)
   }
 
   get baseTimestampMs(): number {
-    return readInt64(this.buffer, this.start + 27)
+    return readInt64(this.buffer, this.start + headerAt.baseTimestamp)
   }
 
   /**
@@ -122,21 +127,21 @@ export class BatchCursor {
   }
 
   get maxTimestampMs(): number {
-    if (this.isLegacy) return this.magic === 1 ? readInt64(this.buffer, this.start + 18) : -1
-    return readInt64(this.buffer, this.start + 35)
+    if (this.isLegacy) return this.magic === 1 ? readInt64(this.buffer, this.start + legacyAt.timestamp) : -1
+    return readInt64(this.buffer, this.start + headerAt.maxTimestamp)
   }
 
   /** −1 if the producer is not idempotent. */
   get producerId(): number {
-    return this.isLegacy ? -1 : readInt64(this.buffer, this.start + 43)
+    return this.isLegacy ? -1 : readInt64(this.buffer, this.start + headerAt.producerId)
   }
 
   get producerEpoch(): number {
-    return this.isLegacy ? -1 : this.buffer.readInt16BE(this.start + 51)
+    return this.isLegacy ? -1 : this.buffer.readInt16BE(this.start + headerAt.producerEpoch)
   }
 
   get baseSequence(): number {
-    return this.isLegacy ? -1 : this.buffer.readInt32BE(this.start + 53)
+    return this.isLegacy ? -1 : this.buffer.readInt32BE(this.start + headerAt.baseSequence)
   }
 
   /** Sequence number of the last record. It wraps from 2³¹−1 to 0. */
@@ -145,7 +150,7 @@ export class BatchCursor {
   }
 
   get recordCount(): number {
-    return this.buffer.readInt32BE(this.start + 57)
+    return this.buffer.readInt32BE(this.start + headerAt.recordCount)
   }
 
   /** Checks format, checksum and record count. Throws a CorruptBatchError. */
@@ -153,7 +158,9 @@ export class BatchCursor {
     if (this.isLegacy) return this.#validateMessage()
     if (this.magic !== 2)
       throw new CorruptBatchError(`the batch at position ${this.start} has format ${this.magic} instead of 2`)
-    const computed = crc32c(this.buffer.subarray(this.start + 21, this.start + this.sizeBytes))
+    const computed = crc32c(
+      this.buffer.subarray(this.start + headerAt.attributes, this.start + this.sizeBytes),
+    )
     if (computed !== this.crc)
       throw new CorruptBatchError(`the checksum of the batch at position ${this.start} does not match`)
     if (this.recordCount < 0 || this.lastOffsetDelta < 0)
@@ -163,30 +170,27 @@ export class BatchCursor {
   }
 
   #validateMessage(): void {
-    const computed = crc32(this.buffer.subarray(this.start + 16, this.start + this.sizeBytes))
-    if (computed !== this.buffer.readUInt32BE(this.start + 12))
+    const computed = crc32(this.buffer.subarray(this.start + headerAt.magic, this.start + this.sizeBytes))
+    if (computed !== this.buffer.readUInt32BE(this.start + legacyAt.crc))
       throw new CorruptBatchError(`the checksum of the message at position ${this.start} does not match`)
   }
 
   /** Sets base offset and leader epoch. The checksum does not cover them, so it stays valid. */
   assign(baseOffset: number, leaderEpoch: number): void {
     writeInt64(this.buffer, baseOffset, this.start)
-    this.buffer.writeInt32BE(leaderEpoch, this.start + 12)
+    this.buffer.writeInt32BE(leaderEpoch, this.start + headerAt.partitionLeaderEpoch)
   }
 
   /** Sets the timestamp of all records to the broker's time (LogAppendTime), and updates the checksum. */
   setLogAppendTime(timestampMs: number): void {
-    this.buffer.writeInt16BE(this.attributes | 8, this.start + 21)
+    this.buffer.writeInt16BE(this.attributes | 8, this.start + headerAt.attributes)
     this.setMaxTimestamp(timestampMs)
   }
 
   /** Sets the largest timestamp of the records, and updates the checksum. */
   setMaxTimestamp(timestampMs: number): void {
-    writeInt64(this.buffer, timestampMs, this.start + 35)
-    this.buffer.writeUInt32BE(
-      crc32c(this.buffer.subarray(this.start + 21, this.start + this.sizeBytes)),
-      this.start + 17,
-    )
+    writeInt64(this.buffer, timestampMs, this.start + headerAt.maxTimestamp)
+    sealBatch(this.buffer.subarray(this.start, this.start + this.sizeBytes))
   }
 }
 
@@ -194,7 +198,7 @@ function readInt64(buffer: Buffer, at: number): number {
   return buffer.readInt32BE(at) * 0x1_0000_0000 + buffer.readUInt32BE(at + 4)
 }
 
-function writeInt64(buffer: Buffer, value: number, at: number): void {
+export function writeInt64(buffer: Buffer, value: number, at: number): void {
   buffer.writeInt32BE(Math.floor(value / 0x1_0000_0000), at)
   buffer.writeUInt32BE(value >>> 0, at + 4)
 }

@@ -1,7 +1,7 @@
 import { ByteReader, ByteWriter, MalformedBytesError } from '@vivarium/bytes'
-import { crc32c } from '@vivarium/bytes/crc32c'
 import { compress, decompress } from '../compression/compression.ts'
-import { BatchCursor, batchHeaderBytes, batchOverheadBytes } from './batch.ts'
+import { BatchCursor, batchHeaderBytes } from './batch.ts'
+import { sealBatch } from './header.ts'
 import { readMessages } from './legacy-messages.ts'
 
 export interface RecordHeader {
@@ -84,9 +84,7 @@ export function buildBatch(options: {
     out.bytes(body.written())
   }
   const batch = withCompressedRecords(out.written(), compression)
-  batch.writeInt32BE(batch.length - batchOverheadBytes, 8)
-  batch.writeUInt32BE(crc32c(batch.subarray(21)), 17)
-  return batch
+  return sealBatch(batch)
 }
 
 /** Compresses the records after the header of a batch. `compression` is an index into `compressionTypes`. */

@@ -1,7 +1,8 @@
 import { Admin, type Cluster, type PartitionOffset, ServerError } from '@vivarium/kafka-client'
+import { byTopic, partitionKey } from '@vivarium/kafka-client/internal'
 import type { Connection } from '../client/connection.ts'
 import { checkTopic, earliest, latest, need, offsetOf, partitionOf } from '../common/checks.ts'
-import { byTopic, currentPartitionsOf, keyOf } from '../common/metadata.ts'
+import { currentPartitionsOf } from '../common/metadata.ts'
 import { offsetsAt } from '../common/offsets.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
 import type {
@@ -72,14 +73,14 @@ export async function fetchOffsets(
       { includeResets: true },
     )
     const offsets = new Map<string, PartitionOffset>(
-      [...wanted.map(one => ({ ...one, offset: latest })), ...committed].map(one => [keyOf(one), one]),
+      [...wanted.map(one => ({ ...one, offset: latest })), ...committed].map(one => [partitionKey(one), one]),
     )
     if (resolveOffsets) {
       const resolved = await resolveEnds(cluster, [...offsets.values()])
       if (resolved.length > 0) await commitToEmptyGroup(cluster, groupId, resolved)
-      for (const one of resolved) offsets.set(keyOf(one), one)
+      for (const one of resolved) offsets.set(partitionKey(one), one)
     }
-    return byTopic(offsets.values(), ({ partition, offset, metadata }) => ({
+    return byTopic('topic', offsets.values(), ({ partition, offset, metadata }) => ({
       partition,
       offset: `${offset}`,
       metadata: metadata || null,

@@ -1,8 +1,8 @@
 import { Admin, PartitionsError } from '@vivarium/kafka-client'
+import { byTopic, partitionKey } from '@vivarium/kafka-client/internal'
 import type { Connection } from '../client/connection.ts'
 import { ignoredTimeout as timeout } from '../client/context.ts'
 import { checkTopicList, need } from '../common/checks.ts'
-import { byTopic, keyOf } from '../common/metadata.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
 import type { AdminArgument, ListPartitionReassignmentsResponse } from '../types/admin.ts'
 import { KafkaJSAggregateError, KafkaJSAlterPartitionReassignmentsError } from '../types/errors.ts'
@@ -55,12 +55,13 @@ export async function listPartitionReassignments(
         partitions.every(isId),
         `${invalid}. The partition indices have to be a valid number greater than 0.`,
       )
-      return partitions.map(partition => keyOf({ topic, partition }))
+      return partitions.map(partition => partitionKey({ topic, partition }))
     }),
   )
   const ongoing = await connection.use(cluster => new Admin(cluster).listPartitionReassignments())
   const listed = byTopic(
-    ongoing.filter(one => !topics || wanted.has(keyOf(one))),
+    'topic',
+    ongoing.filter(one => !topics || wanted.has(partitionKey(one))),
     // kafkajs documents `partitionIndex`, and returns `partition`.
     ({ partition, replicas, adding, removing }) => ({
       partition,

@@ -5,6 +5,7 @@ import {
   type TopicInfo,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { byTopic } from '@vivarium/kafka-client/internal'
 import type { Offsets, PartitionMetadata, TopicOffsets } from '../types/records.ts'
 import { offsetOf, partitionOf } from './checks.ts'
 
@@ -18,24 +19,9 @@ export function partitionMetadataOf(topic: TopicInfo | undefined): PartitionMeta
   }))
 }
 
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
-}
-
-/** Nests a list of partitions in their topics. */
-export function byTopic<Item extends TopicPartition, Entry>(
-  items: Iterable<Item>,
-  entryOf: (item: Item) => Entry,
-): { topic: string; partitions: Entry[] }[] {
-  return [...Map.groupBy(items, ({ topic }) => topic)].map(([topic, list]) => ({
-    topic,
-    partitions: list.map(entryOf),
-  }))
-}
-
 /** Offsets as kafkajs's consumer reports them: with the partition as a string, although it declares a number. */
 export function topicOffsetsOf(offsets: readonly PartitionOffset[]): TopicOffsets[] {
-  return byTopic(offsets, ({ partition, offset }) => ({
+  return byTopic('topic', offsets, ({ partition, offset }) => ({
     partition: `${partition}` as unknown as number,
     offset: `${offset}`,
   }))

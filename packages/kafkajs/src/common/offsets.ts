@@ -1,5 +1,5 @@
 import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
-import { keyOf } from './metadata.ts'
+import { partitionKey } from '@vivarium/kafka-client/internal'
 
 /** Looks up an offset in each partition, in their order. One without records since a timestamp gets its end. */
 export async function offsetsAt(
@@ -13,6 +13,6 @@ export async function offsetsAt(
   const ends =
     typeof at === 'number' ? await admin.listOffsets(partitions, 'latest', { isReadCommitted }) : []
   const found = await admin.listOffsets(partitions, at, { isReadCommitted })
-  const byKey = new Map([...ends, ...found].map(offset => [keyOf(offset), offset]))
-  return partitions.map(partition => byKey.get(keyOf(partition))!)
+  const byKey = new Map([...ends, ...found].map(offset => [partitionKey(offset), offset]))
+  return partitions.map(partition => byKey.get(partitionKey(partition))!)
 }

@@ -5,7 +5,7 @@ import {
   type GroupConsumerOptions,
   type TopicPartition,
 } from '@vivarium/kafka-client'
-import { byTopic } from '../common/metadata.ts'
+import { byTopic } from '@vivarium/kafka-client/internal'
 import type { Logger } from '../types/client.ts'
 import type {
   Assigner,
@@ -22,10 +22,7 @@ const noData: Buffer = Buffer.alloc(0)
 
 export function assignmentOf(partitions: readonly TopicPartition[]): Assignment {
   return Object.fromEntries(
-    byTopic(partitions, ({ partition }) => partition).map(({ topic, partitions: numbers }) => [
-      topic,
-      numbers,
-    ]),
+    byTopic('topic', partitions).map(({ topic, partitions: numbers }) => [topic, numbers]),
   )
 }
 

@@ -5,8 +5,9 @@ import {
   ServerError,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { partitionKey } from '@vivarium/kafka-client/internal'
 import type { Connection } from '../client/connection.ts'
-import { keyOf, topicOffsetsOf } from '../common/metadata.ts'
+import { topicOffsetsOf } from '../common/metadata.ts'
 import { isRebalanceError } from '../common/protocol-errors.ts'
 import type { ConsumerRunConfig } from '../types/consumer.ts'
 import { KafkaJSError, KafkaJSNumberOfRetriesExceeded } from '../types/errors.ts'
@@ -48,7 +49,7 @@ export class Commits {
   }
 
   get(partition: TopicPartition): Progress | undefined {
-    return this.#partitions.get(keyOf(partition))
+    return this.#partitions.get(partitionKey(partition))
   }
 
   /** Replaces all partitions. Offsets that were not committed are forgotten. */
@@ -65,7 +66,7 @@ export class Commits {
         isGone: false,
         failures: 0,
       }
-      this.#partitions.set(keyOf(progress), progress)
+      this.#partitions.set(partitionKey(progress), progress)
     }
   }
 

@@ -8,9 +8,9 @@ import {
   type ReceivedRecord,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { partitionKey } from '@vivarium/kafka-client/internal'
 import type { Connection } from '../client/connection.ts'
 import { earliest } from '../common/checks.ts'
-import { keyOf } from '../common/metadata.ts'
 import { offsetsAt } from '../common/offsets.ts'
 import type { ConsumerConfig, ConsumerRunConfig, PausedTopic } from '../types/consumer.ts'
 import { assignorsOf } from './assigners.ts'
@@ -134,15 +134,15 @@ export class Member implements Host {
       partitions,
       { includeResets: true },
     )
-    const before = new Set(this.assignment.map(keyOf))
+    const before = new Set(this.assignment.map(partitionKey))
     for (const one of committed)
-      if (one.offset === earliest && !seeks.has(keyOf(one)) && !before.has(keyOf(one)))
-        seeks.set(keyOf(one), one)
+      if (one.offset === earliest && !seeks.has(partitionKey(one)) && !before.has(partitionKey(one)))
+        seeks.set(partitionKey(one), one)
     this.assignment = partitions
     this.commits.reset(partitions)
-    const hasOffset = new Set(committed.filter(({ offset }) => offset >= 0).map(keyOf))
+    const hasOffset = new Set(committed.filter(({ offset }) => offset >= 0).map(partitionKey))
     const startsAtEnd = (one: TopicPartition) =>
-      topics.get(one.topic) === 'latest' && !hasOffset.has(keyOf(one)) && !seeks.has(keyOf(one))
+      topics.get(one.topic) === 'latest' && !hasOffset.has(partitionKey(one)) && !seeks.has(partitionKey(one))
     // The commit would overwrite a reset to the earliest offset.
     const isReset = committed.some(({ offset }) => offset === earliest)
     if (!isReset && partitions.some(startsAtEnd)) this.commits.commitStarts()
@@ -174,13 +174,13 @@ export class Member implements Host {
     for (const partition of partitions) {
       const progress = this.commits.get(partition)
       if (progress === undefined) continue
-      const seek = seeks.get(keyOf(progress))
+      const seek = seeks.get(partitionKey(progress))
       const isUnknown = seek !== undefined && seek.offset < 0
       if (isUnknown || pauses.has(progress)) this.#consumer.pause([progress])
       else this.#consumer.resume([progress])
       if (isUnknown) this.#lookUp(seek).catch(this.#fail)
       else if (seek !== undefined && !progress.isBusy) {
-        seeks.delete(keyOf(progress))
+        seeks.delete(partitionKey(progress))
         this.#consumer.seek(seek)
         this.#resolveAndCommit(progress, seek.offset)
       }
@@ -198,16 +198,16 @@ export class Member implements Host {
       seek.offset === earliest ? 'earliest' : 'latest',
       groupOptions.isReadCommitted,
     )
-    if (seeks.get(keyOf(seek)) === seek) this.seek(seek, found!.offset)
+    if (seeks.get(partitionKey(seek)) === seek) this.seek(seek, found!.offset)
   }
 
   seek({ topic, partition }: TopicPartition, offset: number): void {
-    this.#plan.seeks.set(keyOf({ topic, partition }), { topic, partition, offset })
+    this.#plan.seeks.set(partitionKey({ topic, partition }), { topic, partition, offset })
     this.steer([{ topic, partition }])
   }
 
   isStale(progress: Progress): boolean {
-    return this.#plan.seeks.size > 0 && this.#plan.seeks.has(keyOf(progress))
+    return this.#plan.seeks.size > 0 && this.#plan.seeks.has(partitionKey(progress))
   }
 
   isPaused(progress: Progress): boolean {

@@ -1,9 +1,9 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import type { PartitionOffset } from '@vivarium/kafka-client'
+import { byTopic, partitionKey } from '@vivarium/kafka-client/internal'
 import type { Connection } from '../client/connection.ts'
 import { causesOf } from '../client/translate-errors.ts'
 import { need } from '../common/checks.ts'
-import { byTopic, keyOf } from '../common/metadata.ts'
 import type { PausedTopic } from '../types/consumer.ts'
 import { type KafkaJSError, KafkaJSNumberOfRetriesExceeded } from '../types/errors.ts'
 import type { TopicPartitions } from '../types/records.ts'
@@ -131,11 +131,11 @@ export class Runner {
 
   get paused(): TopicPartitions[] {
     const paused = this.#member?.assignment.filter(partition => this.#plan.pauses.has(partition)) ?? []
-    return byTopic(paused, ({ partition }) => partition)
+    return byTopic('topic', paused)
   }
 
   seek(position: PartitionOffset): void {
-    this.#plan.seeks.set(keyOf(position), position)
+    this.#plan.seeks.set(partitionKey(position), position)
     this.#member?.steer([position])
   }
 

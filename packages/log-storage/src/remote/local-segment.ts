@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Disk } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 import { type EpochStart, LeaderEpochs } from '../leader-epochs.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { ProducerState } from '../producer-state.ts'
@@ -102,12 +103,7 @@ class HeldSlice {
 }
 
 async function readIfPresent(disk: Disk, path: string): Promise<Buffer | null> {
-  try {
-    return await disk.readFile(path)
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    return null
-  }
+  return disk.readFile(path).catch(nullIfMissing)
 }
 
 /** Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the snapshot. */

@@ -1,4 +1,5 @@
 import { MalformedBytesError } from '@vivarium/bytes'
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import { type AbortedTransaction, readAborted } from '../aborted-transactions.ts'
 import type { EpochStart } from '../leader-epochs.ts'
 import { type ActiveProducer, ProducerState } from '../producer-state.ts'
@@ -88,14 +89,7 @@ export class SegmentIndexes {
 
 /** Counts the entries at the start for which `isBefore` holds. */
 function countWhile(index: Buffer, entryBytes: number, isBefore: (at: number) => boolean): number {
-  let low = 0
-  let high = Math.floor(index.length / entryBytes)
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (isBefore(middle * entryBytes)) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(Math.floor(index.length / entryBytes), i => isBefore(i * entryBytes))
 }
 
 /** Encodes leader epochs in the format of a `leader-epoch-checkpoint` file. */

@@ -1,3 +1,4 @@
+import { isLoopback } from '@vivarium/platform/internal/base'
 import type { Endpoint, Transport } from './transport.ts'
 
 /** Maximum number of bytes read from an error response, such as Slack's `invalid_payload`. */
@@ -12,7 +13,10 @@ export const nodeTransport: Transport = {
     const connect = tlsOptions(tls)
     const options = { proxyTunnel: url.startsWith('https:'), requestTls: connect }
     const byDefault = () =>
-      isLoopback(url) ? new Agent({ connect }) : new EnvHttpProxyAgent({ ...options, connect })
+      // As in Go and curl, a proxy from the environment is not used for localhost.
+      isLoopback(new URL(url).hostname)
+        ? new Agent({ connect })
+        : new EnvHttpProxyAgent({ ...options, connect })
     const dispatcher = proxy === undefined ? byDefault() : new ProxyAgent({ ...options, uri: proxy })
     try {
       const response = await request(url, {
@@ -43,9 +47,11 @@ export const nodeTransport: Transport = {
       port: Number(port || (secure ? 465 : 587)),
       secure,
       // A password never crosses the network in the clear.
-      requireTLS: tls !== undefined || (basicAuth !== undefined && !isLoopback(url)),
+      requireTLS: tls !== undefined || (basicAuth !== undefined && !isLoopback(new URL(url).hostname)),
       // A relay on this machine may be used without TLS, so its certificate, which is usually self-signed, need not be valid either.
-      tls: tlsOptions(tls ?? { insecureSkipVerify: !secure && proxy === undefined && isLoopback(url) }),
+      tls: tlsOptions(
+        tls ?? { insecureSkipVerify: !secure && proxy === undefined && isLoopback(new URL(url).hostname) },
+      ),
       ...(basicAuth !== undefined && { auth: { user: basicAuth.username, pass: basicAuth.password } }),
       ...(proxy !== undefined && { proxy }),
       connectionTimeout: smtpTimeoutMs,
@@ -93,9 +99,4 @@ const tlsFixes: readonly (readonly [RegExp, string])[] = [
 function withTlsFix(error: Error): Error {
   const [, fix] = tlsFixes.find(([pattern]) => pattern.test(error.message)) ?? []
   return fix === undefined ? error : new Error(`${error.message.trim()}. Fix: ${fix}`, { cause: error })
-}
-
-/** As in Go and curl, a proxy from the environment is not used for localhost. */
-function isLoopback(url: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[::1\])$/.test(new URL(url).hostname)
 }

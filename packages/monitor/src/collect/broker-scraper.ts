@@ -1,5 +1,6 @@
 import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
+import { byTopic } from '@vivarium/kafka-protocol/internal'
 import { type Clock, sleep } from '@vivarium/platform'
 import type { BrokerStatus, BrokersRecord } from '../records.ts'
 import { BrokerClients } from './broker-clients.ts'
@@ -263,10 +264,7 @@ export class BrokerScraper implements AsyncDisposable {
     const highWatermarks = new Map<string, number>()
     const logEnds = new Map<string, number>()
     const readFrom = async (address: string, led: readonly Partition[]) => {
-      const topics = [...Map.groupBy(led, ({ topic }) => topic)].map(([name, list]) => ({
-        name,
-        partitions: list.map(({ partition }) => ({ partitionIndex: partition, timestamp: -1 })),
-      }))
+      const topics = byTopic('name', led, ({ partition }) => ({ partitionIndex: partition, timestamp: -1 }))
       for (const [replicaId, offsets] of [
         [-1, highWatermarks],
         [debuggingReplicaId, logEnds],

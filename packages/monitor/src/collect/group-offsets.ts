@@ -7,6 +7,7 @@ import {
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { decodeSubscription, groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
 export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
   committed: readonly PartitionOffset[]
@@ -82,7 +83,7 @@ export function subscribedTopics({ state, members }: GroupOffsets): Set<string> 
   }
 }
 
-/** Offsets by `keyOf`. Omits the partitions whose leaders do not respond. */
+/** Offsets by `partitionKey`. Omits the partitions whose leaders do not respond. */
 export async function readOffsets(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
@@ -94,15 +95,11 @@ export async function readOffsets(
   await Promise.all(
     [...byLeader.values()].map(async led => {
       try {
-        for (const found of await offsetsOf(cluster, led, at)) offsets.set(keyOf(found), found.offset)
+        for (const found of await offsetsOf(cluster, led, at)) offsets.set(partitionKey(found), found.offset)
       } catch (error) {
         if (!(error instanceof KafkaError)) throw error
       }
     }),
   )
   return offsets
-}
-
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
 }

@@ -1,8 +1,9 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
 import type { Attempts, GroupRecord } from '../records.ts'
 import { GroupHistory, type PartitionProgress } from '../rules/group-history.ts'
-import { type GroupOffsets, keyOf, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
+import { type GroupOffsets, readGroups, readOffsets, subscribedTopics } from './group-offsets.ts'
 import { countsJobs, jobCounts, jobsQuery } from './job-counts.ts'
 import { type PageTls, type ReadPage, readPage } from './read-page.ts'
 import { ReadableOffsets } from './readable-offsets.ts'
@@ -83,7 +84,7 @@ export class GroupScraper {
     // A partly unknown lag would look smaller than it is.
     const complete = groups
       .map(group => {
-        const existing = this.#positionsOf(group, ends).filter(one => partitions.has(keyOf(one)))
+        const existing = this.#positionsOf(group, ends).filter(one => partitions.has(partitionKey(one)))
         const unsubscribed = this.#unsubscribed(group, existing)
         return {
           group,
@@ -91,15 +92,17 @@ export class GroupScraper {
           positions: existing.filter(({ topic }) => !unsubscribed.includes(topic)),
         }
       })
-      .filter(({ positions }) => positions.every(one => starts.has(keyOf(one)) && ends.has(keyOf(one))))
+      .filter(({ positions }) =>
+        positions.every(one => starts.has(partitionKey(one)) && ends.has(partitionKey(one))),
+      )
     const resting = complete.flatMap(({ group, positions }) => {
       const before = this.#watched.get(group.groupId)?.positions ?? null
       return positions
-        .map(position => ({ ...position, end: ends.get(keyOf(position))!, isFirst: before === null }))
+        .map(position => ({ ...position, end: ends.get(partitionKey(position))!, isFirst: before === null }))
         .filter(
           one =>
             one.offset < one.end &&
-            (one.isFirst || one.end - one.offset === 1 || before!.get(keyOf(one)) === one.offset),
+            (one.isFirst || one.end - one.offset === 1 || before!.get(partitionKey(one)) === one.offset),
         )
     })
     const [earlier] = await Promise.all([
@@ -107,7 +110,7 @@ export class GroupScraper {
         resting.filter(({ isFirst }) => isFirst),
         { ts, nowMs },
       ),
-      this.#readable.examine(resting.filter(one => one.offset >= starts.get(keyOf(one))!)),
+      this.#readable.examine(resting.filter(one => one.offset >= starts.get(partitionKey(one))!)),
     ])
     const records = complete.map(({ group, positions, unsubscribed }) => {
       const record = this.#judge(group, positions, { starts, ends }, earlier, { ts, nowMs })
@@ -137,7 +140,7 @@ export class GroupScraper {
     return new Map(
       partitions
         .filter(({ topic, partition }) => partition < (counts.get(topic) ?? 0))
-        .map(one => [keyOf(one), one]),
+        .map(one => [partitionKey(one), one]),
     )
   }
 
@@ -148,10 +151,10 @@ export class GroupScraper {
    */
   #positionsOf({ groupId, type, committed, members }: GroupOffsets, ends: Ends['ends']): PartitionOffset[] {
     if (committed.length === 0 || type === 'share') return [...committed]
-    const positions = new Map(committed.map(position => [keyOf(position), position]))
+    const positions = new Map(committed.map(position => [partitionKey(position), position]))
     const before = this.#watched.get(groupId)?.positions
     for (const partition of members.flatMap(member => member.partitions)) {
-      const key = keyOf(partition)
+      const key = partitionKey(partition)
       if (!positions.has(key))
         positions.set(key, { ...partition, offset: before?.get(key) ?? ends.get(key) ?? 0 })
     }
@@ -167,7 +170,7 @@ export class GroupScraper {
   ): GroupRecord {
     const partitions = new Map(
       positions.map((position): [string, PartitionProgress] => {
-        const key = keyOf(position)
+        const key = partitionKey(position)
         const start = starts.get(key)!
         const end = Math.max(position.offset, start, ends.get(key)!)
         return [
@@ -185,8 +188,8 @@ export class GroupScraper {
     const watched = this.#watched.get(groupId) ?? watch()
     this.#watched.delete(groupId)
     this.#watched.set(groupId, watched)
-    watched.positions = new Map(positions.map(position => [keyOf(position), position.offset]))
-    const assignments = type === 'share' ? [] : members.map(member => member.partitions.map(keyOf))
+    watched.positions = new Map(positions.map(position => [partitionKey(position), position.offset]))
+    const assignments = type === 'share' ? [] : members.map(member => member.partitions.map(partitionKey))
     const { verdict, lag, oldestMs } = watched.history.add({
       ts: nowMs,
       members: members.length,
@@ -195,11 +198,11 @@ export class GroupScraper {
     })
     const stuckKeys = new Set(watched.history.stuck.slice(0, maxStuckNamed))
     const stuck = positions
-      .filter(one => stuckKeys.has(keyOf(one)))
+      .filter(one => stuckKeys.has(partitionKey(one)))
       .map(({ topic, partition, offset }) => ({ topic, partition, offset }))
     const written = [...partitions.values()].reduce((sum, { end }) => sum + end, 0)
     const stalledMs = members.length === 0 ? 0 : watched.history.stalledMs(assignments)
-    const behind = positions.filter(one => one.offset < partitions.get(keyOf(one))!.end)
+    const behind = positions.filter(one => one.offset < partitions.get(partitionKey(one))!.end)
     const lagging = [...new Set([...stuck, ...behind].map(({ topic }) => topic))].slice(0, maxLaggingNamed)
     return {
       ...{ ts, cluster: this.#name, group: groupId, state, members: members.length },
@@ -224,7 +227,7 @@ export class GroupScraper {
     lagging: readonly TopicPartition[],
     { ts, nowMs }: { ts: number; nowMs: number },
   ): Promise<Map<string, NonNullable<PartitionProgress['earlier']>>> {
-    const unique = new Map(lagging.map(partition => [keyOf(partition), partition]))
+    const unique = new Map(lagging.map(partition => [partitionKey(partition), partition]))
     const found = await Promise.all(
       earlierMs.map(ms => readOffsets(this.#cluster, [...unique.values()], ts - ms)),
     )
@@ -237,6 +240,6 @@ export class GroupScraper {
 }
 
 function watch({ stuck = [], unsubscribed = [] }: Partial<GroupRecord> = {}): Watched {
-  const history = new GroupHistory(new Map(stuck.map(position => [keyOf(position), position.offset])))
+  const history = new GroupHistory(new Map(stuck.map(position => [partitionKey(position), position.offset])))
   return { history, rebalances: new RebalanceCount(), positions: null, unsubscribed }
 }

@@ -1,5 +1,6 @@
 /** Parses the log layouts of ZooKeeper and Kafka, of their common distributions, and of container runtimes. */
 import { hash } from 'node:crypto'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 
 export interface LogLine {
   /** The line's timestamp, parsed as if it were UTC. `isZoned`: the line names its zone, so this is the true time. */
@@ -95,11 +96,7 @@ function parseJson(text: string): LogLine | null {
 }
 
 function jsonIn(text: string): Record<string, unknown> {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return {}
-  }
+  return tryParseJson(text) ?? {}
 }
 
 type Written = Pick<LogLine, 'writtenMs' | 'isZoned'>

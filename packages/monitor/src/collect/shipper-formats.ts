@@ -1,3 +1,5 @@
+import { tryParseJson } from '@vivarium/platform/internal/base'
+
 /** Reads the records that log shippers write to Kafka. Pure. */
 
 /** One or several lines of a log, and where the shipper says they come from. */
@@ -79,9 +81,5 @@ function at(json: unknown, name: string): unknown {
 }
 
 function objectIn(text: string): Fields {
-  try {
-    return JSON.parse(text)
-  } catch {
-    return {}
-  }
+  return tryParseJson(text) ?? {}
 }

@@ -6,6 +6,7 @@ import {
   readTopics,
 } from '@vivarium/kafka-client'
 import { backoff, type Clock, type Log, sleep } from '@vivarium/platform'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import { entriesIn, type LogTopic } from '../collect/topic-logs.ts'
 import { untilReplicated } from './replicated.ts'
 import { MonitorTopics } from './topics.ts'
@@ -136,10 +137,6 @@ export class Connection {
 
 /** The value of a record as a JSON object. null for a tombstone, and for whatever else somebody has written to the topic. */
 export function objectIn<T>({ value }: Pick<ReceivedRecord, 'value'>): Partial<T> | null {
-  try {
-    const json = JSON.parse(value?.toString() ?? 'null')
-    return typeof json === 'object' ? json : null
-  } catch {
-    return null
-  }
+  const json = tryParseJson(value?.toString() ?? 'null')
+  return typeof json === 'object' ? json : null
 }

@@ -2,6 +2,8 @@
  * The protocol between monitors, servers and agents: requests and their responses on one connection, in any order. A frame is two
  * 32-bit lengths, then JSON of the first length, then bytes of the second.
  */
+
+import { tryParseJson } from '../base/index.ts'
 import type { Clock, Timer } from '../clock.ts'
 import { type Address, type Connection, formatAddress, type Listener, type Network } from '../network.ts'
 
@@ -177,12 +179,8 @@ function readFrames(
 }
 
 function envelopeIn(json: string): Envelope | null {
-  try {
-    const envelope = JSON.parse(json)
-    return typeof envelope?.id === 'number' ? envelope : null
-  } catch {
-    return null
-  }
+  const envelope = tryParseJson(json)
+  return typeof envelope?.id === 'number' ? envelope : null
 }
 
 /** Parses `host:port`, `[ipv6]:port`, or `:port` for all interfaces; null if it is none of them. */

@@ -1,3 +1,4 @@
+import { isLoopback } from '@vivarium/platform/internal/base'
 import type { Context, MiddlewareHandler } from 'hono'
 import { RegistryError } from '../errors.ts'
 
@@ -12,10 +13,6 @@ export function guard(isLocal: boolean): MiddlewareHandler {
       throw new RegistryError(403, 'Cross-site request rejected. Nothing was changed')
     return next()
   }
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[?::1\]?)$/.test(host)
 }
 
 function hostOf(c: Context): string {

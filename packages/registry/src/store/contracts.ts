@@ -1,5 +1,7 @@
 // The metadata and rules of a data contract. The registry stores them; serializers apply them.
-import { isJsonObject, type JsonObject, sortedKeys } from '../schemas/lossless-json.ts'
+
+import { isJsonObject, type JsonObject } from '@vivarium/platform/internal/base'
+import { sortedKeys } from '../schemas/json-values.ts'
 
 /** Stored values come from other registries and earlier releases, so nothing about their shape is assumed. */
 export interface Contract {

@@ -1,4 +1,4 @@
-import type { JsonObject } from '../schemas/lossless-json.ts'
+import type { JsonObject } from '@vivarium/platform/internal/base'
 import type { Reference, SchemaType } from '../schemas/schema.ts'
 import type { Contract } from './contracts.ts'
 

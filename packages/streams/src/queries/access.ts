@@ -1,8 +1,8 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
 import type { IncomingHttpHeaders } from 'node:http'
 import { isIP } from 'node:net'
+import { isLoopback } from '@vivarium/platform/internal/base'
 import type { QueryOptions } from '../runtime/options.ts'
-import { isLoopback } from './addresses.ts'
 
 export interface Refusal {
   readonly status: 401 | 403

@@ -2,11 +2,7 @@ import { createSocket } from 'node:dgram'
 import { lookup } from 'node:dns/promises'
 import { once } from 'node:events'
 import { hostname, networkInterfaces } from 'node:os'
-
-/** Whether a host, or an address with a port, can only be reached from its own machine. */
-export function isLoopback(address: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[::1\])(:\d+)?$|^::1$/i.test(address)
-}
+import { isLoopback } from '@vivarium/platform/internal/base'
 
 export function addressOf(host: string, port: number): string {
   return `${host.includes(':') && !host.startsWith('[') ? `[${host}]` : host}:${port}`

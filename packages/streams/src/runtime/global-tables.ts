@@ -1,5 +1,5 @@
 import type { Cluster } from '@vivarium/kafka-client'
-import { offsetsOf, PartitionReader } from '@vivarium/kafka-client/internal'
+import { offsetsOf, PartitionReader, partitionsOf } from '@vivarium/kafka-client/internal'
 import { MemoryEngine } from '../state/engine.ts'
 import { Task, type TaskHost } from '../task.ts'
 import type { Node, View } from '../topology.ts'
@@ -38,9 +38,7 @@ export class GlobalTables {
     if (names.length === 0) return
     const topics = await Promise.all(names.map(name => this.#cluster.topic(name)))
     for (const { name, partitions } of topics) this.#counts.set(name, partitions.length)
-    const all = topics.flatMap(({ name, partitions }) =>
-      partitions.map((_, partition) => ({ topic: name, partition })),
-    )
+    const all = partitionsOf(topics)
     const starts = await offsetsOf(this.#cluster, all, 'earliest')
     const ends = await offsetsOf(this.#cluster, all, 'latest', this.#isReadCommitted)
     const open = new Map(ends.map(({ topic, partition, offset }) => [`${topic} ${partition}`, offset]))

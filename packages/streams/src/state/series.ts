@@ -1,3 +1,4 @@
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import type { Format } from '../formats.ts'
 import { type Id, timeId, timeOf } from './ids.ts'
 import { readTime, timestamped } from './rows.ts'
@@ -190,12 +191,5 @@ function isBehind(a: Item, b: Item): boolean {
 
 /** Index of the first item whose time is not before `timeMs`. */
 export function firstFrom(items: readonly Item[], timeMs: number): number {
-  let low = 0
-  let high = items.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (items[middle]!.timeMs < timeMs) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(items.length, i => items[i]!.timeMs < timeMs)
 }

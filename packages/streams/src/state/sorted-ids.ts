@@ -1,3 +1,4 @@
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import type { Id } from './ids.ts'
 
 /** Up to this many new ids are inserted one by one. For more, sorting all is quicker. */
@@ -45,12 +46,5 @@ export class SortedIds {
 
 /** Index of the first id that is not less than `id`. */
 function lowerBound(sorted: readonly Id[], id: Id): number {
-  let low = 0
-  let high = sorted.length
-  while (low < high) {
-    const middle = (low + high) >>> 1
-    if (sorted[middle]! < id) low = middle + 1
-    else high = middle
-  }
-  return low
+  return partitionPoint(sorted.length, i => sorted[i]! < id)
 }

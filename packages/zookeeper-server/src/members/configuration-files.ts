@@ -1,5 +1,6 @@
 import { basename, dirname } from 'node:path'
 import { ConfigError, type Disk, decodeText, encodeLike, parseProperties } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 import type { Sid } from '@vivarium/zab'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import {
@@ -37,13 +38,8 @@ export class ConfigurationFiles {
    * ConfigError.
    */
   async readProposed(): Promise<Configuration | null> {
-    let text: string
-    try {
-      text = (await this.#disk.readFile(this.#nextPath)).toString('utf8')
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
+    const text = (await this.#disk.readFile(this.#nextPath).catch(nullIfMissing))?.toString('utf8')
+    if (text === undefined) return null
     return parseConfiguration(text, basename(this.#nextPath))
   }
 

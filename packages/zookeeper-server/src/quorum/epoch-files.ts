@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import type { Disk, Log } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 import { epochOf } from '@vivarium/zookeeper-protocol'
 import { DataError } from '../storage/data-error.ts'
 import { versionFolder } from '../storage/file-names.ts'
@@ -94,13 +95,8 @@ export class EpochFiles {
   }
 
   async #read(name: string): Promise<bigint | null> {
-    let text: string
-    try {
-      text = (await this.#disk.readFile(this.#path(name))).toString('latin1').trim()
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
+    const text = (await this.#disk.readFile(this.#path(name)).catch(nullIfMissing))?.toString('latin1').trim()
+    if (text === undefined) return null
     if (!/^\d{1,18}$/.test(text))
       throw new DataError(
         this.#path(name),

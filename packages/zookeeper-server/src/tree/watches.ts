@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type Acl, eventType, parentOf } from '@vivarium/zookeeper-protocol'
 import { Summary } from '../stats.ts'
 
@@ -48,13 +49,13 @@ class WatchTable {
   }
 
   add(path: string, watcher: Watcher, mode: WatchMode): void {
-    const watchers = getOrCreate(this.#byPath, path, () => new Map<Watcher, number>())
+    const watchers = getOrInsert(this.#byPath, path, () => new Map<Watcher, number>())
     const before = watchers.get(watcher) ?? 0
     const after = before | bit[mode]
     if (after === before) return
     if (before === 0) {
       this.#count++
-      getOrCreate(this.#byWatcher, watcher, () => new Set<string>()).add(path)
+      getOrInsert(this.#byWatcher, watcher, () => new Set<string>()).add(path)
     }
     if (mode === 'recursive') this.#recursiveCount++
     watchers.set(watcher, after)
@@ -204,13 +205,4 @@ export class Watches {
 function count(summary: Summary, ...notified: (ReadonlySet<Watcher> | null)[]): void {
   const number = notified.reduce((sum, watchers) => sum + (watchers?.size ?? 0), 0)
   if (number > 0) summary.add(number)
-}
-
-function getOrCreate<K, V>(map: Map<K, V>, key: K, create: () => V): V {
-  let value = map.get(key)
-  if (value === undefined) {
-    value = create()
-    map.set(key, value)
-  }
-  return value
 }

@@ -1,3 +1,5 @@
+import { pushTo } from '@vivarium/platform/internal/base'
+
 /** Partitions as `topicId partition`. */
 export type Partitions = ReadonlySet<string>
 
@@ -121,9 +123,7 @@ function readersOf(members: readonly Subscriber[]): Map<string, string[]> {
   const readers = new Map<string, string[]>()
   for (const { id, topicIds } of members)
     for (const topicId of topicIds) {
-      const ids = readers.get(topicId)
-      if (ids === undefined) readers.set(topicId, [id])
-      else ids.push(id)
+      pushTo(readers, topicId, id)
     }
   return readers
 }

@@ -15,7 +15,7 @@ import type { Partitions } from './assignors.ts'
 import { type ConsumerGroup, type ConsumerMember, joining } from './group-state.ts'
 import type { LiveGroup } from './live-group.ts'
 import { awaitsOthers } from './reconciliation.ts'
-import { byTopic } from './stored-group.ts'
+import { assignedTopics } from './stored-group.ts'
 import { partitionsNamed, type TopicCatalogue } from './targets.ts'
 
 /** The parts of the coordinator that `ClassicMembers` uses. */
@@ -135,7 +135,7 @@ export class ClassicMembers {
 export function assignmentOf({ topics }: ConsumerGroup, partitions: Partitions): Buffer {
   const names = new Map(Array.from(topics, ([name, { id }]) => [id, name]))
   return encodeStored(consumerProtocolAssignment, 0, {
-    assignedPartitions: byTopic(partitions).flatMap(({ topicId, partitions }) => {
+    assignedPartitions: assignedTopics(partitions).flatMap(({ topicId, partitions }) => {
       const topic = names.get(topicId)
       return topic === undefined ? [] : [{ topic, partitions }]
     }),

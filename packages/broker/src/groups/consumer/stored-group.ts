@@ -61,7 +61,7 @@ export function changesBetween(groupId: string, before: ConsumerGroup, after: Co
   for (const [memberId, target] of after.targets) {
     const known = before.targets.get(memberId)
     if (known === target || (known?.size === target.size && known.isSubsetOf(target))) continue
-    const value = encodeStored(consumerGroupTargetValue, 0, { topicPartitions: byTopic(target) })
+    const value = encodeStored(consumerGroupTargetValue, 0, { topicPartitions: assignedTopics(target) })
     put(encodeStored(consumerGroupTargetKey, 7, { groupId, memberId }), value)
   }
   if (after.targetEpoch !== before.targetEpoch) {
@@ -120,8 +120,8 @@ function assignmentOf({ epoch, previousEpoch, state, assigned, revoking }: Consu
     memberEpoch: epoch,
     previousMemberEpoch: previousEpoch,
     state: states.indexOf(state),
-    assignedPartitions: byTopic(assigned),
-    partitionsPendingRevocation: byTopic(revoking),
+    assignedPartitions: assignedTopics(assigned),
+    partitionsPendingRevocation: assignedTopics(revoking),
   })
 }
 
@@ -135,7 +135,7 @@ function topicsIn({ topics }: ConsumerGroup): Buffer {
   })
 }
 
-export function byTopic(partitions: Partitions): { topicId: string; partitions: number[] }[] {
+export function assignedTopics(partitions: Partitions): { topicId: string; partitions: number[] }[] {
   return topicsOf(partitions).map(({ name, partitions }) => ({ topicId: name, partitions }))
 }
 

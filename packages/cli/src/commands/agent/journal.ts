@@ -3,6 +3,7 @@ import { once } from 'node:events'
 import { createInterface } from 'node:readline'
 import { background, type Log, sleep } from '@vivarium/platform'
 import { openLogSpool, spoolFiles } from '@vivarium/platform/internal'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import { nodeClock } from '@vivarium/platform/node'
 
 const retryMs = 5_000
@@ -110,10 +111,6 @@ async function lastCursorIn(path: string): Promise<string | null> {
 }
 
 function objectIn(json: string): Record<string, unknown> | null {
-  try {
-    return JSON.parse(json)
-  } catch {
-    // The last line is cut off if journalctl is killed. The next one resumes before it.
-    return null
-  }
+  // The last line is cut off if journalctl is killed. The next one resumes before it.
+  return tryParseJson(json) ?? null
 }

@@ -1,3 +1,5 @@
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
+
 /** Offsets and leaders at one moment. */
 export interface Sample {
   atMs: number
@@ -37,9 +39,9 @@ export interface Activity {
 
 export function activityBetween(before: Sample, now: Sample): Activity {
   const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1000)
-  const endBefore = new Map(before.partitions.map(tp => [nameOf(tp), tp.end]))
+  const endBefore = new Map(before.partitions.map(tp => [partitionKey(tp), tp.end]))
   const rateOf = (tp: Sample['partitions'][number]) =>
-    Math.max(0, tp.end - (endBefore.get(nameOf(tp)) ?? tp.end)) / seconds
+    Math.max(0, tp.end - (endBefore.get(partitionKey(tp)) ?? tp.end)) / seconds
   const sum = (values: readonly number[]) => values.reduce((a, b) => a + b, 0)
   const topics = [...Map.groupBy(now.partitions, ({ topic }) => topic)].map(([name, list]) => ({
     name,
@@ -69,23 +71,21 @@ export function activityBetween(before: Sample, now: Sample): Activity {
 }
 
 function groupsIn(before: Sample, now: Sample, seconds: number): Activity['groups'] {
-  const ends = new Map(now.partitions.map(tp => [nameOf(tp), tp.end]))
+  const ends = new Map(now.partitions.map(tp => [partitionKey(tp), tp.end]))
   const committedBefore = new Map(
-    before.groups.flatMap(({ id, committed }) => committed.map(tp => [`${id} ${nameOf(tp)}`, tp.offset])),
+    before.groups.flatMap(({ id, committed }) =>
+      committed.map(tp => [`${id} ${partitionKey(tp)}`, tp.offset]),
+    ),
   )
   return now.groups
     .map(({ id, committed }) => {
       let lag = 0
       let read = 0
       for (const tp of committed) {
-        lag += Math.max(0, (ends.get(nameOf(tp)) ?? tp.offset) - tp.offset)
-        read += Math.max(0, tp.offset - (committedBefore.get(`${id} ${nameOf(tp)}`) ?? tp.offset))
+        lag += Math.max(0, (ends.get(partitionKey(tp)) ?? tp.offset) - tp.offset)
+        read += Math.max(0, tp.offset - (committedBefore.get(`${id} ${partitionKey(tp)}`) ?? tp.offset))
       }
       return { id, topics: new Set(committed.map(({ topic }) => topic)).size, lag, rate: read / seconds }
     })
     .sort((a, b) => b.lag - a.lag || (a.id < b.id ? -1 : 1))
-}
-
-function nameOf({ topic, partition }: { topic: string; partition: number }): string {
-  return `${topic} ${partition}`
 }

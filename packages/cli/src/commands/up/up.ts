@@ -5,6 +5,7 @@ import { styleText } from 'node:util'
 import { adminSecurity } from '@vivarium/broker/protected-cluster'
 import { background, sleep } from '@vivarium/platform'
 import { bypassProxy } from '@vivarium/platform/internal'
+import { counted } from '@vivarium/platform/internal/base'
 import { nodeClock, onStopSignal } from '@vivarium/platform/node'
 import { dashboardPage, typed } from '../../installation.ts'
 import type { CommandIo } from '../../io.ts'
@@ -222,10 +223,6 @@ function writeFiles(plan: Plan): void {
   for (const p of plan.processes) mkdirSync(dirname(p.logFile), { recursive: true })
   // The files may contain the passwords of a protected cluster.
   for (const [path, content] of plan.files) writeIfNew(path, content, { mode: 0o600 })
-}
-
-function counted(count: number, noun: string): string {
-  return `${count} ${noun}${count === 1 ? '' : 's'}`
 }
 
 function clockTime(): string {

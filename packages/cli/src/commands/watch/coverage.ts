@@ -1,5 +1,6 @@
 // Says what the monitor can see of a cluster, and how to add each part that it cannot. Pure.
 import { formatAddress } from '@vivarium/platform'
+import { counted } from '@vivarium/platform/internal/base'
 import type { FoundEnsemble } from './discover-ensemble.ts'
 import type { FoundKafka } from './discover-kafka.ts'
 
@@ -15,8 +16,6 @@ export interface Findings {
   hiddenEnsemble: string | null
   has: Record<'logs' | 'metrics' | 'canary' | 'receiver', boolean>
 }
-
-const counted = (count: number, noun: string) => `${count} ${noun}${count === 1 ? '' : 's'}`
 
 export function coverageOf({ kafka, ensemble, hiddenEnsemble, has }: Findings): Coverage {
   const coverage: Coverage = { seen: [], gaps: [] }

@@ -8,6 +8,7 @@ import {
 } from '@vivarium/kafka-client'
 import { groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
 import { consumerProtocolAssignment, decodeStored, errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { GroupRecord } from '@vivarium/monitor'
 import type {
   GivenUpJobs,
@@ -124,18 +125,23 @@ export class Groups {
       assigned: assignedTo(member.assignment),
     }))
     const readers = Map.groupBy(
-      members.flatMap(({ clientId, assigned }) => assigned.map(place => ({ name: nameOf(place), clientId }))),
+      members.flatMap(({ clientId, assigned }) =>
+        assigned.map(place => ({ name: partitionName(place), clientId })),
+      ),
       ({ name }) => name,
     )
     const committed = await this.#existing(await groupProgress(this.#cluster, id))
-    const committedAt = new Map(committed.map(place => [nameOf(place), place.offset]))
+    const committedAt = new Map(committed.map(place => [partitionName(place), place.offset]))
     const places = new Map(
-      [...committed, ...members.flatMap(({ assigned }) => assigned)].map(place => [nameOf(place), place]),
+      [...committed, ...members.flatMap(({ assigned }) => assigned)].map(place => [
+        partitionName(place),
+        place,
+      ]),
     )
     const ends = await offsetsOf(this.#cluster, await readable(this.#cluster, [...places.values()]), 'latest')
-    const endAt = new Map(ends.map(place => [nameOf(place), place.offset]))
+    const endAt = new Map(ends.map(place => [partitionName(place), place.offset]))
     const oldest = await this.#oldest(
-      committed.map(place => ({ ...place, end: endAt.get(nameOf(place)) ?? 0 })),
+      committed.map(place => ({ ...place, end: endAt.get(partitionName(place)) ?? 0 })),
     )
     const partitions = [...places].map(([name, { topic, partition }]) => ({
       topic,
@@ -149,7 +155,10 @@ export class Groups {
       id,
       state: group.state,
       members: members.map(
-        ({ assigned, ...member }): GroupMemberView => ({ ...member, partitions: assigned.map(nameOf) }),
+        ({ assigned, ...member }): GroupMemberView => ({
+          ...member,
+          partitions: assigned.map(partitionName),
+        }),
       ),
       partitions: partitions.sort((a, b) => a.topic.localeCompare(b.topic) || a.partition - b.partition),
       look: this.#lookAt(id),
@@ -258,11 +267,11 @@ export class Groups {
     const position = { topic, partition }
     const [committed] = await this.#admin.listConsumerGroupOffsets(id, [position], { requireStable: true })
     if (committed === undefined)
-      throw new RequestError(404, `${id} has no committed offset in ${nameOf(position)}`)
+      throw new RequestError(404, `${id} has no committed offset in ${partitionName(position)}`)
     const next = await this.#nextOffset(committed)
     if (next !== offset) {
       const actual = next === null ? 'it has consumed all records' : `its next record is at offset ${next}`
-      throw new RequestError(409, `${id} is not at offset ${offset} of ${nameOf(position)}: ${actual}`)
+      throw new RequestError(409, `${id} is not at offset ${offset} of ${partitionName(position)}: ${actual}`)
     }
     await this.#admin.alterConsumerGroupOffsets(id, [{ ...position, offset: offset + 1 }])
     return { ...position, from: committed.offset, to: offset + 1 }
@@ -310,7 +319,7 @@ export class Groups {
     await Promise.allSettled(
       worst.map(async place => {
         const records = await readAt(this.#cluster, place, 1)
-        if (records.next()) times.set(nameOf(place), records.timestampMs)
+        if (records.next()) times.set(partitionName(place), records.timestampMs)
       }),
     )
     return times
@@ -330,10 +339,6 @@ function hasMembers(id: string, action: string): RequestError {
 
 function readerOf(readers: readonly { clientId: string }[]): string | null {
   return readers.length > 1 ? `${readers.length} members` : (readers[0]?.clientId ?? null)
-}
-
-function nameOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
 }
 
 function assignedTo(assignment: Buffer): TopicPartition[] {

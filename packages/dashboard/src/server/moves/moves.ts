@@ -5,12 +5,11 @@ import {
   type TopicInfo,
   type TopicPartition,
 } from '@vivarium/kafka-client'
-import { offsetsOf } from '@vivarium/kafka-client/internal'
+import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
 import { background, type Clock, sleep } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
-import { partitionsOf } from '../topics/partition-offsets.ts'
 import { manyTopics } from '../topics/topics.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
 import { clearThrottle, currentThrottle, throttleMoves } from './throttle.ts'

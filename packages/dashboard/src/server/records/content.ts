@@ -1,4 +1,5 @@
 import { isUtf8 } from 'node:buffer'
+import { rawJSON } from '@vivarium/platform/internal/base'
 import type { Content } from '../../api/records.ts'
 
 /** Converts bytes to text if they are UTF-8 without control characters, else to base64. Truncates them to `limit` bytes. */
@@ -21,4 +22,13 @@ export function textOf(bytes: Buffer): string | null {
   if (!isUtf8(bytes)) return null
   const text = bytes.toString()
   return /[\0-\x08\x0e-\x1f]/.test(text) ? null : text
+}
+
+/** Like `JSON.stringify`, but writes a bigint as a number and bytes as base64. */
+export function stringifyWithBigInts(value: unknown): string {
+  return JSON.stringify(value, function (this: Record<string, unknown>, name, part: unknown) {
+    const original = this[name]
+    if (original instanceof Uint8Array) return Buffer.from(original).toString('base64')
+    return typeof part === 'bigint' ? rawJSON(String(part)) : part
+  })
 }

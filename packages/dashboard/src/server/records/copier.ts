@@ -1,9 +1,9 @@
 import type { Cluster, Header, OutgoingRecord, PartitionOffset } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { isErrorHeader, originHeaders } from '../../api/dead-letters.ts'
 import type { ReplayRequest, SkipReason } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
 import type { Payload } from './decoder.ts'
-import { nameOf } from './ranges.ts'
 import type { Metadata, ScannedRecord } from './record.ts'
 
 /**
@@ -180,9 +180,9 @@ function storedIn(record: ScannedRecord): Payload {
 }
 
 function describe({ metadata }: ScannedRecord): string {
-  return `The record at offset ${metadata.offset} of ${nameOf(metadata)}`
+  return `The record at offset ${metadata.offset} of ${partitionName(metadata)}`
 }
 
 function idOf(position: PartitionOffset): string {
-  return `${nameOf(position)} ${position.offset}`
+  return `${partitionName(position)} ${position.offset}`
 }

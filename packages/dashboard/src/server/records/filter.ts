@@ -1,4 +1,4 @@
-import { isRawJSON } from './exact-json.ts'
+import { isRawJSON } from '@vivarium/platform/internal/base'
 import { compileExpression, ExpressionError } from './expression.ts'
 import { lookUp, type ScannedRecord, textOfField } from './record.ts'
 

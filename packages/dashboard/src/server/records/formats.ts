@@ -9,7 +9,7 @@ import { matchesAny } from '../../api/patterns.ts'
 import { RequestError } from '../http.ts'
 import { compileProto } from '../schemas/protobuf.ts'
 import { decodeToJson } from '../schemas/protobuf-json.ts'
-import { stringifyWithBigInts } from './exact-json.ts'
+import { stringifyWithBigInts } from './content.ts'
 
 /** Converts bytes to JSON, or throws if they do not fit. */
 type Decode = (bytes: Buffer) => string

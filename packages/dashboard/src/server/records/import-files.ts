@@ -1,7 +1,7 @@
+import { parseLossless } from '@vivarium/platform/internal/base'
 import type { Content, ImportQuery } from '../../api/records.ts'
 import { RequestError } from '../http.ts'
 import { csvColumns, csvRows } from './csv.ts'
-import { parseLosslessly } from './exact-json.ts'
 
 /** A record in a file. Numbers are not validated yet. */
 export interface FileRecord {
@@ -127,7 +127,7 @@ function jsonRecord(line: number, text: string): FileRecord {
 
 function parseJson(text: string): unknown {
   try {
-    return parseLosslessly(text)
+    return parseLossless(text)
   } catch (error) {
     throw new Error(`not valid JSON: ${(error as Error).message}`)
   }

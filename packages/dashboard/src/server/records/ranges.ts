@@ -1,5 +1,6 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { matchesPattern } from '../../api/patterns.ts'
 import type { Position, RecordSelection } from '../../api/records.ts'
 import { readable } from '../brokers/broker-pings.ts'
@@ -33,7 +34,7 @@ export async function rangesOf(
   if (!wanted.some(one => one.topic === topic))
     throw new RequestError(404, `${topic} has no partition ${onlyPartition}`)
   const led = await readable(cluster, wanted)
-  const unavailable = [...new Set(wanted).difference(new Set(led))].map(nameOf)
+  const unavailable = [...new Set(wanted).difference(new Set(led))].map(partitionName)
   const problem = unavailable.length === 0 ? null : `The leader of ${unavailable.join(', ')} does not respond`
   const startMs = from === 'time' ? Math.max(at, start ?? 0) : start
   const [starts, ends] = await Promise.all([
@@ -56,8 +57,8 @@ export async function offsetsAt(
   at: 'earliest' | 'latest' | number,
 ): Promise<(partition: TopicPartition) => number> {
   const found: PartitionOffset[] = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
-  const byName = new Map(found.map(one => [nameOf(one), one.offset]))
-  return partition => byName.get(nameOf(partition))!
+  const byName = new Map(found.map(one => [partitionName(one), one.offset]))
+  return partition => byName.get(partitionName(partition))!
 }
 
 async function partitionsOf(
@@ -121,8 +122,4 @@ function isWithin({ offset: start, end }: OffsetRange, offset: number): boolean 
 
 export function lengthOf(stretches: readonly OffsetRange[]): number {
   return stretches.reduce((sum, { offset, end }) => sum + end - offset, 0)
-}
-
-export function nameOf({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
 }

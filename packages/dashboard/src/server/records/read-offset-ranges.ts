@@ -1,5 +1,6 @@
 import type { Cluster, PartitionOffset } from '@vivarium/kafka-client'
 import { type Fetched, PartitionReader } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
 const pollMs = 1_000
 
@@ -21,16 +22,16 @@ export async function* readOffsetRanges(
   try {
     const open = new Map<string, OffsetRange>()
     for (const range of ranges.filter(({ offset, end }) => offset < end)) {
-      open.set(nameOf(range), range)
+      open.set(partitionKey(range), range)
       reader.add(range, range.offset)
     }
     while (open.size > 0 && !signal.aborted) {
       for (const fetched of await reader.poll(pollMs)) {
-        const range = open.get(nameOf(fetched))
+        const range = open.get(partitionKey(fetched))
         if (range === undefined) continue
         yield fetched
         if (fetched.records.nextOffset < range.end) continue
-        open.delete(nameOf(fetched))
+        open.delete(partitionKey(fetched))
         reader.remove(fetched)
       }
     }
@@ -38,8 +39,4 @@ export async function* readOffsetRanges(
     signal.removeEventListener('abort', wake)
     reader.close()
   }
-}
-
-function nameOf({ topic, partition }: { topic: string; partition: number }): string {
-  return `${topic} ${partition}`
 }

@@ -1,7 +1,7 @@
+import { isRawJSON, parseExact, parseLossless } from '@vivarium/platform/internal/base'
 import type { Content, RecordView, TransactionState } from '../../api/records.ts'
-import { contentOf } from './content.ts'
+import { contentOf, stringifyWithBigInts } from './content.ts'
 import type { Decoding, Visible } from './decoder.ts'
-import { isRawJSON, parseLosslessly, parseWithBigInts, stringifyWithBigInts } from './exact-json.ts'
 
 /** Where a record is stored, and the transaction that it belongs to. */
 export interface Metadata {
@@ -27,7 +27,7 @@ export class ScannedRecord {
   #key: unknown = unparsed
   #value: unknown = unparsed
 
-  constructor(metadata: Metadata, visible: Visible, parse: Parse = parseWithBigInts) {
+  constructor(metadata: Metadata, visible: Visible, parse: Parse = parseExact) {
     this.metadata = metadata
     this.visible = visible
     this.#parse = parse
@@ -35,7 +35,7 @@ export class ScannedRecord {
 
   /** The same record with its numbers as they are written, to show them. They cannot be used for arithmetic. */
   get exact(): ScannedRecord {
-    this.#exact ??= new ScannedRecord(this.metadata, this.visible, parseLosslessly)
+    this.#exact ??= new ScannedRecord(this.metadata, this.visible, parseLossless)
     return this.#exact
   }
 

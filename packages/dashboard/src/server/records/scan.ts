@@ -1,11 +1,12 @@
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { type Cluster, DamagedRecordsError } from '@vivarium/kafka-client'
 import type { RecordCursor } from '@vivarium/kafka-client/internal'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { RecordSelection, ScanProgress, TransactionEnd } from '../../api/records.ts'
 import { Decoder, type DecoderOptions } from './decoder.ts'
 import { Filter } from './filter.ts'
 import { LatestOffsets } from './latest-offsets.ts'
-import { lengthOf, nameOf, positionsIn, type Ranges, roundsAround } from './ranges.ts'
+import { lengthOf, positionsIn, type Ranges, roundsAround } from './ranges.ts'
 import { type OffsetRange, readOffsetRanges } from './read-offset-ranges.ts'
 import { type Metadata, ScannedRecord } from './record.ts'
 import { Transactions } from './transactions.ts'
@@ -143,13 +144,13 @@ export class Scan {
     const isReadCommitted = isLive && this.#selection.committed === 'true'
     const partitions = new Map(
       stretches.map(one => [
-        nameOf(one),
+        partitionName(one),
         { end: one.end, transactions: new Transactions(this.#cluster, one) },
       ]),
     )
     for await (const fetched of readOffsetRanges(this.#cluster, stretches, signal, { isReadCommitted })) {
       const { topic, partition, records: cursor } = fetched
-      const { end, transactions } = partitions.get(nameOf(fetched))!
+      const { end, transactions } = partitions.get(partitionName(fetched))!
       const markers = transactions.advance(cursor.batch.buffer)
       if (isLive && markers.length > 0) {
         const first = Map.groupBy(markers, ({ producerId }) => producerId)
@@ -165,7 +166,8 @@ export class Scan {
       let sliceEndMs = performance.now() + sliceMs
       for (let step = advance(cursor); step !== false && !signal.aborted; step = advance(cursor)) {
         if (step !== true) {
-          if (step.firstOffset < end) yield { records: [], damage: `${nameOf(fetched)}: ${step.message}` }
+          if (step.firstOffset < end)
+            yield { records: [], damage: `${partitionName(fetched)}: ${step.message}` }
           continue
         }
         const { offset, timestampMs: ts, batch } = cursor

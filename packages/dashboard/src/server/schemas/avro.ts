@@ -1,5 +1,5 @@
+import { rawJSON } from '@vivarium/platform/internal/base'
 import avsc from 'avsc'
-import { rawJSON } from '../records/exact-json.ts'
 import { type Codec, checkUnderstood, parseExactly } from './codec.ts'
 
 const unnamedTypes = ['boolean', 'int', 'long', 'float', 'double', 'bytes', 'string', 'array', 'map']

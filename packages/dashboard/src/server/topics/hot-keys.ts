@@ -1,11 +1,12 @@
 import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import type { Cluster } from '@vivarium/kafka-client'
+import { partitionsOf } from '@vivarium/kafka-client/internal'
 import type { HotKey, HotKeys } from '../../api/usage.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { readAt } from '../records/read-at.ts'
 import { type MaskRule, maskFor, originTopicsIn } from '../users/masks.ts'
-import { keyOf, offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import { keyOf, offsetsByKey } from './partition-offsets.ts'
 
 const sampleSize = 10_000
 const maxPartitions = 64

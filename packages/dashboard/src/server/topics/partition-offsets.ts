@@ -1,11 +1,5 @@
-import type { Cluster, TopicInfo, TopicPartition } from '@vivarium/kafka-client'
+import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
-
-export function partitionsOf(topics: readonly TopicInfo[]): TopicPartition[] {
-  return topics.flatMap(({ name, partitions }) =>
-    partitions.map((_, partition) => ({ topic: name, partition })),
-  )
-}
 
 export function keyOf({ topic, partition }: TopicPartition): string {
   return `${topic} ${partition}`

@@ -1,5 +1,5 @@
 import { Admin, type Cluster, ServerError, type TopicInfo, type TopicPartition } from '@vivarium/kafka-client'
-import { offsetsOf, remoteOffsets } from '@vivarium/kafka-client/internal'
+import { offsetsOf, partitionsOf, remoteOffsets } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
 import type { Election, ElectionResult } from '../../api/elections.ts'
 import type {
@@ -16,7 +16,7 @@ import { serviceTopics } from '../live/monitor-topics.ts'
 import type { MaskRule } from '../users/masks.ts'
 import { electLeaders } from './elections.ts'
 import { findHotKeys } from './hot-keys.ts'
-import { offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import { offsetsByKey } from './partition-offsets.ts'
 
 /** After a measurement, the next one waits ten times as long as this one took. */
 const restPerMeasurement = 10

@@ -1,10 +1,11 @@
 import type { Cluster, TopicInfo } from '@vivarium/kafka-client'
+import { partitionsOf } from '@vivarium/kafka-client/internal'
 import type { Remark, Remarks } from '../../api/usage.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { Cached } from '../cached.ts'
 import type { AllOffsets } from '../groups/group-offsets.ts'
 import { serviceTopics } from '../live/monitor-topics.ts'
-import { keyOf, offsetsByKey, partitionsOf } from './partition-offsets.ts'
+import { keyOf, offsetsByKey } from './partition-offsets.ts'
 import type { Topics } from './topics.ts'
 
 /** As long as brokers keep the offsets of an empty group by default. */

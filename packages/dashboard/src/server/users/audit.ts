@@ -1,5 +1,6 @@
 import { Admin, type Cluster, Producer, readTopics } from '@vivarium/kafka-client'
 import type { Disk, Log } from '@vivarium/platform'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { AuditEntry } from '../../api/users.ts'
 import { auditTopic } from './user.ts'
 
@@ -88,10 +89,6 @@ export class Audit {
 
 /** The entry in a record. Other programs may have written something else into the topic. */
 function entriesIn(text: string): AuditEntry[] {
-  try {
-    const entry = JSON.parse(text)
-    return typeof entry?.ts === 'number' && typeof entry.action === 'string' ? [entry] : []
-  } catch {
-    return []
-  }
+  const entry = tryParseJson(text)
+  return typeof entry?.ts === 'number' && typeof entry.action === 'string' ? [entry] : []
 }

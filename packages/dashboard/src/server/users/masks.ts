@@ -1,8 +1,8 @@
 import type { Header } from '@vivarium/kafka-client'
+import { isRawJSON, parseLossless } from '@vivarium/platform/internal/base'
 import { isErrorHeader, originHeaders } from '../../api/dead-letters.ts'
 import { matchesAny } from '../../api/patterns.ts'
 import { textOf } from '../records/content.ts'
-import { isRawJSON, parseLosslessly } from '../records/exact-json.ts'
 
 /** Fields that only some users may see. */
 export interface MaskRule {
@@ -96,7 +96,7 @@ function maskedText(text: string, way: Path, paths: readonly Path[]): string {
 /** The JSON with hidden fields; null if the text is not a JSON object or list, or is nested too deeply to be searched. */
 function maskedJson(text: string, way: Path, paths: readonly Path[], mayBeString = false): string | null {
   try {
-    const content: unknown = parseLosslessly(text)
+    const content: unknown = parseLossless(text)
     const isSearchable = typeof content === 'string' ? mayBeString : isContainer(content)
     return isSearchable ? JSON.stringify(masked(content, way, paths)) : null
   } catch (error) {

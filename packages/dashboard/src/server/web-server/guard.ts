@@ -1,3 +1,4 @@
+import { isLoopback } from '@vivarium/platform/internal/base'
 import type { Context, MiddlewareHandler } from 'hono'
 import { isAbout, type Part } from '../../api/parts.ts'
 import { publicUrlHint } from './public-url.ts'
@@ -50,10 +51,6 @@ export function guard({
     }
     return next()
   }
-}
-
-export function isLoopback(host: string): boolean {
-  return /^(localhost|127(\.\d+){3}|\[?::1\]?)$/.test(host)
 }
 
 /** Browsers send the origin with every such request; programs such as curl do not. */

@@ -1,3 +1,4 @@
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { Holding } from '../../cluster/consumer-protocol.ts'
 import type { TopicPartition } from '../../common/records.ts'
 
@@ -120,9 +121,7 @@ function subscribersOf(members: ReadonlyMap<string, Candidate>): Map<string, str
   const subscribers = new Map<string, string[]>()
   for (const id of [...members.keys()].sort())
     for (const topic of new Set(members.get(id)!.topics)) {
-      const ids = subscribers.get(topic)
-      if (ids === undefined) subscribers.set(topic, [id])
-      else ids.push(id)
+      pushTo(subscribers, topic, id)
     }
   return subscribers
 }

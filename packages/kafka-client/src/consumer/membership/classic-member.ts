@@ -8,7 +8,7 @@ import { isRetriable, ServerError } from '../../common/errors.ts'
 import type { Membership } from '../../common/records.ts'
 import type { ConsumerEvent } from '../group-events.ts'
 import { ClassicMembership, type ClassicStep } from './classic-membership.ts'
-import { untilLeft } from './leave-group.ts'
+import { sendLeave, untilLeft } from './leave-group.ts'
 
 export interface GroupMemberOptions {
   groupId: string
@@ -244,18 +244,7 @@ export class ClassicMember {
     const { groupId, groupInstanceId } = this.#options
     if (memberId === '' || groupInstanceId !== null || this.#cluster.isClosed) return
     this.#state.left()
-    try {
-      await this.#cluster.coordinator(
-        'group',
-        groupId,
-        leaveGroup,
-        { groupId, memberId },
-        answer => answer.errorCode,
-        { retryForMs: 1_000, timeoutMs: 5_000 },
-      )
-    } catch {
-      // Ignored: the group removes this member after the session timeout.
-    }
+    await sendLeave(this.#cluster, leaveGroup, { groupId, memberId })
   }
 }
 

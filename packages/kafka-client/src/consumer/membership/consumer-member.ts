@@ -2,13 +2,13 @@ import { consumerGroupHeartbeat, errorCode, randomUuid } from '@vivarium/kafka-p
 import type { Cluster } from '../../cluster/cluster.ts'
 import { missing } from '../../cluster/consumer-protocol.ts'
 import { logOf } from '../../cluster/internals.ts'
-import { ConnectionError, check, isRetriable, KafkaError } from '../../common/errors.ts'
-import type { Membership, TopicPartition } from '../../common/records.ts'
+import { type AssignedTopics, resolveAssignment } from '../../cluster/topic-watch.ts'
+import { check, isRetriable, KafkaError } from '../../common/errors.ts'
+import type { Membership } from '../../common/records.ts'
 import type { ConsumerContext } from '../context.ts'
-import { untilLeft } from './leave-group.ts'
+import { nameOf } from '../progress/positions.ts'
+import { sendLeave, untilLeft } from './leave-group.ts'
 import type { Member, Rebalancer } from './rebalancer.ts'
-
-type Assigned = readonly { topicId: string; partitions: readonly number[] }[]
 
 /** Member epochs with a special meaning. */
 const joining = 0
@@ -30,8 +30,8 @@ export class ConsumerMember implements Member {
   #epoch = joining
   #intervalMs = firstIntervalMs
   /** The partitions that the coordinator has assigned to this member, and those that it owns now. */
-  #target: Assigned | null = null
-  #owned: Assigned = []
+  #target: AssignedTopics | null = null
+  #owned: AssignedTopics = []
   #isReconciling = false
   /** Parts of the next heartbeat that the coordinator has not received yet. */
   #mustTell = { topics: true, owned: true }
@@ -187,8 +187,8 @@ export class ConsumerMember implements Member {
     }
   }
 
-  async #approach(target: Assigned): Promise<void> {
-    const wanted = await this.#named(target)
+  async #approach(target: AssignedTopics): Promise<void> {
+    const wanted = (await resolveAssignment(this.#cluster, this.#context.topics, target)).map(nameOf)
     const leaving = missing(this.#context.positions.owned, wanted)
     if (leaving.length > 0) await this.#rebalancer.release(leaving)
     if (this.#target !== target || this.#releasing !== null) return
@@ -199,19 +199,6 @@ export class ConsumerMember implements Member {
     this.#owned = target
     this.#mustTell.owned = true
     this.#wake?.()
-  }
-
-  /** Converts the coordinator's topic ids to names. */
-  async #named(target: Assigned): Promise<TopicPartition[]> {
-    if (target.length === 0) return []
-    const found = await this.#cluster.refresh(await this.#context.topics.names())
-    const names = new Map(found.map(({ topicId, name }) => [topicId, name]))
-    return target.flatMap(({ topicId, partitions }) => {
-      const topic = names.get(topicId)
-      // The broker does not know the topic yet, or the topic is deleted, which the coordinator will notice.
-      if (topic === undefined) throw new ConnectionError(`no broker knows the topic ${topicId}`)
-      return partitions.map(partition => ({ topic, partition }))
-    })
   }
 
   /** The group has removed this member: its partitions may already have other owners. */
@@ -234,14 +221,7 @@ export class ConsumerMember implements Member {
       instanceId: groupInstanceId,
       memberEpoch: groupInstanceId === null ? leaving : pausing,
     }
-    try {
-      await this.#cluster.coordinator('group', groupId, consumerGroupHeartbeat, body, a => a.errorCode, {
-        retryForMs: 1_000,
-        timeoutMs: 5_000,
-      })
-    } catch {
-      // Ignored: the group removes this member after the session timeout.
-    }
+    await sendLeave(this.#cluster, consumerGroupHeartbeat, body)
   }
 }
 

@@ -1,3 +1,4 @@
+import type { Api, Encodable, Fields, Infer } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../../cluster/cluster.ts'
 
 /** Time for which a member that reaches no broker tries to commit and to leave. Containers get 30 seconds to stop. */
@@ -22,4 +23,15 @@ export async function untilLeft(
   // The caller of the member's `run` gets its error.
   await Promise.race([leaving?.catch(() => {}), hopeless])
   timer.cancel()
+}
+
+/** Tells the coordinator that a member leaves. Never rejects, because the group removes it after the session timeout anyway. */
+export async function sendLeave<Q extends Fields, R extends Fields>(
+  cluster: Cluster,
+  api: Api<Q, R>,
+  body: Encodable<Infer<Q>> & { groupId: string },
+): Promise<void> {
+  const codeOf = (answer: unknown) => (answer as { errorCode: number }).errorCode
+  const limits = { retryForMs: 1_000, timeoutMs: 5_000 }
+  await cluster.coordinator('group', body.groupId, api, body, codeOf, limits).catch(() => {})
 }

@@ -1,6 +1,7 @@
 import { statSync, watch } from 'node:fs'
 import { open, readdir, stat, statfs } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
+import { nullIfMissing } from '../../base/index.ts'
 import type { LogFile, LogFiles } from '../../monitoring/log-files.ts'
 
 /** Reads log files from the disk of this machine. */
@@ -54,10 +55,5 @@ export const nodeLogFiles: LogFiles = {
 }
 
 async function orNull<T>(result: Promise<T>): Promise<T | null> {
-  try {
-    return await result
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw error
-  }
+  return result.catch(nullIfMissing)
 }

@@ -1,4 +1,4 @@
-import { parseLossless } from '../lossless-json.ts'
+import { parseSchemaJson } from '../json-values.ts'
 import { InvalidSchemaError, type ParsedSchema, type Schema } from '../schema.ts'
 import { avroIncompatibilities } from './compatibility.ts'
 import { invalidDefaults } from './defaults.ts'
@@ -68,7 +68,7 @@ function jsonOf(source: string): unknown {
   // Java's parser accepts comments. Spaces in their place keep the positions in errors right.
   const text = source.replace(stringOrComment, (all, comment) => (comment ? ' '.repeat(all.length) : all))
   try {
-    return parseLossless(text)
+    return parseSchemaJson(text)
   } catch (error) {
     // Java's parser also accepts a bare type name, without quotes.
     if (/^[a-z]+$/.test(text.trim())) return text.trim()

@@ -1,4 +1,5 @@
-import { isJsonObject, numberText } from '../lossless-json.ts'
+import { isJsonObject } from '@vivarium/platform/internal/base'
+import { numberText } from '../json-values.ts'
 import { type AvroEnum, type AvroRecord, type AvroType, fullName, type NamedType, shown } from './model.ts'
 
 /** Finds the fields whose default is not a value of their type. A reader that needs such a default fails. */

@@ -1,4 +1,4 @@
-import { sortedKeys } from '../lossless-json.ts'
+import { sortedKeys } from '../json-values.ts'
 import {
   type Attributes,
   type AvroField,

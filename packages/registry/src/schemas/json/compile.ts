@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from '../lossless-json.ts'
+import { isJsonObject, type JsonObject } from '@vivarium/platform/internal/base'
 import { InvalidSchemaError } from '../schema.ts'
 import { Documents, type Resource, resolved } from './documents.ts'
 import { forms, isAnnotation, keywords } from './keywords.ts'

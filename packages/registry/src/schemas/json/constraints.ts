@@ -1,5 +1,5 @@
 // Splits a schema into the separate conditions that a value has to meet.
-import { numberText } from '../lossless-json.ts'
+import { numberText } from '../json-values.ts'
 import { canonical, isInteger } from './numbers.ts'
 import { anything, Subschema } from './subschema.ts'
 

@@ -1,4 +1,4 @@
-import { isJsonObject, type JsonObject } from '../lossless-json.ts'
+import { isJsonObject, type JsonObject } from '@vivarium/platform/internal/base'
 import { type Draft, defaultDraft, draftOf, isSchema, schemasIn } from './keywords.ts'
 
 /** A document, or a schema inside one that has its own `$id`. */

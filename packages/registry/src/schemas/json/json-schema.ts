@@ -1,4 +1,4 @@
-import { parseLossless, sortedKeys } from '../lossless-json.ts'
+import { parseSchemaJson, sortedKeys } from '../json-values.ts'
 import { InvalidSchemaError, type ParsedSchema, type Schema } from '../schema.ts'
 import { jsonIncompatibilities } from './comparison.ts'
 import { compile } from './compile.ts'
@@ -34,7 +34,7 @@ export class JsonSchema implements Schema {
   }
 
   get meaning(): string {
-    this.#meaning ??= JSON.stringify(sortedKeys(parseLossless(this.text)))
+    this.#meaning ??= JSON.stringify(sortedKeys(parseSchemaJson(this.text)))
     return this.#meaning
   }
 
@@ -58,7 +58,7 @@ export class JsonSchema implements Schema {
 function documentOf(text: string): unknown {
   let document: unknown
   try {
-    document = parseLossless(text)
+    document = parseSchemaJson(text)
   } catch (error) {
     if (!(error instanceof SyntaxError)) throw error
     throw new InvalidSchemaError(`it is not valid JSON: ${error.message}`)

@@ -1,5 +1,7 @@
 // The keywords of JSON Schema, from draft 4 to 2020-12.
-import { isJsonObject, numberText } from '../lossless-json.ts'
+
+import { isJsonObject } from '@vivarium/platform/internal/base'
+import { numberText } from '../json-values.ts'
 
 export type Draft = 4 | 6 | 7 | 2019 | 2020
 

@@ -1,5 +1,7 @@
 // Exact arithmetic on JSON numbers, which can have more digits than a double.
-import { isJsonObject, numberText } from '../lossless-json.ts'
+
+import { isJsonObject } from '@vivarium/platform/internal/base'
+import { numberText } from '../json-values.ts'
 
 /** `digits` × 10 ^ `exponent`, without leading or trailing zeros in `digits`. */
 function decimalOf(value: unknown): { sign: string; digits: string; exponent: number } {

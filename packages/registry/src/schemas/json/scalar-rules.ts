@@ -1,5 +1,5 @@
 // The rules for limits, strings and numbers. `writers` are schemas that all hold for the writer's values.
-import { numberText } from '../lossless-json.ts'
+import { numberText } from '../json-values.ts'
 import { fine, type Reasons, reason } from './comparator.ts'
 import { compareNumbers, isMultiple } from './numbers.ts'
 import type { Subschema } from './subschema.ts'

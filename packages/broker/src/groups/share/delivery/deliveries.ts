@@ -1,4 +1,5 @@
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import { push, recordState, type StateBatch } from '../state/share-progress.ts'
 
 const { available, acquired, accepted, archiving, archived } = recordState
@@ -350,13 +351,7 @@ export class Deliveries {
 
   /** Position of the first run that ends at or after this offset. */
   #indexOf(offset: number): number {
-    let [low, high] = [0, this.#runs.length]
-    while (low < high) {
-      const middle = (low + high) >>> 1
-      if (this.#runs[middle]!.last < offset) low = middle + 1
-      else high = middle
-    }
-    return low
+    return partitionPoint(this.#runs.length, i => this.#runs[i]!.last < offset)
   }
 
   /** Splits a run at this offset. Returns the index of the run that starts there. */

@@ -14,7 +14,7 @@ import {
   shareGroupTopicsValue,
   shareGroupValue,
 } from '@vivarium/kafka-protocol'
-import { byTopic, setOf } from '../../consumer/stored-group.ts'
+import { assignedTopics, setOf } from '../../consumer/stored-group.ts'
 import type { Change } from '../../decisions.ts'
 import {
   emptyShareGroup,
@@ -51,7 +51,7 @@ export function shareChangesBetween(groupId: string, before: ShareGroup, after: 
   for (const [memberId, target] of after.targets) {
     const known = before.targets.get(memberId)
     if (known === target || (known !== undefined && isSameSet(known, target))) continue
-    const value = encodeStored(shareGroupTargetValue, 0, { topicPartitions: byTopic(target) })
+    const value = encodeStored(shareGroupTargetValue, 0, { topicPartitions: assignedTopics(target) })
     put(encodeStored(shareGroupTargetKey, 13, { groupId, memberId }), value)
   }
   if (after.targetEpoch !== before.targetEpoch) {
@@ -86,7 +86,7 @@ function assignmentOf({ epoch, previousEpoch, assigned }: ShareMember): Buffer {
     memberEpoch: epoch,
     previousMemberEpoch: previousEpoch,
     state: 0,
-    assignedPartitions: byTopic(assigned),
+    assignedPartitions: assignedTopics(assigned),
   })
 }
 

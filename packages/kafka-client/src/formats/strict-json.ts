@@ -1,17 +1,4 @@
-// JSON whose integers beyond ±2⁵³ are bigints.
-
-/** Prints a number with all its digits. TypeScript has no type for it yet. */
-const { rawJSON } = JSON as unknown as { rawJSON(text: string): unknown }
-
-export function parseExact(text: string): unknown {
-  if (!/\d{16}/.test(text)) return JSON.parse(text)
-  return JSON.parse(text, (_name, value, { source = '' }: { source?: string } = {}) =>
-    // The length is bounded, because converting digits to a bigint takes more than linear time.
-    typeof value === 'number' && !Number.isSafeInteger(value) && /^-?\d{1,1000}$/.test(source)
-      ? BigInt(source)
-      : value,
-  )
-}
+import { rawJSON } from '@vivarium/platform/internal/base'
 
 /** Refuses what JSON would silently turn into null or `{}`. */
 export function stringifyExact(value: unknown): string {

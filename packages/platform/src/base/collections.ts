@@ -1,0 +1,24 @@
+/** `Map.prototype.getOrInsertComputed`, which Node 22 lacks. */
+export function getOrInsert<K, V>(map: Map<K, V>, key: K, create: () => NoInfer<V>): V {
+  const known = map.get(key)
+  if (known !== undefined) return known
+  const created = create()
+  map.set(key, created)
+  return created
+}
+
+/** Appends an item to the list of a key. */
+export function pushTo<K, V>(map: Map<K, V[]>, key: K, item: NoInfer<V>): void {
+  if (map.get(key)?.push(item) === undefined) map.set(key, [item])
+}
+
+/** Binary search: returns the first index for which `isBefore` is false, or `length`. It must be true for a prefix only. */
+export function partitionPoint(length: number, isBefore: (index: number) => boolean): number {
+  let low = 0
+  for (let high = length; low < high; ) {
+    const middle = (low + high) >>> 1
+    if (isBefore(middle)) low = middle + 1
+    else high = middle
+  }
+  return low
+}

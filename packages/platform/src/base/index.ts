@@ -1,0 +1,14 @@
+// Small, pure building blocks for Vivarium's own packages. They may change in any release.
+export { getOrInsert, partitionPoint, pushTo } from './collections.ts'
+export {
+  isJsonObject,
+  isRawJSON,
+  type JsonObject,
+  parseExact,
+  parseLossless,
+  rawJSON,
+  tryParseJson,
+} from './json.ts'
+export { isLoopback } from './loopback.ts'
+export { nullIfMissing } from './missing-file.ts'
+export { counted, splitList } from './words.ts'

@@ -1,0 +1,35 @@
+/** Raw JSON is a number that is printed as it was written. TypeScript does not declare these functions yet. */
+export const rawJSON: (text: string) => object = Reflect.get(JSON, 'rawJSON')
+export const isRawJSON: (value: unknown) => value is { rawJSON: string } = Reflect.get(JSON, 'isRawJSON')
+
+export type JsonObject = Readonly<Record<string, unknown>>
+
+export function isJsonObject(value: unknown): value is JsonObject {
+  return typeof value === 'object' && value !== null && !Array.isArray(value) && !isRawJSON(value)
+}
+
+/** Parses JSON so that `JSON.stringify` writes each number unchanged, including 1.0 and integers beyond 2⁵³. */
+export function parseLossless(text: string): unknown {
+  if (!/\d[.eE]|\d{16}|-0/.test(text)) return JSON.parse(text)
+  return JSON.parse(text, (_name, value, { source }: { source?: string } = {}) =>
+    typeof value === 'number' && source !== undefined && String(value) !== source ? rawJSON(source) : value,
+  )
+}
+
+/** Parses JSON with a bigint for each integer that JavaScript would round. */
+export function parseExact(text: string): unknown {
+  if (!/\d{16}/.test(text)) return JSON.parse(text)
+  return JSON.parse(text, (_name, value, { source = '' }: { source?: string } = {}) =>
+    // The length is bounded, because converting digits to a bigint takes more than linear time.
+    !Number.isSafeInteger(value) && /^-?\d{1,1000}$/.test(source) ? BigInt(source) : value,
+  )
+}
+
+/** Like `JSON.parse`, but returns undefined for invalid JSON. */
+export function tryParseJson(text: string): ReturnType<typeof JSON.parse> {
+  try {
+    return JSON.parse(text)
+  } catch {
+    return undefined
+  }
+}
