@@ -1,13 +1,5 @@
 import { ByteReader, FrameDecoder, MalformedBytesError } from '@vivarium/bytes'
-import {
-  type Address,
-  background,
-  type Clock,
-  type Connection,
-  Fifo,
-  type Network,
-  type Timer,
-} from '@vivarium/platform'
+import { type Address, background, type Connection, Fifo, type Timer } from '@vivarium/platform'
 import {
   authPacket,
   connectRequest,
@@ -19,13 +11,13 @@ import {
   readConnectResponse,
   replyHeader,
   specialXid,
-  type WatcherEvent,
   watcherEvent,
 } from '@vivarium/zookeeper-protocol'
 import { type Event, Lifecycle, type Output, type State } from './lifecycle.ts'
 import { framed, noBody, PendingRequests, type Settle } from './pending-requests.ts'
 import { QuorumSearch } from './quorum-search.ts'
-import { type SaslLogin, type SaslSettings, startSasl } from './sasl-login.ts'
+import { type SaslLogin, startSasl } from './sasl-login.ts'
+import type { SessionEvents, SessionOptions } from './session-options.ts'
 
 /** Maximum reply size. Replies may be larger than the maximum request size. */
 const maxFrameBytes = 64 * 1024 * 1024
@@ -39,33 +31,6 @@ interface Identity {
   auth: Buffer
   /** Gets the first reply. Replies on later connections are ignored. */
   settle: Settle | null
-}
-
-/** Callbacks of a session. */
-export interface SessionEvents {
-  state(state: State): void
-  watch(event: WatcherEvent, zxid: bigint): void
-  /** Returns the requests that register all watches. Called after each connect. */
-  registrations(relativeZxid: bigint): { op: number; body: Buffer }[]
-}
-
-/** Id and password of a session. Anyone who has them can use or end the session. */
-export interface SessionSecret {
-  id: bigint
-  /** 16 bytes. */
-  password: Buffer
-}
-
-export interface SessionOptions extends SaslSettings {
-  hosts: readonly Address[]
-  sessionTimeoutMs: number
-  readOnly: boolean
-  /** An existing session to resume, or null. */
-  session: SessionSecret | null
-  /** The newest transaction that the client has seen; servers that lack it are refused. */
-  lastZxid: bigint
-  network: Network
-  clock: Clock
 }
 
 /** Connects a client's lifecycle to the network, and matches replies with requests. */

@@ -8,21 +8,14 @@ import {
   type Infer,
   metadata,
 } from '@vivarium/kafka-protocol'
-import { backoff, type Clock, formatAddress, type Random, sleep } from '@vivarium/platform'
+import { backoff, type Clock, type Random, sleep } from '@vivarium/platform'
 import { ClientLog } from '../common/client-log.ts'
-import {
-  asError,
-  ConnectionError,
-  check,
-  isRetriable,
-  KafkaError,
-  ServerError,
-  TokenError,
-} from '../common/errors.ts'
+import { ConnectionError, check, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
 import { parseBootstrapServers } from './bootstrap-servers.ts'
 import { type ClusterOptions, checkClusterOptions, clusterOptionNames } from './cluster-options.ts'
 import type { Address, BrokerConnection, VersionRange } from './connection.ts'
 import { ConnectionPool, type Lane } from './connection-pool.ts'
+import { Dialer } from './dialer.ts'
 import { withGssapi } from './gssapi.ts'
 import { checkOptionNames, setInternals } from './internals.ts'
 import { disbeliefMs, KnownTopics, type TopicInfo } from './known-topics.ts'
@@ -32,9 +25,6 @@ export interface BrokerInfo extends Address {
   /** Null if the broker has none. */
   rack: string | null
 }
-
-/** The address of a bootstrap server, or of the broker with this id. */
-type KnownAddress = Address & { id?: number }
 
 interface RequestOptions {
   lane?: Lane | undefined
@@ -61,13 +51,10 @@ export class Cluster implements AsyncDisposable {
   /** Clock for all classes that use this cluster. */
   readonly clock: Clock
   readonly random: Random
-  #bootstrap: readonly Address[]
-  readonly #rebootstrap: ClusterOptions['rebootstrap']
   readonly #pool: ConnectionPool
   readonly #topics: KnownTopics
   readonly #log: ClientLog
-  /** Addresses that the program gave, or that have accepted a connection. Others are known only because a broker advertises them. */
-  readonly #provenAddresses: Set<string>
+  readonly #dialer: Dialer
   readonly #coordinators = new Map<string, number>()
   readonly #closing = new AbortController()
   #brokers = new Map<number, BrokerInfo>()
@@ -77,8 +64,7 @@ export class Cluster implements AsyncDisposable {
   #refreshing = new Map<string, Promise<TopicInfo[]>>()
 
   constructor(options: ClusterOptions) {
-    this.#bootstrap = parseBootstrapServers(options)
-    this.#rebootstrap = options.rebootstrap
+    const bootstrap = parseBootstrapServers(options)
     const protections = checkClusterOptions(options)
     this.requestTimeoutMs = options.requestTimeoutMs ?? 30_000
     this.retryForMs = options.retryForMs ?? 60_000
@@ -100,8 +86,8 @@ export class Cluster implements AsyncDisposable {
       clock,
     }
     this.#pool = new ConnectionPool(settings, () => this.#verifier())
-    this.#provenAddresses = new Set(this.#bootstrap.map(formatAddress))
     this.#log = new ClientLog(this.clientId, clock, options.logger ?? undefined)
+    this.#dialer = new Dialer(bootstrap, options.rebootstrap, this.#pool, this.#log)
     // Every consumer, and every request that waits for a retry, listens to this signal.
     setMaxListeners(0, this.#closing.signal)
     setInternals(this, {
@@ -296,11 +282,10 @@ export class Cluster implements AsyncDisposable {
   ): Promise<Infer<R>> {
     return this.retry(async () => {
       const problems: Error[] = []
-      if (this.#isUnreachable && this.#rebootstrap !== undefined)
-        await this.#replaceBootstrap(this.#rebootstrap)
-      for (const address of this.#addresses()) {
+      if (this.#isUnreachable) await this.#dialer.rebootstrap()
+      for (const address of this.#dialer.addresses(this.#brokers)) {
         try {
-          const connection = await this.#connect(address, 'control')
+          const connection = await this.#dialer.connect(address, 'control')
           const answer = await connection.request(api, body, this.requestTimeoutMs)
           verify(answer)
           this.#pool.setSuspect(address, false)
@@ -318,39 +303,6 @@ export class Cluster implements AsyncDisposable {
     }, retryForMs)
   }
 
-  /** Keeps the old bootstrap servers if there are no new ones. */
-  async #replaceBootstrap(rebootstrap: NonNullable<ClusterOptions['rebootstrap']>): Promise<void> {
-    try {
-      this.#bootstrap = parseBootstrapServers({ bootstrapServers: await rebootstrap() })
-      for (const address of this.#bootstrap) this.#provenAddresses.add(formatAddress(address))
-    } catch (error) {
-      this.#log.warn(new KafkaError(`rebootstrap failed: ${asError(error).message}`, { cause: error }))
-    }
-  }
-
-  /** Connects, and explains at once the most common mistake: a broker that advertises an address which clients cannot reach. */
-  async #connect(address: KnownAddress, lane: Lane): Promise<BrokerConnection> {
-    const name = formatAddress(address)
-    try {
-      const connection = await this.#pool.connect(address, lane)
-      this.#provenAddresses.add(name)
-      return connection
-    } catch (error) {
-      if (
-        !(error instanceof ConnectionError) ||
-        error instanceof TokenError ||
-        this.#provenAddresses.has(name)
-      )
-        throw error
-      const explained = new ConnectionError(
-        `broker ${address.id} advertises the address ${name}, which this client cannot reach (${error.message}). If that broker is up, set its advertised.listeners to an address that clients can reach`,
-        error,
-      )
-      this.#log.warn(explained)
-      throw explained
-    }
-  }
-
   /** @deprecated Use your own logger. */
   warn(error: Error): void {
     this.#log.warn(error)
@@ -360,14 +312,6 @@ export class Cluster implements AsyncDisposable {
   suspect(id: number): void {
     const address = this.#brokers.get(id)
     if (address !== undefined) this.#pool.setSuspect(address, true)
-  }
-
-  /** All known addresses. Those that failed last are at the end. */
-  #addresses(): KnownAddress[] {
-    const brokers = [...this.#brokers].map(([id, broker]) => ({ id, ...broker }))
-    const byName = new Map([...brokers, ...this.#bootstrap].map(address => [formatAddress(address), address]))
-    const rankOf = (address: Address) => Number(this.#pool.isSuspect(address))
-    return [...byName.values()].sort((a, b) => rankOf(a) - rankOf(b))
   }
 
   /** Sends a request to one broker, without retries. */
@@ -387,7 +331,7 @@ export class Cluster implements AsyncDisposable {
     // The broker may be restarting.
     if (address === undefined) throw new ConnectionError(`broker ${id} is not available`)
     try {
-      return this.#pool.usable(address, lane) ?? (await this.#connect({ id, ...address }, lane))
+      return this.#pool.usable(address, lane) ?? (await this.#dialer.connect({ id, ...address }, lane))
     } catch (error) {
       // The broker may have returned at another address, which the next attempt looks up.
       if (this.#brokers.get(id) === address) this.#brokers.delete(id)

@@ -1,6 +1,8 @@
 import { errorCode, initProducerId } from '@vivarium/kafka-protocol'
 import type { Cluster } from '../cluster/cluster.ts'
+import type { VersionRange } from '../cluster/connection.ts'
 import { check } from '../common/errors.ts'
+import type { TopicPartition } from '../common/records.ts'
 
 /**
  * A producer id and epoch. Brokers expect the records of each identity to be numbered from 0 in each partition, which shows
@@ -39,4 +41,16 @@ export function requestIdentity(
 export function expiryAdvice(code: number, transactionalId: string | null): string | null {
   if (code !== errorCode.INVALID_PRODUCER_ID_MAPPING || transactionalId === null) return null
   return `the transactional id ${transactionalId} has expired after transactional.id.expiration.ms without a transaction, or now belongs to another producer; close this producer and create a new one, and raise that broker setting if such idle times are normal`
+}
+
+/** The part of writing that differs between transactions and other records. */
+export interface Terms {
+  readonly transactionalId: string | null
+  /** Versions of Produce to choose from; by default the usual ones. */
+  readonly versions: VersionRange | undefined
+  /** Requests an identity for an idempotent producer. */
+  identify(): Promise<Identity>
+  /** Whether records for a partition may be sent. If not, `prepare` is called first. */
+  isPrepared(partition: TopicPartition): boolean
+  prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>
 }

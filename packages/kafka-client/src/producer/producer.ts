@@ -8,7 +8,7 @@ import { ConnectionError, KafkaError } from '../common/errors.ts'
 import type { Content, OutgoingHeader, OutgoingRecord } from '../common/records.ts'
 import { type CloseOptions, closeTimeoutOf, settlesWithin } from '../common/timeouts.ts'
 import { Delivery, PartitionDelivery, type PartitionResult, type RecordMetadata } from './delivery.ts'
-import { type Identity, requestIdentity } from './identity.ts'
+import { type Identity, requestIdentity, type Terms } from './identity.ts'
 import {
   type AnyRecord,
   checkDestination,
@@ -29,7 +29,7 @@ import {
   type SenderOptions,
   senderOptionsOf,
 } from './producer-options.ts'
-import { Sender, type Terms } from './sender.ts'
+import { Sender } from './sender.ts'
 
 /** Serializes typed records into their places in a list, once their schemas are loaded. */
 type Completion = (into: SerializedRecord[]) => Promise<void>

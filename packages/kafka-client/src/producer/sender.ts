@@ -1,34 +1,22 @@
-import { errorCode, produce } from '@vivarium/kafka-protocol'
+import { produce } from '@vivarium/kafka-protocol'
 import type { Timer } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import type { Cluster } from '../cluster/cluster.ts'
-import type { VersionRange } from '../cluster/connection.ts'
 import { internalsOf, logOf } from '../cluster/internals.ts'
 import { type Compression, codecOf } from '../common/codecs.ts'
 import { diagnostics } from '../common/diagnostics.ts'
 import { ConnectionError, isRetriable, KafkaError, ServerError } from '../common/errors.ts'
-import type { Content, OutgoingHeader, TopicPartition } from '../common/records.ts'
+import type { Content, OutgoingHeader } from '../common/records.ts'
 import { Batch } from './batch.ts'
 import { BatchMemory } from './batch-memory.ts'
 import { BufferLimit } from './buffer-limit.ts'
 import type { Waiter } from './delivery.ts'
-import { expiryAdvice, type Identity } from './identity.ts'
+import { expiryAdvice, type Identity, type Terms } from './identity.ts'
+import { lookUpLeaders } from './leader-lookup.ts'
 import { Outbox } from './outbox.ts'
 import { ProduceRequest } from './produce-request.ts'
 import type { SenderOptions } from './producer-options.ts'
 import { RequestLimits } from './request-limits.ts'
-
-/** The part of writing that differs between transactions and other records. */
-export interface Terms {
-  readonly transactionalId: string | null
-  /** Versions of Produce to choose from; by default the usual ones. */
-  readonly versions: VersionRange | undefined
-  /** Requests an identity for an idempotent producer. */
-  identify(): Promise<Identity>
-  /** Whether records for a partition may be sent. If not, `prepare` is called first. */
-  isPrepared(partition: TopicPartition): boolean
-  prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>
-}
 
 interface PartitionResponse {
   errorCode: number
@@ -43,8 +31,6 @@ const zstdVersion = 7
 /** A request takes no further batch once it has this size. */
 const fullRequestBytes = 16 * 1024 * 1024
 const recheckMs = 50
-/** A broker may learn late of a new topic or partition. After this time, it counts as missing. */
-const missingForMs = 5_000
 
 /** Holds the batches of all partitions, sends them to the leaders with one request in flight for each, and retries them. */
 export class Sender {
@@ -339,38 +325,11 @@ export class Sender {
     this.#later()
     if (this.#isLocating) return
     this.#isLocating = true
-    await this.#refresh(outboxes)
+    await lookUpLeaders(this.#cluster, outboxes, (outbox, error) => {
+      while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
+    })
     this.#isLocating = false
     this.#schedule()
-  }
-
-  async #refresh(outboxes: readonly Outbox[]): Promise<void> {
-    const byTopic = Map.groupBy(outboxes, ({ topic }) => topic)
-    try {
-      await this.#cluster.refresh([...byTopic.keys()])
-    } catch (error) {
-      for (const outbox of outboxes) outbox.problem = error as Error
-      if (isRetriable(error)) return
-      // If this client may not see one topic, the others must still be written.
-      if (byTopic.size > 1) for (const list of byTopic.values()) await this.#refresh(list)
-      else for (const outbox of outboxes) this.#giveUpAll(outbox, error as Error)
-      return
-    }
-    const nowMs = this.#cluster.clock.monotonicMs()
-    for (const outbox of outboxes) {
-      const { topic, partition } = outbox
-      const isMissing = this.#cluster.known(topic)?.partitions[partition] === undefined
-      outbox.missingSinceMs = isMissing ? (outbox.missingSinceMs ?? nowMs) : null
-      if (isMissing && nowMs - outbox.missingSinceMs! > missingForMs)
-        this.#giveUpAll(
-          outbox,
-          new ServerError(errorCode.UNKNOWN_TOPIC_OR_PARTITION, `writing to ${outbox.name}`),
-        )
-    }
-  }
-
-  #giveUpAll(outbox: Outbox, error: Error): void {
-    while (!outbox.isSending && outbox.queue.length > 0) this.#giveUp(outbox, error)
   }
 
   async #send(leader: number, list: readonly Outbox[]): Promise<void> {

@@ -13,8 +13,7 @@ import type { VersionRange } from '../cluster/connection.ts'
 import { commitRequestsOf, type EpochOffset, firstCommitError } from '../cluster/group-offsets.ts'
 import { check, KafkaError, ServerError } from '../common/errors.ts'
 import type { Membership, TopicPartition } from '../common/records.ts'
-import { expiryAdvice, type Identity, requestIdentity } from './identity.ts'
-import type { Terms } from './sender.ts'
+import { expiryAdvice, type Identity, requestIdentity, type Terms } from './identity.ts'
 
 /**
  * Versions of requests that add partitions and offsets to a transaction automatically. Each transaction then has its own epoch,
