@@ -102,7 +102,9 @@ async function migrateOnce(legacy: string, database: string, warn: Warn): Promis
   const dataFile = join(legacy, 'data.mdb')
   if (!existsSync(dataFile)) return
   try {
-    const { isIntact, migrate } = await import('./lmdb-migration.ts')
+    const { isIntact, migrate } = await import('./lmdb-migration.ts').catch((cause: Error) => {
+      throw new Error(`the optional package lmdb cannot be loaded (${cause.message})`)
+    })
     if (!isIntact(legacy)) throw new Error('the machine went down while it was being written')
     await rm(database, wholly)
     const engine = writingTo(database, () => new RocksDbEngine(database))

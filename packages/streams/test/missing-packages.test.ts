@@ -1,0 +1,55 @@
+import assert from 'node:assert/strict'
+import { mkdirSync, mkdtempDisposableSync, writeFileSync } from 'node:fs'
+import { registerHooks } from 'node:module'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { type TestContext, test } from 'node:test'
+
+/** Makes a package fail to load until the test ends. */
+function without(t: TestContext, name: string, message: string): void {
+  const hooks = registerHooks({
+    resolve(specifier, context, next) {
+      if (specifier === name) throw new Error(message)
+      return next(specifier, context)
+    },
+  })
+  t.after(() => hooks.deregister())
+}
+
+test('where RocksDB does not load, all commands do, and applications run with state in memory', async t => {
+  without(t, '@harperfast/rocksdb-js', "version `GLIBCXX_3.4.30' not found")
+  const { commands } = await import('../../cli/src/commands/index.ts')
+  for (const { load } of commands.values()) await load()
+  const { app, json, topic } = await import('../src/index.ts')
+  const { startCluster } = await import('@vivarium/testing')
+  await using cluster = await startCluster()
+  const { bootstrapServers } = cluster
+  await cluster.produce('words', [{ key: 'tea', value: '7' }])
+  const counting = app('counting')
+  const counts = counting
+    .stream(topic('words', { value: json<number>() }))
+    .groupByKey()
+    .count('counts')
+  await assert.rejects(counting.start({ bootstrapServers }), /GLIBCXX_3.4.30.*state: 'memory'/)
+  const counted = Promise.withResolvers()
+  counts.toStream().forEach(count => counted.resolve(count))
+  await using _running = await counting.start({ bootstrapServers, state: 'memory' })
+  assert.equal(await counted.promise, 1)
+})
+
+test('without lmdb, the state of an earlier release is restored from its changelogs, with a warning', async t => {
+  without(t, 'lmdb', "Cannot find package 'lmdb'")
+  // Node remembers the failed import of the other test.
+  const { StateOnDisk } = await import(`${import.meta.resolve('../src/disk/state-on-disk.ts')}?again`)
+  using folder = mkdtempDisposableSync(join(tmpdir(), 'state-'))
+  mkdirSync(join(folder.path, '0_0'))
+  writeFileSync(join(folder.path, '0_0', 'data.mdb'), 'old')
+  const warnings: string[] = []
+  const engine = await new StateOnDisk(folder.path).open('0_0', (message: string) => warnings.push(message))
+  assert.equal(engine.markOf('changelog').offset, 0)
+  await engine.close()
+  assert.match(
+    warnings.join(),
+    /restoring it from the changelogs: the optional package lmdb cannot be loaded/,
+  )
+})
