@@ -42,7 +42,7 @@ export declare class Admin {
         replicas?: Replicas | null;
         validateOnly?: boolean;
     }): Promise<void>;
-    listOffsets(partitions: readonly TopicPartition[], at: OffsetSpec, options?: {
+    listOffsets(partitions: readonly $kafka_protocol.TopicPartition[], at: OffsetSpec, options?: {
         isReadCommitted?: boolean;
     }): Promise<PartitionOffset[]>;
     deleteRecords(before: readonly PartitionOffset[]): Promise<PartitionOffset[]>;
@@ -57,25 +57,25 @@ export declare class Admin {
     describeConsumerGroups<const Ids extends readonly string[]>(groupIds: Ids): Promise<OneEach<Ids, GroupInfo>>;
     deleteConsumerGroups(groupIds: readonly string[]): Promise<void>;
     removeMembersFromConsumerGroup(groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
-    listConsumerGroupOffsets(groupId: string, partitions?: readonly TopicPartition[] | null, { requireStable, includeResets }?: {
+    listConsumerGroupOffsets(groupId: string, partitions?: readonly $kafka_protocol.TopicPartition[] | null, { requireStable, includeResets }?: {
         includeResets?: boolean | undefined;
         requireStable?: boolean | undefined;
     }): Promise<PartitionOffset[]>;
     alterConsumerGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
-    deleteConsumerGroupOffsets(groupId: string, partitions: readonly TopicPartition[]): Promise<void>;
+    deleteConsumerGroupOffsets(groupId: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
     describeShareGroups<const Ids extends readonly string[]>(groupIds: Ids): Promise<OneEach<Ids, ShareGroupInfo>>;
     listShareGroupOffsets(groupId: string): Promise<ShareGroupProgress[]>;
     alterShareGroupOffsets(groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;
     deleteShareGroupOffsets(groupId: string, topicNames: readonly string[]): Promise<void>;
     alterPartitionReassignments(changes: readonly PartitionReassignment[]): Promise<void>;
     listPartitionReassignments(): Promise<OngoingReassignment[]>;
-    electLeaders(partitions: readonly TopicPartition[] | null, options?: {
+    electLeaders(partitions: readonly $kafka_protocol.TopicPartition[] | null, options?: {
         isUnclean?: boolean;
     }): Promise<Election[]>;
-    describeLogDirs(brokerId: number, partitions?: readonly TopicPartition[] | null, options?: {
+    describeLogDirs(brokerId: number, partitions?: readonly $kafka_protocol.TopicPartition[] | null, options?: {
         timeoutMs?: number;
     }): Promise<LogDirectory[]>;
-    alterReplicaLogDirs(brokerId: number, path: string, partitions: readonly TopicPartition[]): Promise<void>;
+    alterReplicaLogDirs(brokerId: number, path: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
     createAcls(bindings: readonly Acl[]): Promise<void>;
     describeAcls(filter?: AclFilter): Promise<Acl[]>;
     deleteAcls(filter: AclFilter): Promise<Acl[]>;
@@ -100,19 +100,19 @@ export declare class Admin {
         olderThanMs?: number;
     }): Promise<ListedTransaction[]>;
     describeTransactions<const Ids extends readonly string[]>(transactionalIds: Ids): Promise<OneEach<Ids, TransactionInfo>>;
-    describeProducers(partitions: readonly TopicPartition[], options?: {
+    describeProducers(partitions: readonly $kafka_protocol.TopicPartition[], options?: {
         broker?: number | null;
     }): Promise<ProducerInfo[]>;
-    abortTransaction(partition: TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
+    abortTransaction(partition: $kafka_protocol.TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
 }
 export interface Assignment {
-    partitions: readonly TopicPartition[];
+    partitions: readonly $kafka_protocol.TopicPartition[];
     userData: Buffer | null;
 }
 export interface Assignor {
     readonly name: string;
     readonly isCooperative: boolean;
-    assign(members: ReadonlyMap<string, Candidate>, partitionCounts: ReadonlyMap<string, number>): Map<string, TopicPartition[]>;
+    assign(members: ReadonlyMap<string, Candidate>, partitionCounts: ReadonlyMap<string, number>): Map<string, $kafka_protocol.TopicPartition[]>;
 }
 export type AssignorName = keyof typeof assignors;
 export interface Attempt {
@@ -329,7 +329,7 @@ export type ConsumerEvent = {
     membership: Membership;
     leaderId: string;
     assignor: string;
-    partitions: readonly TopicPartition[];
+    partitions: readonly $kafka_protocol.TopicPartition[];
 } | {
     type: 'rebalancing' | 'heartbeat';
     membership: Membership;
@@ -377,7 +377,7 @@ export declare class DamagedRecordsError extends KafkaError {
         nextOffset: number;
     }, cause: Error);
 }
-export interface DeadLetter extends GroupEvent, TopicPartition {
+export interface DeadLetter extends GroupEvent, $kafka_protocol.TopicPartition {
     offset: number;
     deadLetterTopic: string;
     error: Error;
@@ -393,7 +393,7 @@ export interface DelegationToken {
     expiresMs: number;
     maxMs: number;
 }
-export interface Election extends TopicPartition {
+export interface Election extends $kafka_protocol.TopicPartition {
     error: ServerError | null;
 }
 export interface Feature {
@@ -422,7 +422,7 @@ export interface FetchRequest {
     readonly body?: string;
     readonly ca?: string | undefined;
 }
-export interface Fetched extends TopicPartition {
+export interface Fetched extends $kafka_protocol.TopicPartition {
     records: RecordCursor;
     endOffset: number;
     epochs?: LeaderEpochs;
@@ -446,9 +446,9 @@ export declare class GroupConsumer<K = Buffer, V = Buffer> implements AsyncDispo
     get groupMetadata(): Membership | null;
     get lag(): PartitionLag[];
     giveBack(records: readonly ReceivedRecord<unknown, unknown>[]): void;
-    get assignment(): TopicPartition[];
-    pause(partitions?: readonly TopicPartition[]): void;
-    resume(partitions?: readonly TopicPartition[]): void;
+    get assignment(): $kafka_protocol.TopicPartition[];
+    pause(partitions?: readonly $kafka_protocol.TopicPartition[]): void;
+    resume(partitions?: readonly $kafka_protocol.TopicPartition[]): void;
     seek(position: PartitionOffset): void;
     close(options?: CloseOptions): Promise<void>;
     [Symbol.asyncDispose](): Promise<void>;
@@ -466,9 +466,9 @@ export interface GroupConsumerOptions extends GroupMemberOptions, FetchOptions {
     assignor?: AssignorName;
     assignors?: readonly (AssignorName | CustomAssignor)[];
     protocol?: 'classic' | 'consumer';
-    onAssigned?: (partitions: readonly TopicPartition[]) => void;
-    onRevoked?: (partitions: readonly TopicPartition[]) => void | Promise<void>;
-    onLost?: (partitions: readonly TopicPartition[]) => void;
+    onAssigned?: (partitions: readonly $kafka_protocol.TopicPartition[]) => void;
+    onRevoked?: (partitions: readonly $kafka_protocol.TopicPartition[]) => void | Promise<void>;
+    onLost?: (partitions: readonly $kafka_protocol.TopicPartition[]) => void;
     onEvent?: (event: ConsumerEvent) => void;
 }
 export interface GroupEvent {
@@ -499,7 +499,7 @@ export interface GroupMemberInfo {
     instanceId: string | null;
     clientId: string;
     host: string;
-    partitions: readonly TopicPartition[];
+    partitions: readonly $kafka_protocol.TopicPartition[];
     metadata: Buffer;
     assignment: Buffer;
 }
@@ -524,7 +524,7 @@ export interface GssapiSasl extends $platform.KerberosOptions {
 }
 export type Header = readonly [name: string, value: Buffer | null];
 export interface Holding {
-    owned: readonly TopicPartition[];
+    owned: readonly $kafka_protocol.TopicPartition[];
     generationId: number;
 }
 export interface Identity {
@@ -682,7 +682,7 @@ export type OffsetSpec = keyof typeof specialTimes | number;
 export type OneEach<Ids extends readonly string[], Result> = {
     -readonly [I in keyof Ids]: Result;
 };
-export interface OngoingReassignment extends TopicPartition {
+export interface OngoingReassignment extends $kafka_protocol.TopicPartition {
     replicas: number[];
     adding: number[];
     removing: number[];
@@ -733,21 +733,21 @@ export interface PartitionInfo {
     replicas: number[];
     isr: number[];
 }
-export interface PartitionLag extends TopicPartition {
+export interface PartitionLag extends $kafka_protocol.TopicPartition {
     offset: number;
     endOffset: number;
     lag: number;
 }
-export interface PartitionOffset extends TopicPartition {
+export interface PartitionOffset extends $kafka_protocol.TopicPartition {
     offset: number;
     metadata?: string;
 }
 export declare class PartitionReader {
     constructor(cluster: Cluster, options?: ReaderOptions);
-    add({ topic, partition }: TopicPartition, offset: number, epochs?: LeaderEpochs): void;
-    remove({ topic, partition }: TopicPartition): void;
-    pause({ topic, partition }: TopicPartition, isPaused?: boolean): void;
-    knownEndOf({ topic, partition }: TopicPartition): KnownEnd | null;
+    add({ topic, partition }: $kafka_protocol.TopicPartition, offset: number, epochs?: LeaderEpochs): void;
+    remove({ topic, partition }: $kafka_protocol.TopicPartition): void;
+    pause({ topic, partition }: $kafka_protocol.TopicPartition, isPaused?: boolean): void;
+    knownEndOf({ topic, partition }: $kafka_protocol.TopicPartition): KnownEnd | null;
     poll(timeoutMs: number): Promise<Fetched[]>;
     wait(timeoutMs: number): Promise<void>;
     take(): Fetched[];
@@ -755,10 +755,10 @@ export declare class PartitionReader {
     wake(): void;
     close(): void;
 }
-export interface PartitionReassignment extends TopicPartition {
+export interface PartitionReassignment extends $kafka_protocol.TopicPartition {
     replicas: readonly number[] | null;
 }
-export interface PartitionResult extends TopicPartition {
+export interface PartitionResult extends $kafka_protocol.TopicPartition {
     baseOffset: number;
     logAppendTimeMs: number;
     logStartOffset: number;
@@ -814,7 +814,7 @@ export declare class Producer implements AsyncDisposable {
     stop(): void;
     [Symbol.asyncDispose](): Promise<void>;
 }
-export interface ProducerInfo extends TopicPartition {
+export interface ProducerInfo extends $kafka_protocol.TopicPartition {
     producerId: number;
     producerEpoch: number;
     lastSequence: number;
@@ -883,9 +883,9 @@ export interface ReaderOptions {
 }
 export interface Rebalance extends GroupEvent {
     type: 'assigned' | 'revoked' | 'lost';
-    partitions: readonly TopicPartition[];
+    partitions: readonly $kafka_protocol.TopicPartition[];
 }
-export interface ReceivedRecord<K = Buffer, V = Buffer> extends TopicPartition {
+export interface ReceivedRecord<K = Buffer, V = Buffer> extends $kafka_protocol.TopicPartition {
     offset: number;
     timestampMs: number;
     timestampType: TimestampType;
@@ -915,7 +915,7 @@ export interface RecordMetadata extends Omit<PartitionOffset, 'metadata'> {
     offset: number;
     timestampMs: number;
 }
-export interface RecordsConsumed extends GroupEvent, TopicPartition {
+export interface RecordsConsumed extends GroupEvent, $kafka_protocol.TopicPartition {
     records: number;
 }
 export interface Refusal {
@@ -945,7 +945,7 @@ export interface RegistryOptions {
     readonly headers?: Readonly<Record<string, string>>;
     readonly ca?: string | undefined;
 }
-export interface RemoteOffsets extends TopicPartition {
+export interface RemoteOffsets extends $kafka_protocol.TopicPartition {
     localStart: number;
     remoteEnd: number | null;
 }
@@ -1044,10 +1044,10 @@ export interface ShareGroupInfo {
         clientId: string;
         host: string;
         epoch: number;
-        partitions: TopicPartition[];
+        partitions: $kafka_protocol.TopicPartition[];
     }[];
 }
-export interface ShareGroupProgress extends TopicPartition {
+export interface ShareGroupProgress extends $kafka_protocol.TopicPartition {
     offset: number;
     lag: number | null;
     leaderEpoch: number;
@@ -1066,7 +1066,7 @@ export interface SpanContext {
     spanId: string;
     traceFlags: number;
 }
-export interface StoredReplica extends TopicPartition {
+export interface StoredReplica extends $kafka_protocol.TopicPartition {
     sizeBytes: number;
     offsetLag: number;
     isFuture: boolean;
@@ -1086,8 +1086,8 @@ export interface Terms {
     readonly transactionalId: string | null;
     readonly versions: VersionRange | undefined;
     identify(): Promise<Identity>;
-    isPrepared(partition: TopicPartition): boolean;
-    prepare(partitions: readonly TopicPartition[], identity: Identity): Promise<void>;
+    isPrepared(partition: $kafka_protocol.TopicPartition): boolean;
+    prepare(partitions: readonly $kafka_protocol.TopicPartition[], identity: Identity): Promise<void>;
 }
 export type TimeOf<K, V> = (value: V, key: K, writtenMs: number) => number;
 export type TimestampType = 'CreateTime' | 'LogAppendTime';
@@ -1110,10 +1110,6 @@ export interface TopicOptions<K, V> {
     timeOf?: TimeOf<K, V>;
     startAt?: 'earliest' | 'latest';
 }
-export interface TopicPartition {
-    topic: string;
-    partition: number;
-}
 export declare class TopicWatch {
     constructor(cluster: Cluster, wanted: readonly (string | RegExp)[], 
     onChange: (mustAssign: boolean) => void);
@@ -1128,7 +1124,7 @@ export interface TransactionInfo extends ListedTransaction {
     producerEpoch: number;
     timeoutMs: number;
     startedMs: number | null;
-    partitions: TopicPartition[];
+    partitions: $kafka_protocol.TopicPartition[];
 }
 export interface TransactionOptions extends ProducerOptions {
     transactionalId: string;
@@ -1180,7 +1176,7 @@ export interface WriteFormat<T> {
     readonly prepareSerialize?: () => Promise<void> | undefined;
     readonly placedBy?: (key: T) => Uint8Array;
 }
-export declare function abortTransaction(cluster: Cluster, { topic, partition }: TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
+export declare function abortTransaction(cluster: Cluster, { topic, partition }: $kafka_protocol.TopicPartition, producer: Pick<ProducerInfo, 'producerId' | 'producerEpoch' | 'coordinatorEpoch'>): Promise<void>;
 export declare function addPartitions(cluster: Cluster, topic: string, count: number, { replicas, validateOnly }?: {
     replicas?: Replicas | null | undefined;
     validateOnly?: boolean | undefined;
@@ -1197,7 +1193,7 @@ export declare const assignors: {
     readonly roundrobin: Assignor;
     readonly RoundRobinAssigner: {
         readonly isCooperative: boolean;
-        readonly assign: (members: ReadonlyMap<string, Candidate>, partitionCounts: ReadonlyMap<string, number>) => Map<string, TopicPartition[]>;
+        readonly assign: (members: ReadonlyMap<string, Candidate>, partitionCounts: ReadonlyMap<string, number>) => Map<string, $kafka_protocol.TopicPartition[]>;
         readonly name: 'RoundRobinAssigner';
     };
 };
@@ -1206,7 +1202,7 @@ export declare const bytes: Format<Uint8Array>;
 export declare function commitOffsets(cluster: Cluster, offsets: readonly PartitionOffset[], member: Membership | {
     groupId: string;
 }): Promise<void>;
-export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[] | null, { awaitsTransactions, includeResets }?: {
+export declare function committedOffsets(cluster: Cluster, groupId: string, partitions: readonly $kafka_protocol.TopicPartition[] | null, { awaitsTransactions, includeResets }?: {
     awaitsTransactions?: boolean | undefined;
     includeResets?: boolean | undefined;
 }): Promise<PartitionOffset[]>;
@@ -1231,7 +1227,7 @@ export declare function decodeAssignment(bytes: Buffer): Assignment;
 export declare function decodeSubscription(bytes: Buffer): Subscription;
 export declare function deleteAcls(cluster: Cluster, filter: AclFilter): Promise<Acl[]>;
 export declare function deleteGroup(cluster: Cluster, groupId: string): Promise<void>;
-export declare function deleteOffsets(cluster: Cluster, groupId: string, partitions: readonly TopicPartition[]): Promise<void>;
+export declare function deleteOffsets(cluster: Cluster, groupId: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
 export declare function deletePassword(cluster: Cluster, name: string, mechanism: $kafka_protocol.ScramMechanism): Promise<void>;
 export declare function deleteRecordsBefore(cluster: Cluster, offsets: readonly PartitionOffset[]): Promise<PartitionOffset[]>;
 export declare function deleteShareGroupOffsets(cluster: Cluster, groupId: string, topics: readonly string[]): Promise<void>;
@@ -1239,16 +1235,16 @@ export declare function deleteTopics(cluster: Cluster, names: readonly string[])
 export declare function describeConfigs(cluster: Cluster, owner: ConfigResource, names?: readonly string[] | null): Promise<ConfigEntry[]>;
 export declare function describeFeatures(cluster: Cluster): Promise<Feature[]>;
 export declare function describeGroup(cluster: Cluster, groupId: string): Promise<GroupInfo>;
-export declare function describeProducers(cluster: Cluster, partitions: readonly TopicPartition[], { broker }?: {
+export declare function describeProducers(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], { broker }?: {
     broker?: number | null | undefined;
 }): Promise<ProducerInfo[]>;
 export declare function describeShareGroup(cluster: Cluster, groupId: string): Promise<ShareGroupInfo>;
 export declare function describeTopicConfigs(cluster: Cluster, topics: readonly string[], names?: readonly string[] | null): Promise<Map<string, ConfigEntry[]>>;
 export declare function describeTransaction(cluster: Cluster, transactionalId: string): Promise<TransactionInfo>;
-export declare function electLeaders(cluster: Cluster, partitions: readonly TopicPartition[] | null, { isUnclean }?: {
+export declare function electLeaders(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[] | null, { isUnclean }?: {
     isUnclean?: boolean | undefined;
 }): Promise<Election[]>;
-export declare function electPreferredLeaders(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<void>;
+export declare function electPreferredLeaders(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
 export declare function expireDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
 export declare function findGroups(cluster: Cluster, { states, types, mayBePartial }?: GroupFilter): Promise<ListedGroup[]>;
 export declare const float64: Format<number>;
@@ -1267,7 +1263,7 @@ export declare function listAcls(cluster: Cluster, filter?: AclFilter): Promise<
 export declare function listConfiguredGroups(cluster: Cluster): Promise<string[]>;
 export declare function listDelegationTokens(cluster: Cluster, owners?: readonly string[] | null): Promise<DelegationToken[]>;
 export declare function listGroups(cluster: Cluster): Promise<string[]>;
-export declare function listOffsets(cluster: Cluster, partitions: readonly TopicPartition[], at: OffsetSpec, { isReadCommitted }?: {
+export declare function listOffsets(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], at: OffsetSpec, { isReadCommitted }?: {
     isReadCommitted?: boolean | undefined;
 }): Promise<PartitionOffset[]>;
 export declare function listQuotas(cluster: Cluster, entity?: QuotaEntity): Promise<Quota[]>;
@@ -1279,18 +1275,18 @@ export declare function listTransactions(cluster: Cluster, filter?: {
     olderThanMs?: number;
 }): Promise<ListedTransaction[]>;
 export declare function listUsers(cluster: Cluster, names?: readonly string[] | null): Promise<ScramUser[]>;
-export declare function logDirectories(cluster: Cluster, broker: number, partitions?: readonly TopicPartition[] | null, { timeoutMs }?: {
+export declare function logDirectories(cluster: Cluster, broker: number, partitions?: readonly $kafka_protocol.TopicPartition[] | null, { timeoutMs }?: {
     timeoutMs?: number | undefined;
 }): Promise<LogDirectory[]>;
-export declare function moveToDirectory(cluster: Cluster, broker: number, path: string, partitions: readonly TopicPartition[]): Promise<void>;
-export declare function offsetsOf(cluster: Cluster, partitions: readonly TopicPartition[], at: 'earliest' | 'latest' | 'written' | number, isReadCommitted?: boolean): Promise<PartitionOffset[]>;
+export declare function moveToDirectory(cluster: Cluster, broker: number, path: string, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<void>;
+export declare function offsetsOf(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[], at: 'earliest' | 'latest' | 'written' | number, isReadCommitted?: boolean): Promise<PartitionOffset[]>;
 export declare function partitionOf(key: Uint8Array, partitionCount: number): number;
 export declare function protobuf<D extends $_bufbuild_protobuf.DescMessage>(registry: SchemaRegistry, subject: string, message: D): Format<$_bufbuild_protobuf.MessageShape<D>>;
 export declare function readTopics<K = Buffer, V = Buffer>(cluster: Cluster, from: readonly ReadFrom[] | readonly (Omit<ReadFrom, 'topic'> & {
     topic: ReadableTopic<K, V>;
 })[], options?: ReadOptions): AsyncGenerator<ReceivedRecord<NoInfer<K>, NoInfer<V>>[]>;
 export declare function reassignPartitions(cluster: Cluster, changes: readonly PartitionReassignment[]): Promise<void>;
-export declare function remoteOffsets(cluster: Cluster, partitions: readonly TopicPartition[]): Promise<RemoteOffsets[]>;
+export declare function remoteOffsets(cluster: Cluster, partitions: readonly $kafka_protocol.TopicPartition[]): Promise<RemoteOffsets[]>;
 export declare function removeMembers(cluster: Cluster, groupId: string, members: readonly Pick<GroupMemberInfo, 'memberId' | 'instanceId'>[]): Promise<void>;
 export declare function renewDelegationToken(cluster: Cluster, hmac: Buffer, periodMs?: number): Promise<number>;
 export declare function resetShareGroup(cluster: Cluster, groupId: string, offsets: readonly PartitionOffset[]): Promise<void>;

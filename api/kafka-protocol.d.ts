@@ -327,6 +327,10 @@ export interface StoredRecord<F extends Fields = Fields> {
 }
 export type SyncGroupRequest = Infer<typeof syncGroup.request>;
 export type SyncGroupResponse = Infer<typeof syncGroup.response>;
+export interface TopicPartition {
+    topic: string;
+    partition: number;
+}
 export type TransactionLogKey = Infer<typeof transactionLogKey.fields>;
 export type TransactionLogValue = Infer<typeof transactionLogValue.fields>;
 export type TxnOffsetCommitRequest = Infer<typeof txnOffsetCommit.request>;

@@ -17,8 +17,15 @@ export interface Ports {
  * Compiles the examples on pages of this clone and runs them in a project. An example is a whole program between lines that begin with
  * ```` ```ts ````.
  */
-export function runExamples(project: string, pages: readonly string[], ports: Ports, runtime: string): void {
+export function runExamples(
+  project: string,
+  pages: readonly string[],
+  ports: Ports,
+  runtime: string,
+  rename = (code: string) => code,
+): void {
   const files = writeExamples(project, pages)
+  for (const file of files) writeFileSync(file, rename(readFileSync(file, 'utf8')))
   assert.notEqual(files.length, 0)
   for (const name of ['kafkajs', 'vitest']) link(project, name)
   compileStrictly(project, files)

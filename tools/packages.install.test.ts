@@ -98,7 +98,9 @@ test('`npx vivarium up` starts a cluster, and all examples of the packages run o
   assert.match(await page.text(), /<script type="module"/)
 
   const pages = globSync('packages/*/README.md').filter(path => readManifest(dirname(path)).private !== true)
-  runExamples(project, pages, { zookeeper: zookeeper!, kafka: kafka! }, runtime)
+  const withSeparateNames = (code: string) =>
+    code.replace(/'vivarium\/(kafka|zookeeper)\b/g, '$&-client').replaceAll("'vivarium/", "'@vivarium/")
+  runExamples(project, pages, { zookeeper: zookeeper!, kafka: kafka! }, runtime, withSeparateNames)
 })
 
 test('the start commands of the image and of the systemd units run the installed servers', async () => {

@@ -258,6 +258,14 @@ test('only the test of the deprecated names imports them', () => {
   assert.deepEqual(found, [], 'Use the replacement that the comment of each name gives')
 })
 
+test('documents and examples import only the five libraries, by one name', () => {
+  const other =
+    /@vivarium\/[\w-]+|(from |require\()'vivarium\/(?!(kafka|kafkajs|zookeeper|streams|testing)['/])/
+  for (const [path, text] of textOf)
+    if (/\.md$|^examples\/(?!vivarium\/)/.test(path) && path !== 'docs/install.md')
+      assert.equal(other.exec(text)?.[0], undefined, path)
+})
+
 test('every package has a README, and no source file is too long', () => {
   for (const name of Object.keys(mayImport))
     assert.ok(existsSync(`packages/${name}/README.md`), `packages/${name}/README.md`)

@@ -3,8 +3,8 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Cluster, Producer, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
-import { startCluster } from '@vivarium/testing'
+import { Cluster, Producer, type ReceivedRecord, readTopics } from 'vivarium/kafka'
+import { startCluster } from 'vivarium/testing'
 
 test('painters of different speeds draw every picture, although one is killed and one picture is corrupt', async () => {
   await using servers = await startCluster()

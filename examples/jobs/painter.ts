@@ -1,7 +1,7 @@
 // Draws thumbnails of pictures. Start as many instances as you like: they share one queue, so there can be more instances
 // than partitions.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, JobQueue, Producer } from 'vivarium/kafka'
 
 export async function paint(
   bootstrapServers: string | string[],

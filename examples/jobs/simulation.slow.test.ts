@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { simulate } from '@vivarium/testing'
+import { simulate } from 'vivarium/testing'
 import { paint } from './painter.ts'
 
 const pictures = Array.from({ length: 20 }, (_, i) => `${i}.jpg`)

@@ -3,7 +3,7 @@
 import { spawn } from 'node:child_process'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster, Producer, readTopics } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer, readTopics } from 'vivarium/kafka'
 
 const painters = [100, 500, 5_000].map(speed =>
   spawn(process.execPath, [...process.execArgv, join(import.meta.dirname, 'painter.ts'), `${speed}`], {

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { testDriver } from '@vivarium/streams'
+import { testDriver } from 'vivarium/streams'
 import { type Line, lines, logs, perMinute, problems, samples, search } from './logs.ts'
 
 test('problems are collected and found by their words, and other lines are counted and sampled', () => {

@@ -1,4 +1,4 @@
-import { app, json, store, text, topic, tumbling } from '@vivarium/streams'
+import { app, json, store, text, topic, tumbling } from 'vivarium/streams'
 
 export interface Line {
   service: string

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { simulate } from '@vivarium/testing'
+import { simulate } from 'vivarium/testing'
 import { guarantee, type Line, lines, logs, problems, samples } from './logs.ts'
 
 const played = Array.from(

@@ -1,6 +1,6 @@
 // Collects the logs of three simulated services.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from 'vivarium/kafka'
 import { guarantee, type Line, lines, logs, problems, samples } from './logs.ts'
 
 const bootstrapServers = process.env.KAFKA ?? '127.0.0.1:9092'

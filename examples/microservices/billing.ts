@@ -1,7 +1,7 @@
 // Writes an invoice for each order. Any number of instances may run: the elected leader is active, and the others are on
 // standby.
-import { Admin, Producer, readTopics } from '@vivarium/kafka-client'
-import { leadershipOf } from '@vivarium/zookeeper-client/recipes'
+import { Admin, Producer, readTopics } from 'vivarium/kafka'
+import { leadershipOf } from 'vivarium/zookeeper/recipes'
 import { connect, type Service } from './connect.ts'
 
 export async function billing({ kafka, zk }: Service): Promise<void> {

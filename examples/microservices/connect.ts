@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster } from '@vivarium/kafka-client'
-import { ZooKeeper } from '@vivarium/zookeeper-client'
-import { ServiceDirectory } from '@vivarium/zookeeper-client/recipes'
+import { Admin, Cluster } from 'vivarium/kafka'
+import { ZooKeeper } from 'vivarium/zookeeper'
+import { ServiceDirectory } from 'vivarium/zookeeper/recipes'
 import { type Handler, http, type Transport } from './http.ts'
 
 export type Service = Awaited<ReturnType<typeof connect>>

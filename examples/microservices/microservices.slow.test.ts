@@ -3,10 +3,10 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { join } from 'node:path'
 import { test } from 'node:test'
-import { Cluster, readTopics } from '@vivarium/kafka-client'
-import { startCluster } from '@vivarium/testing'
-import { ZooKeeper } from '@vivarium/zookeeper-client'
-import { candidatesOf, ServiceDirectory } from '@vivarium/zookeeper-client/recipes'
+import { Cluster, readTopics } from 'vivarium/kafka'
+import { startCluster } from 'vivarium/testing'
+import { ZooKeeper } from 'vivarium/zookeeper'
+import { candidatesOf, ServiceDirectory } from 'vivarium/zookeeper/recipes'
 
 test('services find each other, follow their configuration, and keep working when one instance of each is killed', async () => {
   await using cluster = await startCluster({ servers: 3 })

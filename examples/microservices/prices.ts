@@ -1,5 +1,5 @@
 // Returns prices. `zkCli.sh set /config/prices/tea 5` changes a price while it runs.
-import { SharedConfig } from '@vivarium/zookeeper-client/recipes'
+import { SharedConfig } from 'vivarium/zookeeper/recipes'
 import { connect, type Service } from './connect.ts'
 
 export async function prices({ serve, zk }: Service): Promise<void> {

@@ -1,6 +1,6 @@
 // Takes orders: gets the cost from `prices`, and produces the orders to Kafka.
 import { randomUUID } from 'node:crypto'
-import { Producer } from '@vivarium/kafka-client'
+import { Producer } from 'vivarium/kafka'
 import { connect, type Service } from './connect.ts'
 
 export async function shop({ ask, kafka, serve }: Service): Promise<void> {

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { randomUUID } from 'node:crypto'
 import { test } from 'node:test'
-import { simulate } from '@vivarium/testing'
+import { simulate } from 'vivarium/testing'
 import { billing } from './billing.ts'
 import { connect } from './connect.ts'
 import type { Handler, Transport } from './http.ts'

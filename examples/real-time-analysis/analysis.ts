@@ -1,4 +1,4 @@
-import { app, json, topic, tumbling } from '@vivarium/streams'
+import { app, json, topic, tumbling } from 'vivarium/streams'
 
 export interface Click {
   user: string

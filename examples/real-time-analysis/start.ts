@@ -1,6 +1,6 @@
 // Analyses simulated clicks, and serves a page with the results.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from 'vivarium/kafka'
 import { analysis, clicks, guarantee, steps } from './analysis.ts'
 import { servePage } from './serve.ts'
 

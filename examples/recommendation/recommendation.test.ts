@@ -1,8 +1,8 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
-import { testDriver } from '@vivarium/streams'
-import { startCluster } from '@vivarium/testing'
+import { Admin, Cluster, Producer } from 'vivarium/kafka'
+import { testDriver } from 'vivarium/streams'
+import { startCluster } from 'vivarium/testing'
 import { boughtTogether, histories, purchases, recommend, shop } from './recommendation.ts'
 
 const bought = [

@@ -1,4 +1,4 @@
-import { app, json, type RemoteTable, topic } from '@vivarium/streams'
+import { app, json, type RemoteTable, topic } from 'vivarium/streams'
 
 export interface Purchase {
   customer: string

@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { json, topic } from '@vivarium/streams'
-import { simulate } from '@vivarium/testing'
+import { json, topic } from 'vivarium/streams'
+import { simulate } from 'vivarium/testing'
 import { boughtTogether, guarantee, purchases, shop } from './recommendation.ts'
 
 // A simulated process serves no queries, so the test reads the table from a topic.

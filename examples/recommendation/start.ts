@@ -1,6 +1,6 @@
 // Learns from simulated purchases, and recommends an item to a customer once a second.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { Admin, Cluster, Producer } from 'vivarium/kafka'
 import { boughtTogether, guarantee, histories, purchases, recommend, shop } from './recommendation.ts'
 
 const bootstrapServers = process.env.KAFKA ?? '127.0.0.1:9092'

@@ -21,7 +21,7 @@ test('where RocksDB does not load, all commands do, and applications run with st
   const { commands } = await import('../../cli/src/commands/index.ts')
   for (const { load } of commands.values()) await load()
   const { app, json, topic } = await import('../src/index.ts')
-  const { startCluster } = await import('@vivarium/testing')
+  const { startCluster } = await import('../../testing/src/index.ts')
   await using cluster = await startCluster()
   const { bootstrapServers } = cluster
   await cluster.produce('words', [{ key: 'tea', value: '7' }])
@@ -32,7 +32,7 @@ test('where RocksDB does not load, all commands do, and applications run with st
     .count('counts')
   await assert.rejects(counting.start({ bootstrapServers }), /GLIBCXX_3.4.30.*state: 'memory'/)
   const counted = Promise.withResolvers()
-  counts.toStream().forEach(count => counted.resolve(count))
+  counts.toStream().peek(count => counted.resolve(count))
   await using _running = await counting.start({ bootstrapServers, state: 'memory' })
   assert.equal(await counted.promise, 1)
 })
