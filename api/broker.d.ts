@@ -455,6 +455,7 @@ export declare const brokerKeys: {
     readonly 'controlled.shutdown.max.retries': $platform.ConfigKey<number>;
     readonly 'controlled.shutdown.retry.backoff.ms': $platform.ConfigKey<number>;
     readonly 'vivarium.fast.failover.enable': $platform.ConfigKey<boolean>;
+    readonly 'vivarium.fast.failover.timeout.ms': $platform.ConfigKey<number | null>;
     readonly 'controller.socket.timeout.ms': $platform.ConfigKey<number>;
     readonly 'auto.leader.rebalance.enable': $platform.ConfigKey<boolean>;
     readonly 'leader.imbalance.per.broker.percentage': $platform.ConfigKey<number>;

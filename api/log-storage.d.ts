@@ -121,6 +121,8 @@ export interface Dirtiness {
     ratio: number;
     isDue: boolean;
 }
+export declare class DiskProgress {
+}
 export interface EpochStart {
     epoch: number;
     startOffset: number;
@@ -175,6 +177,7 @@ export declare class LogCatalogue {
 }
 export interface LogContext extends LogWorld {
     pages: PageCache;
+    progress: DiskProgress;
     openFiles: OpenFiles;
     epochTurns: $platform.Semaphore;
     rollTurns: $platform.Semaphore;

@@ -171,7 +171,11 @@ export class KafkaBroker implements Broker {
     this.hanging = new HangingTransactions(this)
     this.controller = new Controller(this)
     this.#crashDetector = new CrashDetector(this)
-    this.#refutation = new Refutation(this, () => this.#registration!.registerAgain())
+    this.#refutation = new Refutation(this, {
+      registerAgain: () => this.#registration!.registerAgain(),
+      refuseConnections: isRefusing =>
+        isRefusing ? this.#listeners.refuse('a disk hangs') : this.#listeners.open(),
+    })
     this.#listeners = new Listeners(this, this.handlers)
   }
 

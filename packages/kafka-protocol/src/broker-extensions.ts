@@ -28,3 +28,10 @@ export const traceProducers = api(
     commits: array({ producerId: int64(), producerEpoch: int16(), partition: string() }),
   },
 )
+
+/** The heartbeat of fast failover. A broker responds as soon as its disks have made progress with their pending writes. */
+export const peerHeartbeat = api(
+  { key: 20_010, name: 'PeerHeartbeat', versions: [0, 0], flexibleFrom: 0 },
+  {},
+  { throttleTimeMs: int32(), errorCode: int16() },
+)

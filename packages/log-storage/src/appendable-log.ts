@@ -257,6 +257,7 @@ export class AppendableLog extends ReadableLog {
     const { active } = this.files
     this.isComplete = false
     if (this.#unstoredEpochStart !== Number.POSITIVE_INFINITY) this.#storeEpochsLater()
+    this.context.progress.appended.add(this)
     active.append(batch)
     active.info.changedMs = nowMs
     const aborted = this.producers.update(batch, nowMs)

@@ -1,4 +1,5 @@
 import type { Clock, Disk, Log, Semaphore } from '@vivarium/platform'
+import type { DiskProgress } from './disk-progress.ts'
 import type { PageCache } from './index-file.ts'
 import type { Inspect } from './inspection/inspection.ts'
 import type { OpenFiles } from './open-files.ts'
@@ -18,6 +19,8 @@ export interface LogWorld {
 /** The objects that the logs of a directory share. */
 export interface LogContext extends LogWorld {
   pages: PageCache
+  /** @internal */
+  progress: DiskProgress
   openFiles: OpenFiles
   /** Limits how many logs store their leader epochs concurrently. */
   epochTurns: Semaphore

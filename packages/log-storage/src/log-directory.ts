@@ -1,6 +1,8 @@
 import { join } from 'node:path'
-import { background, isDiskError, parseProperties, Semaphore } from '@vivarium/platform'
+import { background, isDiskError, Semaphore } from '@vivarium/platform'
 import { DirectoryCheckpoints } from './directory-checkpoints.ts'
+import { checkOwner, readOwner } from './directory-owner.ts'
+import { DiskProgress } from './disk-progress.ts'
 import { folderNameFor, parseFolderName } from './folder-names.ts'
 import { FolderSpellings } from './folder-spellings.ts'
 import { PageCache } from './index-file.ts'
@@ -31,6 +33,8 @@ export interface LogDirectoryOptions {
 /** One of `log.dirs`, in Kafka's layout: its partitions, and the checkpoints that describe them. */
 export class LogDirectory {
   readonly path: string
+  /** @internal */
+  readonly progress: DiskProgress
   readonly #world: LogWorld
   readonly #options: LogDirectoryOptions
   readonly #context: LogContext
@@ -53,6 +57,7 @@ export class LogDirectory {
 
   private constructor(world: LogWorld, options: LogDirectoryOptions) {
     this.path = options.path
+    this.progress = new DiskProgress(world.clock)
     this.#world = world
     this.#options = options
     this.#spellings = new FolderSpellings(this.path)
@@ -61,6 +66,7 @@ export class LogDirectory {
     this.#checkpoints = new DirectoryCheckpoints(world.disk, this.path, logs, queue)
     this.#context = {
       ...world,
+      progress: this.progress,
       pages: new PageCache(),
       openFiles: world.openFiles ?? OpenFiles.of(world.disk),
       epochTurns: new Semaphore(parallel),
@@ -115,7 +121,7 @@ export class LogDirectory {
     try {
       if (failed !== undefined) throw failed
       await world.disk.makeDirectory(options.path)
-      await directory.#checkOwner()
+      await checkOwner(world.disk, options)
       await directory.#openPartitions()
     } catch (error) {
       if (!isDiskError(error)) throw error
@@ -125,49 +131,11 @@ export class LogDirectory {
   }
 
   /** Returns the broker and cluster to which a directory belongs; null for a new one. */
-  static async readOwner(
+  static readOwner(
     world: LogWorld,
     path: string,
   ): Promise<{ brokerId: number; clusterId: string | null } | null> {
-    try {
-      const properties = parseProperties(
-        await world.disk.readFile(join(path, 'meta.properties')),
-        'meta.properties',
-      )
-      const id = Number(properties.get('broker.id')?.value)
-      if (!Number.isInteger(id))
-        throw new LogDirectoryError(join(path, 'meta.properties'), 'it has no broker.id', 'restore the file')
-      return { brokerId: id, clusterId: properties.get('cluster.id')?.value ?? null }
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
-  }
-
-  async #checkOwner(): Promise<void> {
-    const { path, brokerId, clusterId } = this.#options
-    const owner = await LogDirectory.readOwner(this.#world, path)
-    if (owner === null) {
-      await this.#world.disk.replaceFile(
-        join(path, 'meta.properties'),
-        `#\nversion=0\nbroker.id=${brokerId}\ncluster.id=${clusterId}\n`,
-      )
-      return
-    }
-    if (owner.brokerId !== brokerId) {
-      throw new LogDirectoryError(
-        path,
-        `it belongs to broker ${owner.brokerId}, and this is broker ${brokerId}`,
-        'give this broker its own log.dirs, or correct its broker.id',
-      )
-    }
-    if (owner.clusterId !== null && owner.clusterId !== clusterId) {
-      throw new LogDirectoryError(
-        path,
-        `it belongs to cluster ${owner.clusterId}, but the ensemble in zookeeper.connect holds cluster ${clusterId}`,
-        'check zookeeper.connect; a broker must not bring data from another cluster',
-      )
-    }
+    return readOwner(world.disk, path)
   }
 
   async #openPartitions(): Promise<void> {
@@ -452,7 +420,7 @@ export class LogDirectory {
 
   /** Checkpoints each log's high watermark. */
   checkpointHighWatermarks(): Promise<void> {
-    return this.#checkpoints.save('highWatermarks')
+    return this.progress.watch(this.#checkpoints.save('highWatermarks'))
   }
 
   /** Closes every log gracefully and marks the directory as clean. */

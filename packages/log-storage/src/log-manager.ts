@@ -59,6 +59,7 @@ export interface LogManagerOptions {
 
 /** Intervals beyond the limit of timers mean "never". */
 const maxIntervalMs = 2 ** 31 - 1
+const diskCheckMs = 1_000
 const maxPreferred = 100_000
 
 /** The logs of a broker in all its directories. Opens and creates them and, after `start`, maintains them. */
@@ -271,6 +272,7 @@ export class LogManager {
     this.#configureAll()
     this.#cleaner.start()
     this.#resumeMoves()
+    this.#timers.add(this.#world.clock.every(diskCheckMs, () => this.#checkDisks()))
     this.#every(settings.retentionCheckMs, async () => {
       for (const log of this.logs()) log.retain()
     })
@@ -285,6 +287,10 @@ export class LogManager {
       const nowMs = this.#world.clock.wallMs()
       for (const log of this.logs()) log.producers.expire(nowMs, settings.producerExpirationMs)
     })
+  }
+
+  #checkDisks(): void {
+    for (const { progress } of this.#directories) if (progress.stalledMs === 0) void progress.probe()
   }
 
   /** Opening the logs may have taken minutes, in which configurations may have changed. */

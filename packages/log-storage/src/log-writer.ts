@@ -97,6 +97,11 @@ export class LogWriter {
     return Math.min(this.#writtenOffset, this.#durableOffset + this.#flushMessages - 1)
   }
 
+  /** @internal */
+  get isBehind(): boolean {
+    return this.#failure === null && this.safeOffset < this.#appendedOffset
+  }
+
   /** Queues batches. `bytes` must not change until `written` resolves; after that, the writer does not use them any more. */
   add(files: SegmentFiles, bytes: Buffer, nextOffset: number): void {
     this.#waiting.push({ files, bytes, nextOffset })

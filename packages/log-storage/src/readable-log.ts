@@ -93,6 +93,11 @@ export class ReadableLog {
     return this.#writer.writtenOffset
   }
 
+  /** @internal Whether appended records are waiting for the disk. */
+  get isWriting(): boolean {
+    return this.#writer.isBehind
+  }
+
   get producers(): ProducerState {
     return this.#catalogue.producers
   }

@@ -49,10 +49,22 @@ export class SimulatedDisk {
   readonly #root = new Folder()
   /** Locked files, and the process that holds each lock. */
   readonly #locks = new Map<string, ProcessLifetime>()
+  /** Operations that wait while the disk hangs. */
+  #held: (() => void)[] | null = null
   #windows: WindowsRules | null = process.env.SIMULATED_DISK === 'windows' ? new WindowsRules() : null
 
   constructor(chance: Chance) {
     this.#chance = chance
+  }
+
+  /** @internal Makes writes and syncs wait, as a hung drive does. Returns the function that lets them finish. */
+  hang(): () => void {
+    this.#held ??= []
+    return () => {
+      const held = this.#held ?? []
+      this.#held = null
+      for (const resume of held) resume()
+    }
   }
 
   /** Applies Windows' rules from now on. Call it before a process starts. */
@@ -325,6 +337,11 @@ export class SimulatedDisk {
     onFailure = () => {},
     extraRate = 0,
   ): Promise<void> {
+    const held = this.#held
+    if (held !== null)
+      return new Promise<void>(resume => held.push(resume)).then(() =>
+        this.#risky(life, path, operation, onFailure, extraRate),
+      )
     return this.#timed(life, () => {
       const { brokenFolder, errorRate } = this.faults
       const isBroken = brokenFolder !== null && path.startsWith(`${brokenFolder}/`)

@@ -60,6 +60,8 @@ const forgottenAfterMs = 30_000
 function brokerDefaults(brokers: number): Settings {
   return {
     'zookeeper.session.timeout.ms': 2_000,
+    // The session timeout is as short, and a test that raises it expects a paused broker to keep its partitions.
+    'vivarium.fast.failover.timeout.ms': 0,
     'zookeeper.connection.timeout.ms': readyTimeoutMs,
     'group.initial.rebalance.delay.ms': 0,
     'group.min.session.timeout.ms': 100,

@@ -339,6 +339,11 @@ export abstract class SessionClient implements AsyncDisposable {
     )
   }
 
+  /** @internal Continues the session with the next server. In-flight requests fail. */
+  leaveServer(reason: string): void {
+    this.reconnect(reason)
+  }
+
   /** Drops the connection and opens another one in the same session. In-flight requests fail. */
   protected reconnect(reason: string): void {
     this.#session.leave(reason)

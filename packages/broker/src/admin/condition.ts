@@ -1,5 +1,7 @@
 import type { Broker } from '../broker.ts'
 
+const maxStallMs = 1_500
+
 /** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
 
@@ -19,7 +21,11 @@ export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Brok
 export function problemsOf({ zookeeper, replicas, tiered, hanging, sharing }: Broker): string[] {
   const problems: string[] = []
   if (!zookeeper.isConnected) problems.push('The connection to ZooKeeper is lost.')
-  for (const { path, failure, damaged } of replicas.directories()) {
+  for (const { path, failure, damaged, progress } of replicas.directories()) {
+    if (progress.stalledMs > maxStallMs)
+      problems.push(
+        `The disk of ${path} hangs: writes have been waiting for ${Math.round(progress.stalledMs / 1000)} s.`,
+      )
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
     else if (damaged.length > 0)
       problems.push(

@@ -2,25 +2,33 @@ import type { Log, Timer } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 import { paths } from '../metadata/zookeeper-layout.ts'
 import { isCode, zooKeeperErrorCode } from '../metadata/zookeeper-session.ts'
+import { heartbeatIntervalMs } from './crash-detector.ts'
 import { loadSuspicion } from './stored-suspicion.ts'
 import { answerTo, immunityMs, maxImmunityMs } from './verdicts.ts'
 
 const retryMs = 5_000
 
-/** Answers suspicions of this broker, which are wrong as long as it runs. If it is fenced all the same, it registers again. */
+interface Recovery {
+  registerAgain(): Promise<void>
+  /** While this is on, clients find their connections closed, and turn to other brokers. */
+  refuseConnections(isRefusing: boolean): void
+}
+
+/** Answers suspicions of this broker, which are wrong as long as it runs and its disks work. If it is fenced, it registers again. */
 export class Refutation {
   readonly #broker: Broker
-  readonly #registerAgain: () => Promise<void>
+  readonly #recovery: Recovery
   readonly #log: Log
   #running: Promise<void> = Promise.resolve()
   #timer: Timer | null = null
   #immuneUntilMs = Number.NEGATIVE_INFINITY
+  #diskTimer: Timer | null = null
   #repeats = 0
   #isStopped = false
 
-  constructor(broker: Broker, registerAgain: () => Promise<void>) {
+  constructor(broker: Broker, recovery: Recovery) {
     this.#broker = broker
-    this.#registerAgain = registerAgain
+    this.#recovery = recovery
     this.#log = broker.log.named('kafka.server.FastFailover')
   }
 
@@ -28,10 +36,17 @@ export class Refutation {
   start(): void {
     this.#broker.zookeeper.onSession({ name: 'the watch for suspicions', onRenewed: this.#check })
     this.#check()
+    this.#diskTimer = this.#broker.clock.every(retryMs, () => this.#isStalled && this.#check())
+  }
+
+  get #isStalled(): boolean {
+    const { features, replicas } = this.#broker
+    return replicas.stalledMs > 2 * heartbeatIntervalMs(this.#broker) && features.fastFailoverLevel > 1
   }
 
   stop(): void {
     this.#isStopped = true
+    this.#diskTimer?.cancel()
     this.#timer?.cancel()
   }
 
@@ -54,7 +69,8 @@ export class Refutation {
   /** Each change of the znode causes another call, so a write that comes too late needs no retry here. */
   async #answer(): Promise<void> {
     if (this.#isStopped) return
-    const { id, zookeeper, clock, replicas } = this.#broker
+    if (!this.#isStalled) this.#recovery.refuseConnections(false)
+    const { id, zookeeper, clock, replicas, settings } = this.#broker
     const { suspicion, replace } = await loadSuspicion(zookeeper, id, this.#check)
     const registration = await zookeeper.exists(paths.broker(id))
     const brokerEpoch = this.#broker.epoch
@@ -63,7 +79,18 @@ export class Refutation {
     const observers = suspicion?.observers ?? []
     const immuneForMs = this.#immuneUntilMs - clock.monotonicMs()
     if (immuneForMs > 0) this.#checkIn(immuneForMs + 1)
-    switch (answerTo(suspicion, { brokerEpoch, isImmune: immuneForMs > 0 })) {
+    const answer = answerTo(suspicion, { brokerEpoch, isImmune: immuneForMs > 0 })
+    if (this.#isStalled) {
+      // A hung disk does not end the session, so the broker applies that timeout itself where observers cannot fence it.
+      const isOverdue = replicas.stalledMs > settings.values['zookeeper.session.timeout.ms']
+      if (answer === 'register') {
+        replicas.isolation.fenced()
+        this.#recovery.refuseConnections(true)
+      } else if (isOverdue && [...replicas.partitions()].some(({ isr }) => isr.length > 1))
+        await replace({ brokerEpoch, state: 'fenced', observers: [id] })
+      return this.#checkIn(heartbeatIntervalMs(this.#broker))
+    }
+    switch (answer) {
       case 'refute':
         this.#becomeImmune(observers)
         return void (await replace({ brokerEpoch, state: 'refuted', observers }))
@@ -73,7 +100,7 @@ export class Refutation {
         this.#log.warn('This broker was fenced while it was running. It stops leading and registers again')
         replicas.isolation.fenced()
         this.#becomeImmune(observers)
-        await this.#registerAgain()
+        await this.#recovery.registerAgain()
         return this.#check()
       case 'nothing':
         return
@@ -88,7 +115,7 @@ export class Refutation {
     const durationMs = immunityMs(settings.values['zookeeper.session.timeout.ms'], this.#repeats++)
     this.#immuneUntilMs = nowMs + durationMs
     this.#log.warn(
-      `Connections to this broker were refused for broker ${observers.join(' and ')}. Check the firewalls and advertised.listeners. For ${durationMs} ms, a crash of this broker is noticed only when its session expires`,
+      `This broker refused connections or missed heartbeats of broker ${observers.join(' and ')}. Check the firewalls, advertised.listeners, and this machine's load and disks. For ${durationMs} ms, a failure of this broker is noticed only when its session expires`,
     )
   }
 }

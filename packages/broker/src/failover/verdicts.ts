@@ -1,11 +1,11 @@
 /**
- * The decisions of fast failover. A crashed process refuses connections, and does not respond through ZooKeeper. A firewall causes
- * only the first, and a pause only the second. So a broker is fenced when both hold.
+ * The decisions of fast failover. A broker that has failed refuses connections or misses heartbeats, and does not respond through
+ * ZooKeeper. A firewall causes only the first, and a lost ZooKeeper server only the second. So a broker is fenced when both hold.
  */
 import { backoff } from '@vivarium/platform'
 import type { Suspicion } from '../metadata/suspicion-znode.ts'
 
-/** How many brokers must have been refused. */
+/** How many brokers must have noticed the failure. */
 export const minObservers = 2
 
 /** How long a suspected broker has to refute. */
@@ -14,18 +14,38 @@ export const gracePeriodMs = 200
 /** The longest immunity, and the time without a suspicion after which the next immunity is the shortest again. */
 export const maxImmunityMs = 600_000
 
-export interface Refusal {
+/** A broker that misses this many heartbeats in a row is silent. */
+export const maxMissed = 5
+
+/**
+ * The number of heartbeats that each peer has missed, one interval later; null for a peer that must first be heard. Intervals are
+ * counted instead of time, so an observer's own pause counts against nobody. Neither does the silence of all peers, which is probably
+ * the fault of the observer's network, or of something that they share.
+ */
+export function missedAfterInterval(
+  peers: readonly { missed: number | null; isAwaited: boolean }[],
+  { isObserverSlow }: { isObserverSlow: boolean },
+): (number | null)[] {
+  const counts = peers.map(({ missed, isAwaited }) => {
+    if (missed === null) return null
+    return isAwaited && !isObserverSlow ? missed + 1 : 0
+  })
+  const hearsNobody = counts.length > 1 && counts.every(missed => missed === null || missed >= maxMissed - 1)
+  return hearsNobody ? counts.map(() => null) : counts
+}
+
+export interface Observation {
   readonly observer: number
-  /** The current registration of the broker that has refused a connection. */
+  /** The current registration of the broker that seems to have failed. */
   readonly brokerEpoch: number
   /** How long the observer has seen the stored suspicion unchanged. */
   readonly unansweredMs: number
 }
 
-/** The suspicion that an observer stores after a refused connection; null if the stored one stays. */
-export function afterRefusal(
+/** The suspicion that an observer stores after a refused connection or missed heartbeats; null if the stored one stays. */
+export function afterObservation(
   stored: Suspicion | null,
-  { observer, brokerEpoch, unansweredMs }: Refusal,
+  { observer, brokerEpoch, unansweredMs }: Observation,
 ): Suspicion | null {
   if (stored?.brokerEpoch !== brokerEpoch || stored.state === 'cleared')
     return { brokerEpoch, state: 'suspected', observers: [observer] }

@@ -17,7 +17,7 @@ export type FeatureName = keyof typeof newestLevels
 
 const names = Object.keys(newestLevels) as FeatureName[]
 
-/** Concerns only the brokers, so clients are not told of it. */
+/** Concerns only the brokers, so clients are not told of it. Level 2 adds heartbeats. */
 const fastFailover = 'vivarium.fast.failover.version'
 
 /** The registration of another broker. */
@@ -38,7 +38,9 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
   const upTo = (level: number) => ({ min_version: 1, max_version: level })
   return {
     ...Object.fromEntries(names.filter(name => !isOff(name)).map(name => [name, upTo(newestLevels[name])])),
-    ...(values['vivarium.fast.failover.enable'] && { [fastFailover]: upTo(1) }),
+    ...(values['vivarium.fast.failover.enable'] && {
+      [fastFailover]: upTo(values['vivarium.fast.failover.timeout.ms'] === 0 ? 1 : 2),
+    }),
   }
 }
 
@@ -108,12 +110,12 @@ export class ClusterFeatures {
   }
 
   /**
-   * Whether every registered broker takes part in fast failover.
+   * The level of fast failover that every registered broker supports.
    * @internal
    */
-  get hasFastFailover(): boolean {
+  get fastFailoverLevel(): number {
     const all = [featuresOf(this.#broker.settings), ...this.#peers.values().map(({ features }) => features)]
-    return all.every(features => fastFailover in features)
+    return Math.min(...all.map(features => features[fastFailover]?.max_version ?? 0))
   }
 
   /**

@@ -1,7 +1,7 @@
 import { integer, integers, parseObject, ZnodeError } from './zookeeper-layout.ts'
 
 /**
- * The cluster's belief about a broker that refuses connections. An extension: Apache's brokers never read it.
+ * The cluster's belief about a broker that refuses connections or is silent. An extension: Apache's brokers never read it.
  *
  *     cleared ──► suspected ──► fenced    final for this broker epoch
  *        ▲            │
@@ -14,7 +14,7 @@ export interface Suspicion {
   /** The registration that it concerns. It says nothing about any other. */
   readonly brokerEpoch: number
   readonly state: (typeof states)[number]
-  /** The brokers whose connections were refused. */
+  /** The brokers that have noticed it. */
   readonly observers: readonly number[]
 }
 

@@ -119,6 +119,18 @@ export class ZooKeeperSession {
     }
   }
 
+  /**
+   * Moves to another server unless the current one responds in time. The client alone would wait two thirds of the session timeout.
+   * @internal
+   */
+  leaveServerIfSilent(timeoutMs: number): void {
+    const { clock, connect } = this.#options
+    const client = this.#client
+    if (!this.isConnected || !connect.includes(',')) return
+    const timer = clock.after(timeoutMs, () => client.leaveServer(`no response within ${timeoutMs} ms`))
+    void Promise.allSettled([client.exists('/')]).then(() => timer.cancel())
+  }
+
   onSession(listener: SessionListener): void {
     this.#listeners.push(listener)
   }

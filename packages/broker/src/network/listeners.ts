@@ -92,6 +92,12 @@ export class Listeners {
     this.#isOpen = true
   }
 
+  /** Closes all connections, and new ones until `open`. */
+  refuse(reason: string): void {
+    this.#isOpen = false
+    for (const connection of this.#connections) connection.close(reason)
+  }
+
   #accept(connection: Connection, listener: ListenerSettings): void {
     const { host } = connection.remote
     if (!this.#limits.entered(host, listener.name)) return connection.destroy()

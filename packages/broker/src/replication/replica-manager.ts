@@ -263,6 +263,11 @@ export class ReplicaManager implements ControlledReplicas {
     return this.#logs.directories
   }
 
+  /** @internal How long a disk has completed none of the writes that are waiting for it. */
+  get stalledMs(): number {
+    return Math.max(...this.directories().map(({ progress }) => progress.stalledMs))
+  }
+
   /** Replicas that are being moved to another log directory, with their incomplete copies. */
   get moves(): ReadonlyMap<PartitionLog, LogMove> {
     return this.#logs.moves

@@ -131,6 +131,7 @@ export const brokerKeys = {
   'controlled.shutdown.max.retries': int(3, 'How many times to retry a controlled shutdown before stopping anyway.'),
   'controlled.shutdown.retry.backoff.ms': long(5000, 'Backoff between retries of a controlled shutdown.'),
   'vivarium.fast.failover.enable': boolean(true, 'Fast failover: whether partitions get new leaders as soon as a broker has crashed, instead of when its ZooKeeper session expires. Works only while it is enabled on every broker.'),
+  'vivarium.fast.failover.timeout.ms': int(null, 'How long a broker may miss heartbeats, because it is frozen, unreachable or its disk hangs, before the others suspect it. Default: a twelfth of zookeeper.session.timeout.ms, at least 1500. 0 on any broker: only crashes are noticed.', { min: 0 }),
   'controller.socket.timeout.ms': int(30000, 'How long the controller waits for a broker’s response.'),
   'auto.leader.rebalance.enable': boolean(true, 'Whether leadership moves back to the preferred replicas automatically.'),
   'leader.imbalance.per.broker.percentage': int(10, 'Leader imbalance per broker, in percent, above which the controller elects the preferred leaders.'),

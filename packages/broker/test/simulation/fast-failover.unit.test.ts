@@ -20,6 +20,8 @@ const defaults = {
   'min.insync.replicas': 2,
 }
 
+const withoutHeartbeats = 'vivarium.fast.failover.timeout.ms=0'
+
 const spread = [
   [1, 2, 3],
   [2, 3, 1],
@@ -35,11 +37,10 @@ function addSetting({ disk }: Machine, file: string, line: string): void {
   disk.install(file, `${disk.textOf(file)}\n${line}`)
 }
 
-async function scene(seed: number, { isController = false, isOffOnThird = false } = {}): Promise<Scene> {
+async function scene(seed: number, { isController = false, onThird = '' } = {}): Promise<Scene> {
   const made = await clusterWithOrders(seed, spread, defaults, ({ world, ensemble, brokers }) => {
     addSetting(world.machine(ensemble.members[0]!.host), '/zoo.cfg', `maxSessionTimeout=${sessionTimeoutMs}`)
-    if (isOffOnThird)
-      addSetting(world.machine(brokers[2]!.host), '/server.properties', 'vivarium.fast.failover.enable=false')
+    addSetting(world.machine(brokers[2]!.host), '/server.properties', onThird)
   })
   await made.world.pass(3_000)
   const { brokers } = made.cluster
@@ -169,7 +170,7 @@ test('a suspicion that leads to no failover delays metadata once, for at most a 
 })
 
 test('one observer alone fences nobody', async () => {
-  const made = await scene(6)
+  const made = await scene(6, { onThird: withoutHeartbeats })
   rejectConnections(made, made.others.slice(0, 1))
   made.world.machine(made.victim.host).freeze()
   await made.world.pass(5_000)
@@ -190,9 +191,9 @@ test('a wrong suspicion is not repeated immediately, and fast failover works aga
   assert.ok((await writeAll(made)) < 500)
 })
 
-test('a broker that hangs or loses power keeps its partitions until its session expires', async () => {
+test('without heartbeats, a broker that hangs or loses power keeps its partitions until its session expires', async () => {
   for (const fault of ['freeze', 'losePower'] as const) {
-    const made = await scene(8)
+    const made = await scene(8, { onThird: withoutHeartbeats })
     made.world.machine(made.victim.host)[fault]()
     await made.world.pass(sessionTimeoutMs / 2)
     assert.equal(stateOf(made).leader, made.victim.id)
@@ -201,7 +202,7 @@ test('a broker that hangs or loses power keeps its partitions until its session 
 })
 
 test('one broker without fast failover switches it off for the cluster', async () => {
-  const made = await scene(9, { isOffOnThird: true })
+  const made = await scene(9, { onThird: 'vivarium.fast.failover.enable=false' })
   const victim = made.cluster.brokers[2]!
   victim.kill()
   await made.world.pass(sessionTimeoutMs / 2)
@@ -223,4 +224,73 @@ test('a graceful shutdown raises no suspicion', async () => {
   await during(world, 'it stops', victim.shutDown())
   await world.pass(1_000)
   for (const { log } of others) assert.doesNotMatch(log, /refuses connections/)
+})
+
+/** Each returns the function that ends it. */
+const silentFaults: Record<string, (made: Scene) => () => void> = {
+  'is frozen': ({ world, victim }) => {
+    world.machine(victim.host).freeze()
+    return () => world.machine(victim.host).thaw()
+  },
+  'loses power': ({ victim }) => {
+    victim.losePower()
+    return () => victim.boot()
+  },
+  'is cut off': ({ world, cluster, victim, others }) => {
+    world.partition(
+      [victim.host],
+      [...others, ...cluster.ensemble.members].map(({ host }) => host),
+      false,
+    )
+    return () => world.network.heal()
+  },
+  'has a hung disk': made => hangDisk(made, made.victim),
+}
+
+function hangDisk({ world, client }: Scene, { id, host }: SimulatedBroker): () => void {
+  void client.write(id, 'orders', id - 1, 'x')
+  return world.machine(host).disk.hang()
+}
+
+for (const [what, cause] of Object.entries(silentFaults))
+  test(`a broker that ${what} is replaced within 2.5 s, suspects nobody, and returns`, async () => {
+    for (const isController of [false, true]) {
+      const made = await scene(12, { isController })
+      const { world, victim, others } = made
+      const end = cause(made)
+      await world.until('it is replaced', 2_500, () => stateOf(made).leader !== victim.id)
+      assert.ok((await writeAll(made)) < 500)
+      await world.pass(5_000)
+      assert.equal(stateOf(made).isr.length, 2)
+      end()
+      await world.until('it is in sync again', 15_000, () => stateOf(made).isr.length === 3)
+      for (const { log } of others) assert.doesNotMatch(log, /missed heartbeats of/)
+    }
+  })
+
+test('a pause of all brokers, or of the disk that they share, fences nobody', async () => {
+  const made = await scene(13)
+  const { world, cluster } = made
+  const freeze = (victim: SimulatedBroker) => silentFaults['is frozen']!({ ...made, victim })
+  for (const cause of [freeze, (one: SimulatedBroker) => hangDisk(made, one)]) {
+    const ends = cluster.brokers.map(cause)
+    await world.pass(8_000)
+    for (const end of ends) {
+      end()
+      await world.pass(400)
+    }
+    await world.pass(3_000)
+  }
+  for (const { log } of cluster.brokers) assert.doesNotMatch(log, /misses heartbeats/)
+})
+
+test('a hung disk is reported, and costs the leadership after the session timeout if there is only one observer', async () => {
+  const made = await scene(14, { isController: true })
+  const { world, victim, others } = made
+  await during(world, 'it stops', others[1]!.shutDown())
+  hangDisk(made, victim)
+  await world.pass(sessionTimeoutMs - 1_000)
+  assert.equal(stateOf(made).leader, victim.id)
+  assert.match(victim.broker!.problems().join(), /The disk of \/kafka hangs/)
+  await world.until('it is replaced', 3_000, () => stateOf(made).leader === others[0]!.id)
 })

@@ -15,6 +15,8 @@ export const faults = [
   'resets',
   'refused connections',
   'refused connections during a pause',
+  'freeze',
+  'hung disk',
   'duplicate id',
   'failing disk',
   'failing syncs, then power loss',
@@ -131,6 +133,16 @@ export function strike(
       const machine = world.machine(victim.host)
       machine.freeze()
       world.timeline.after(chance.between(150, 700), () => machine.thaw())
+    },
+    freeze: () => {
+      happened('freeze')
+      const machine = world.machine(victim.host)
+      machine.freeze()
+      world.timeline.after(chance.between(300, 2_500), () => machine.thaw())
+    },
+    'hung disk': () => {
+      happened('hung disk')
+      world.timeline.after(chance.between(300, 5_000), world.machine(victim.host).disk.hang())
     },
     'duplicate id': () => {
       events.add('duplicate id')

@@ -60,6 +60,8 @@ export async function live(seed: number): Promise<Outcome> {
   const cluster = clusterOf(features.brokers, new World(seed), {
     servers: features.servers,
     settings: focus?.settings ?? {
+      // Shorter than the session timeout, as by default.
+      'vivarium.fast.failover.timeout.ms': 750,
       ...(features.isSynced && { 'log.flush.interval.messages': 1 }),
       ...(features.hasTwoDisks && { 'log.dirs': disks.join() }),
       ...(features.hasTransactions && transactionLimits),

@@ -1,0 +1,184 @@
+import { encodeRequest } from '@vivarium/kafka-protocol'
+import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
+import { type Address, background, backoff, type Connection, type Log, sleep } from '@vivarium/platform'
+import type { Broker } from '../broker.ts'
+import type { Peer } from '../metadata/cluster-features.ts'
+import { paths } from '../metadata/zookeeper-layout.ts'
+import { loadSuspicion } from './stored-suspicion.ts'
+import { afterObservation, maxMissed, minObservers } from './verdicts.ts'
+
+/** A broker that shuts down gracefully has usually removed its registration before the first attempt. */
+const reconnecting = { initialMs: 25, maxMs: 1_000 }
+/** Interval between probes while a decision is pending. */
+const probeMs = 50
+/** After this time, a suspicion that no second observer shares is checked less often. */
+const urgentMs = 2_000
+/** A connection that lasted this long shows that the broker was serving. */
+const stableMs = 1_000
+/** A connection is replaced after this many unanswered heartbeats, because TCP's backoff may outlast an outage. */
+const maxUnanswered = 4 * maxMissed
+
+type Symptom = 'refuses connections' | 'misses heartbeats'
+
+/** Watches one registration of another broker. */
+export class PeerWatch {
+  readonly peer: Peer
+  /** Heartbeats that it has missed in a row; null until it is heard. */
+  missed: number | null = null
+  readonly #broker: Broker
+  readonly #address: Address
+  readonly #log: Log
+  readonly #stopping = new AbortController()
+  #connection: Connection | null = null
+  /** The version of the stored suspicion, and when this broker first saw it. */
+  #seen = { version: Number.NaN, sinceMs: 0 }
+  #hasWarned = false
+  /** Intervals since the pending heartbeat was sent on this connection; null if none is pending. */
+  #unanswered: number | null = null
+  #isHeard = false
+  #isReporting = false
+
+  constructor(broker: Broker, peer: Peer, { host, port }: Address) {
+    this.peer = peer
+    this.#broker = broker
+    this.#address = { host, port }
+    this.#log = broker.log.named('kafka.server.FastFailover')
+    background(this.#run(), error => this.#log.error(`Stopped watching broker ${peer.id}`, error))
+  }
+
+  stop(): void {
+    this.#stopping.abort()
+    this.#connection?.destroy()
+  }
+
+  /** Whether it has not responded in this interval. */
+  get isAwaited(): boolean {
+    return !this.#isHeard
+  }
+
+  get #isSilent(): boolean {
+    return (this.missed ?? 0) >= maxMissed && !this.#stopping.signal.aborted
+  }
+
+  sendHeartbeat(): void {
+    const { id, clock } = this.#broker
+    const connection = this.#connection
+    this.#isHeard = false
+    if (connection === null) return
+    const isLoginEnding = clock.monotonicMs() >= (connection.replaceAfterMs ?? Number.POSITIVE_INFINITY)
+    if (isLoginEnding || this.#unanswered === maxUnanswered) {
+      this.#connection = null
+      connection.destroy()
+    } else if (this.#unanswered === null) {
+      this.#unanswered = 0
+      connection.write(encodeRequest(peerHeartbeat, 0, { correlationId: 0, clientId: `broker-${id}` }, {}))
+    } else this.#unanswered++
+  }
+
+  count(missed: number | null): void {
+    this.missed = missed
+    if (this.#isSilent && !this.#isReporting) void this.#reportSilence()
+  }
+
+  async #reportSilence(): Promise<void> {
+    this.#isReporting = true
+    while (this.#isSilent && (await this.#report('misses heartbeats')))
+      await sleep(this.#broker.clock, probeMs, this.#stopping.signal)
+    this.#isReporting = false
+  }
+
+  async #run(): Promise<void> {
+    const { clock, failovers, features } = this.#broker
+    const { signal } = this.#stopping
+    for (let retries = 0; !signal.aborted; retries++) {
+      const beganMs = clock.monotonicMs()
+      const outcome = await this.#stayConnected()
+      if (outcome === 'replaced') retries = 0
+      if (outcome === 'closed' && clock.monotonicMs() - beganMs >= stableMs) {
+        retries = 0
+        // The other peers and this broker are the possible observers.
+        if (!signal.aborted && features.peers.size >= minObservers) failovers.add(this.peer.id)
+      }
+      const isUrgent = outcome === 'refused' && !signal.aborted && (await this.#report('refuses connections'))
+      await sleep(clock, isUrgent ? probeMs : backoff(reconnecting, retries), signal)
+    }
+  }
+
+  /** Resolves when the connection has ended, or could not be opened. */
+  async #stayConnected(): Promise<'closed' | 'replaced' | 'refused' | 'unreachable'> {
+    const { security, settings, failovers } = this.#broker
+    const timeoutMs = settings.values['socket.connection.setup.timeout.ms']
+    let connection: Connection
+    try {
+      connection = await security
+        .networkFor(settings.interBrokerListener)
+        .connect(this.#address, { timeoutMs })
+    } catch (error) {
+      // Replication and the controller report other failures, which prove nothing about the process.
+      return isRefusal(error as Error) ? 'refused' : 'unreachable'
+    }
+    this.#connection = connection
+    failovers.delete(this.peer.id)
+    this.#unanswered = null
+    connection.onData = () => {
+      this.#unanswered = null
+      this.#isHeard = true
+      this.missed = 0
+    }
+    await new Promise(resolve => {
+      connection.onClose = resolve
+      if (this.#stopping.signal.aborted) connection.destroy()
+    })
+    const outcome = this.#connection === null ? 'replaced' : 'closed'
+    this.#connection = null
+    return outcome
+  }
+
+  /** Takes this observer's next step. Resolves to whether a decision is pending. */
+  async #report(symptom: Symptom): Promise<boolean> {
+    try {
+      const isUrgent = await this.#testify(symptom)
+      this.#hasWarned = false
+      return isUrgent
+    } catch (error) {
+      if (!this.#hasWarned && !this.#stopping.signal.aborted)
+        this.#log.warn(`Cannot report that broker ${this.peer.id} ${symptom}: ${(error as Error).message}`)
+      this.#hasWarned = true
+      return false
+    }
+  }
+
+  async #testify(symptom: Symptom): Promise<boolean> {
+    const { id: observer, zookeeper, clock, controller } = this.#broker
+    const { id, epoch: brokerEpoch } = this.peer
+    // A request would wait for the connection, and the observation would be out of date by then.
+    if (!zookeeper.isConnected) return false
+    // In this order, a suspicion of a newer registration is never overwritten.
+    const { suspicion, version, replace } = await loadSuspicion(zookeeper, id)
+    const registration = await zookeeper.exists(paths.broker(id))
+    if (registration === null || Number(registration.czxid) !== brokerEpoch) return false
+    if (symptom === 'misses heartbeats' && !this.#isSilent) return false
+    const nowMs = clock.monotonicMs()
+    if (version !== this.#seen.version) this.#seen = { version, sinceMs: nowMs }
+    const unansweredMs = nowMs - this.#seen.sinceMs
+    const next = afterObservation(suspicion, { observer, brokerEpoch, unansweredMs })
+    if (next !== null) {
+      if (this.#stopping.signal.aborted || !(await replace(next))) return true
+      this.#seen = { version: version + 1, sinceMs: clock.monotonicMs() }
+      this.#log.info(
+        next.state === 'fenced'
+          ? `Fenced broker ${id}: it ${symptom} from brokers ${next.observers.join(' and ')}, and does not respond through ZooKeeper`
+          : `Broker ${id} ${symptom}, and may have failed`,
+      )
+    }
+    const { state } = (next ?? suspicion)!
+    if (state === 'fenced') controller.replaceIfHeldBy(registration.ephemeralOwner)
+    return state === 'suspected' && (next !== null || unansweredMs < urgentMs)
+  }
+}
+
+/** A host name with several addresses fails with the errors of all. */
+function isRefusal(error: Error): boolean {
+  if (error instanceof AggregateError) return error.errors.every(isRefusal)
+  return (error as NodeJS.ErrnoException).code === 'ECONNREFUSED'
+}

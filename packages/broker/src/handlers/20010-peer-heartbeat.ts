@@ -1,0 +1,12 @@
+import { peerHeartbeat } from '@vivarium/kafka-protocol/internal'
+import { handler, type Service } from '../requests/handler.ts'
+
+export { permission } from './20003-trace-producers.ts'
+
+/** A broker whose disk hangs does not respond, so that the others treat it like a frozen one (`failover/crash-detector.ts`). */
+const service = handler(peerHeartbeat, [0, 0], async (_request, _context, { replicas }) => {
+  await Promise.all(replicas.directories().map(({ progress }) => progress.probe()))
+  return {}
+})
+
+export default { ...service, isAnnounced: () => false } satisfies Service
