@@ -489,6 +489,7 @@ export declare const brokerKeys: {
     readonly 'log.retention.minutes': $platform.ConfigKey<number | null>;
     readonly 'log.retention.hours': $platform.ConfigKey<number>;
     readonly 'log.retention.bytes': $platform.ConfigKey<number>;
+    readonly 'vivarium.disk.reserve.bytes': $platform.ConfigKey<number>;
     readonly 'log.retention.check.interval.ms': $platform.ConfigKey<number>;
     readonly 'log.cleanup.policy': $platform.ConfigKey<readonly string[]>;
     readonly 'log.cleaner.enable': $platform.ConfigKey<boolean>;

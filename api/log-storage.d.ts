@@ -177,7 +177,7 @@ export declare class LogCatalogue {
 }
 export interface LogContext extends LogWorld {
     pages: PageCache;
-    progress: DiskProgress;
+    progress?: DiskProgress;
     openFiles: OpenFiles;
     epochTurns: $platform.Semaphore;
     rollTurns: $platform.Semaphore;
@@ -259,6 +259,7 @@ export declare class LogManager {
 export interface LogManagerOptions {
     paths: readonly string[];
     failed: ReadonlyMap<string, Error>;
+    reserves?: ReadonlyMap<string, $platform.DiskReserve>;
     brokerId: number;
     clusterId: string;
     settings: LogManagerSettings;
@@ -304,6 +305,7 @@ export interface LogWorld {
     onSync?: (durationMs: number) => void;
     inspect?: Inspect | undefined;
     openFiles?: OpenFiles | undefined;
+    reserve?: $platform.DiskReserve | undefined;
 }
 export declare class LogWriter {
 }

@@ -87,6 +87,7 @@ export interface Disk {
     replaceFile(path: string, content: string | Uint8Array, options?: {
         isSecret?: boolean;
     }): Promise<void>;
+    allocate?(path: string, sizeBytes: number): Promise<void>;
     rename(from: string, to: string): Promise<void>;
     remove(path: string): Promise<void>;
     removeTree(path: string): Promise<void>;
@@ -117,6 +118,9 @@ export interface DiskFile {
     truncate(sizeBytes: number): Promise<void>;
     size(): Promise<number>;
     close(): Promise<void>;
+}
+export declare class DiskReserve {
+    readonly path: string;
 }
 export type Extra<T> = {
     default: T;

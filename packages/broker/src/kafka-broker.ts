@@ -23,6 +23,7 @@ import type { Broker, BrokerWorld } from './broker.ts'
 import { BrokerChannels } from './cluster/broker-channels.ts'
 import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
+import { resignWhereUnfit } from './disks/resignations.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
 import { PendingFailovers } from './failover/pending-failovers.ts'
 import { Refutation } from './failover/refutation.ts'
@@ -174,7 +175,7 @@ export class KafkaBroker implements Broker {
     this.#refutation = new Refutation(this, {
       registerAgain: () => this.#registration!.registerAgain(),
       refuseConnections: isRefusing =>
-        isRefusing ? this.#listeners.refuse('a disk hangs') : this.#listeners.open(),
+        isRefusing ? this.#listeners.refuse('a disk hangs; /health names it') : this.#listeners.open(),
     })
     this.#listeners = new Listeners(this, this.handlers)
   }
@@ -325,6 +326,7 @@ export class KafkaBroker implements Broker {
     await this.controller.start()
     this.tiered?.start()
     this.hanging.start()
+    void resignWhereUnfit(this, this.replicas.disks.stopping)
     this.#isStarted = true
     this.log.named('kafka.server.KafkaServer').info(`[KafkaServer id=${this.#id}] started`)
   }

@@ -35,3 +35,20 @@ export const peerHeartbeat = api(
   {},
   { throttleTimeMs: int32(), errorCode: int16() },
 )
+
+/** Asks a broker whether its replicas are fit to lead: undamaged, and on a disk with ample space. */
+export const checkReplicas = api(
+  { key: 20_011, name: 'CheckReplicas', versions: [0, 0], flexibleFrom: 0 },
+  { partitions: array({ topic: string(), partition: int32() }) },
+  { throttleTimeMs: int32(), errorCode: int16(), areFit: array(bool()) },
+)
+
+/** Asks the controller to make `successor` the leader. If that is the leader already, the sender leaves the ISR instead. */
+export const resignReplicas = api(
+  { key: 20_012, name: 'ResignReplicas', versions: [0, 0], flexibleFrom: 0 },
+  {
+    brokerId: int32(),
+    partitions: array({ topic: string(), partition: int32(), leaderEpoch: int32(), successor: int32() }),
+  },
+  { throttleTimeMs: int32(), errorCode: int16() },
+)

@@ -1,5 +1,5 @@
 // For Vivarium's own packages. Not part of the public API.
-export { peerHeartbeat, traceProducers } from './broker-extensions.ts'
+export { checkReplicas, peerHeartbeat, resignReplicas, traceProducers } from './broker-extensions.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { BatchCursor, errorCode } from '@vivarium/kafka-protocol'
+import type { DiskReserve } from '@vivarium/platform/internal'
 import { type AppendResult, checkAppended, recompressed } from './append-checks.ts'
 import { type Findings, isWorthAThread, recordRules } from './inspection/inspection.ts'
 import { InspectionQueue } from './inspection/inspection-queue.ts'
@@ -14,6 +15,8 @@ import { offsetName, type SegmentFiles } from './segment-files.ts'
 import type { SegmentInfo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 import { WorkQueue } from './work-queue.ts'
+
+const minSegmentBytes = 1024 * 1024
 
 /**
  * The append path of a log. The catalogue changes synchronously; the files are updated later, in the same order:
@@ -44,6 +47,9 @@ export class AppendableLog extends ReadableLog {
   /** Start of the oldest leader epoch whose checkpoint write is in progress. */
   #leavingEpochStart = Number.POSITIVE_INFINITY
   #willStoreEpochs = false
+  /** Segments whose removal is queued, oldest first. */
+  readonly #expired = new Set<SegmentFiles>()
+  #erasing = Promise.resolve()
   /**
    * Nothing has changed since a graceful shutdown, so the log can close without touching the disk. A broker has thousands of idle logs.
    */
@@ -102,6 +108,11 @@ export class AppendableLog extends ReadableLog {
     this.files.config = config
   }
 
+  /** @internal */
+  get reserve(): DiskReserve | undefined {
+    return this.context.reserve
+  }
+
   get name(): string {
     return `${this.topic}-${this.partition}`
   }
@@ -150,7 +161,7 @@ export class AppendableLog extends ReadableLog {
     const baseOffset = this.logEndOffset
     batch.assign(baseOffset, leaderEpoch)
     this.noteEpoch(leaderEpoch, baseOffset)
-    if (this.catalogue.mustRollFor(batch, this.#config, nowMs)) this.roll(baseOffset)
+    if (this.#mustRollFor(batch, nowMs)) this.roll(baseOffset)
     this.#note(batch, nowMs)
     this.writer.add(this.files.active, batch.buffer.subarray(batch.start, batch.position), this.logEndOffset)
     return {
@@ -182,7 +193,7 @@ export class AppendableLog extends ReadableLog {
         batch.validate()
         if (batch.baseOffset < this.logEndOffset) this.#beginWithin(batch)
         this.noteEpoch(batch.partitionLeaderEpoch, batch.baseOffset)
-        if (this.catalogue.mustRollFor(batch, this.#config, nowMs)) {
+        if (this.#mustRollFor(batch, nowMs)) {
           handOver()
           this.roll(batch.baseOffset)
         }
@@ -253,11 +264,20 @@ export class AppendableLog extends ReadableLog {
     })
   }
 
+  /** Segments get smaller as the disk fills, because retention can free only whole ones. */
+  #mustRollFor(batch: BatchCursor, nowMs: number): boolean {
+    const maxBytes = Math.max(minSegmentBytes, (this.reserve?.freeBytes ?? Number.POSITIVE_INFINITY) / 4)
+    return (
+      this.catalogue.active.sizeBytes > maxBytes || this.catalogue.mustRollFor(batch, this.#config, nowMs)
+    )
+  }
+
   #note(batch: BatchCursor, nowMs: number): void {
     const { active } = this.files
     this.isComplete = false
     if (this.#unstoredEpochStart !== Number.POSITIVE_INFINITY) this.#storeEpochsLater()
-    this.context.progress.appended.add(this)
+    this.context.progress?.appended.add(this)
+    this.reserve?.consume(batch.sizeBytes)
     active.append(batch)
     active.info.changedMs = nowMs
     const aborted = this.producers.update(batch, nowMs)
@@ -326,8 +346,30 @@ export class AppendableLog extends ReadableLog {
   }
 
   protected removeLater(removed: readonly SegmentFiles[]): void {
+    for (const files of removed) this.#expired.add(files)
     this.upkeep.add(async () => {
-      for (const files of removed) await this.files.remove(files, this.#config.fileDeleteDelayMs)
+      for (const files of removed) {
+        this.#expired.delete(files)
+        await this.#erasing
+        await this.files.remove(files, this.#config.fileDeleteDelayMs)
+      }
     })
+  }
+
+  /** @internal Frees the space of removed segments without the usual delay. */
+  async freeSpace(): Promise<void> {
+    this.files.deleteRemoved()
+    if (!this.reserve?.isExhausted || this.#expired.size === 0) return
+    // The file's name tells the next startup where the log continues.
+    await this.files.active.sync()
+    await this.eraseSegments([...this.#expired])
+  }
+
+  /** @internal Bypasses the maintenance queue, in which a removal may be behind a write that waits for its space. */
+  eraseSegments(segments = this.files.all()): Promise<void> {
+    this.#erasing = this.#erasing.then(async () => {
+      for (const files of segments) await files.erase()
+    })
+    return this.#erasing
   }
 }

@@ -1,4 +1,5 @@
 import type { Clock } from '@vivarium/platform'
+import type { DiskReserve } from '@vivarium/platform/internal'
 import type { ReadableLog } from './readable-log.ts'
 
 /** No client waits for a checkpoint, and its sync may queue behind that of a whole segment. */
@@ -9,10 +10,12 @@ export class DiskProgress {
   /** Logs that may have unwritten records. */
   readonly appended = new Set<ReadableLog>()
   readonly #clock: Clock
-  #probe: { sinceMs: number; done: Promise<unknown> } | null = null
+  readonly #reserve: DiskReserve | undefined
+  #probe: { sinceMs: number; done: Promise<unknown>; end: () => void } | null = null
   #checkpoint: { sinceMs: number; done: Promise<unknown> } | null = null
 
-  constructor(clock: Clock) {
+  constructor({ clock, reserve }: { clock: Clock; reserve?: DiskReserve | undefined }) {
+    this.#reserve = reserve
     this.#clock = clock
   }
 
@@ -32,16 +35,19 @@ export class DiskProgress {
 
   /** Resolves when each log with unwritten records has written some, or has failed. */
   async probe(): Promise<void> {
+    // Writes that wait for space say nothing about the device, and the broker must stay in service to delete data.
+    if (this.#reserve?.isExhausted) return this.#probe?.end()
     if (this.#probe === null) {
       const sinceMs = this.#clock.monotonicMs()
       for (const log of this.appended) if (!log.isWriting) this.appended.delete(log)
       const waits: Promise<unknown>[] = Array.from(this.appended, nextWrite)
       if (this.#checkpoint !== null && sinceMs - this.#checkpoint.sinceMs > checkpointTimeoutMs)
         waits.push(this.#checkpoint.done)
-      const done = Promise.all(waits).then(() => {
+      const { promise, resolve: end } = Promise.withResolvers<void>()
+      const done = Promise.race([promise, Promise.all(waits)]).then(() => {
         this.#probe = null
       })
-      this.#probe = { sinceMs, done }
+      this.#probe = { sinceMs, done, end }
     }
     await this.#probe.done
   }

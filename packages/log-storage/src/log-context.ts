@@ -1,4 +1,5 @@
 import type { Clock, Disk, Log, Semaphore } from '@vivarium/platform'
+import type { DiskReserve } from '@vivarium/platform/internal'
 import type { DiskProgress } from './disk-progress.ts'
 import type { PageCache } from './index-file.ts'
 import type { Inspect } from './inspection/inspection.ts'
@@ -14,13 +15,15 @@ export interface LogWorld {
   inspect?: Inspect | undefined
   /** Limits the number of open segments in all log directories. */
   openFiles?: OpenFiles | undefined
+  /** @internal The reserve of one directory. Without it, a full disk takes the directory offline. */
+  reserve?: DiskReserve | undefined
 }
 
 /** The objects that the logs of a directory share. */
 export interface LogContext extends LogWorld {
   pages: PageCache
   /** @internal */
-  progress: DiskProgress
+  progress?: DiskProgress
   openFiles: OpenFiles
   /** Limits how many logs store their leader epochs concurrently. */
   epochTurns: Semaphore

@@ -57,7 +57,7 @@ export class LogDirectory {
 
   private constructor(world: LogWorld, options: LogDirectoryOptions) {
     this.path = options.path
-    this.progress = new DiskProgress(world.clock)
+    this.progress = new DiskProgress(world)
     this.#world = world
     this.#options = options
     this.#spellings = new FolderSpellings(this.path)

@@ -16,7 +16,7 @@ export class LogFiles {
   readonly #bySegment = new Map<SegmentInfo, SegmentFiles>()
   /** Removed segments whose removal is not durable yet. */
   readonly #leaving = new Set<SegmentInfo>()
-  readonly #removals = new Set<Timer>()
+  readonly #removals = new Map<SegmentFiles, Timer>()
   /** Applies to new segments. */
   config: TopicLogConfig
   /** The segment to which batches are written. */
@@ -119,12 +119,21 @@ export class LogFiles {
   }
 
   #deleteLater(files: SegmentFiles, delayMs: number): void {
-    const { clock, log } = this.#context
-    const timer = clock.after(delayMs, () => {
-      this.#removals.delete(timer)
-      background(files.delete(), error => log.warn(`${files.path('log')} could not be removed`, error))
-    })
-    this.#removals.add(timer)
+    const timer = this.#context.clock.after(delayMs, () => this.#delete(files))
+    this.#removals.set(files, timer)
+  }
+
+  /** @internal Deletes the files of removed segments now. */
+  deleteRemoved(): void {
+    for (const files of this.#removals.keys()) this.#delete(files)
+  }
+
+  #delete(files: SegmentFiles): void {
+    this.#removals.get(files)?.cancel()
+    this.#removals.delete(files)
+    background(files.delete(), error =>
+      this.#context.log.warn(`${files.path('log')} could not be removed`, error),
+    )
   }
 
   /** Call when the segment is gone for good. It is not synced any more, and its files are closed after the last reader. */
@@ -155,7 +164,7 @@ export class LogFiles {
   }
 
   async close(): Promise<void> {
-    for (const timer of this.#removals) timer.cancel()
+    for (const timer of this.#removals.values()) timer.cancel()
     this.#removals.clear()
     for (const files of this.#bySegment.values()) await files.close()
   }
@@ -163,10 +172,10 @@ export class LogFiles {
 
 /** Returns where and how to create new segments of a log. */
 export function locationOf(
-  { disk, pages, openFiles }: Pick<LogContext, 'disk' | 'pages' | 'openFiles'>,
+  { disk, pages, openFiles, reserve }: Pick<LogContext, 'disk' | 'pages' | 'openFiles' | 'reserve'>,
   folder: string,
   { indexIntervalBytes, isPreallocated, segmentBytes }: TopicLogConfig,
 ): SegmentLocation {
   const preallocatedBytes = isPreallocated ? segmentBytes : 0
-  return { disk, pages, openFiles, folder, indexIntervalBytes, preallocatedBytes }
+  return { disk, pages, openFiles, reserve, folder, indexIntervalBytes, preallocatedBytes }
 }

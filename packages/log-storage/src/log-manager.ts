@@ -1,4 +1,5 @@
 import { background, Semaphore, type Timer } from '@vivarium/platform'
+import type { DiskReserve } from '@vivarium/platform/internal'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
@@ -43,6 +44,8 @@ export interface LogManagerOptions {
   paths: readonly string[]
   /** Directories among `paths` whose disk has already failed. */
   failed: ReadonlyMap<string, Error>
+  /** @internal By path. */
+  reserves?: ReadonlyMap<string, DiskReserve>
   brokerId: number
   clusterId: string
   settings: LogManagerSettings
@@ -59,7 +62,6 @@ export interface LogManagerOptions {
 
 /** Intervals beyond the limit of timers mean "never". */
 const maxIntervalMs = 2 ** 31 - 1
-const diskCheckMs = 1_000
 const maxPreferred = 100_000
 
 /** The logs of a broker in all its directories. Opens and creates them and, after `start`, maintains them. */
@@ -108,7 +110,12 @@ export class LogManager {
           if (directory !== undefined) onOffline(directory, error)
         }
         const options = { path, brokerId, clusterId, configOf, onFailure, onLogFailure: onLogOffline }
-        return LogDirectory.open(this.#world, options, failed.get(path))
+        const reserve = this.#options.reserves?.get(path)
+        return LogDirectory.open(
+          { ...this.#world, reserve, disk: reserve?.disk ?? this.#world.disk },
+          options,
+          failed.get(path),
+        )
       }),
     )
     const failures = this.#directories.flatMap(({ failure }) => failure ?? [])
@@ -166,7 +173,10 @@ export class LogManager {
     }
     // A second log in another directory would hide the records of the corrupt one.
     const damaged = usable.find(directory => directory.isDamaged(topic, partition))
-    const emptiest = usable.reduce((best, each) => (each.size < best.size ? each : best))
+    const withSpace = usable.filter(({ path }) => !this.#options.reserves?.get(path)?.isFull)
+    const emptiest = (withSpace.length > 0 ? withSpace : usable).reduce((best, each) =>
+      each.size < best.size ? each : best,
+    )
     const preferred = this.#preferred.get(`${topic} ${partition}`)
     this.#preferred.delete(`${topic} ${partition}`)
     return (damaged ?? usable.find(({ path }) => path === preferred) ?? emptiest).create(topic, partition)
@@ -174,7 +184,7 @@ export class LogManager {
 
   /** Deletes a partition. `uniqueName` distinguishes its directory until that is removed: 32 hexadecimal digits. */
   async delete(topic: string, partition: number, uniqueName: string): Promise<void> {
-    await this.#abandon(topic, partition)
+    await this.#abandon(topic, partition, { isDeleted: true })
     for (const directory of this.#directories)
       if (directory.failure === null) await directory.delete(topic, partition, uniqueName)
   }
@@ -191,10 +201,11 @@ export class LogManager {
   }
 
   /** Closes a log and cancels its move. Afterwards it stays in one directory. */
-  async #abandon(topic: string, partition: number): Promise<void> {
+  async #abandon(topic: string, partition: number, { isDeleted = false } = {}): Promise<void> {
     const log = this.get(topic, partition)
     if (log === null) return
     this.#requested.get(log)?.abort.abort()
+    if (isDeleted && log.reserve?.isExhausted) await log.eraseSegments()
     await log.abandon()
   }
 
@@ -235,7 +246,11 @@ export class LogManager {
     const from = this.#directories.find(each => each.get(log.topic, log.partition) === log)
     if (from === undefined || from === to || signal.aborted) return
     const { disk, log: journal } = this.#world
-    const throttle = (bytes: number) => this.#moveThrottle.take(bytes).then(() => signal.throwIfAborted())
+    const throttle = async (bytes: number) => {
+      await this.#moveThrottle.take(bytes)
+      signal.throwIfAborted()
+      if (this.#options.reserves?.get(to.path)?.isFull) throw new Error(`the disk of ${to.path} is full`)
+    }
     try {
       await to.receive(log, from, this.#uniqueName(), async (context, folder, enter) => {
         const copy = new LogCopy(disk, folder, throttle)
@@ -272,7 +287,6 @@ export class LogManager {
     this.#configureAll()
     this.#cleaner.start()
     this.#resumeMoves()
-    this.#timers.add(this.#world.clock.every(diskCheckMs, () => this.#checkDisks()))
     this.#every(settings.retentionCheckMs, async () => {
       for (const log of this.logs()) log.retain()
     })
@@ -287,10 +301,6 @@ export class LogManager {
       const nowMs = this.#world.clock.wallMs()
       for (const log of this.logs()) log.producers.expire(nowMs, settings.producerExpirationMs)
     })
-  }
-
-  #checkDisks(): void {
-    for (const { progress } of this.#directories) if (progress.stalledMs === 0) void progress.probe()
   }
 
   /** Opening the logs may have taken minutes, in which configurations may have changed. */

@@ -94,8 +94,9 @@ export async function recoverLog(
   const snapshots = await removeSnapshotsAfter(location, rebuilt[0]?.info.baseOffset ?? end)
   const snapshotOffset = await loadProducers(location, producers, files, { log, rebuilt, snapshots })
   for (const each of rebuilt) {
-    if (each === files.at(-1)) await each.storeIndexes({ isDurable: false })
-    else await each.settle()
+    if (each !== files.at(-1)) await each.settle()
+    // On a disk without a free byte, the entries stay in memory.
+    else if (!location.reserve?.isExhausted) await each.storeIndexes({ isDurable: false })
   }
   const start = startOffsetOf(files[0]!.info, logStartOffset, options.config)
   let unstoredEpochStart = Number.POSITIVE_INFINITY

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { BatchCursor, batchHeaderBytes } from '@vivarium/kafka-protocol'
 import type { Disk, DiskFile } from '@vivarium/platform'
+import type { DiskReserve } from '@vivarium/platform/internal'
 import { type AbortedTransaction, readAborted, writeAborted } from './aborted-transactions.ts'
 import { scanBatches } from './batch-scan.ts'
 import { IndexFile, type PageCache } from './index-file.ts'
@@ -29,6 +30,8 @@ export interface SegmentLocation {
   preallocatedBytes?: number
   /** Suffix of the file names while the files are not yet part of the log. */
   suffix?: string
+  /** @internal */
+  reserve?: DiskReserve | undefined
 }
 
 /** The files in the directory of a log, by name. */
@@ -251,7 +254,6 @@ export class SegmentFiles {
       return end
     })
     files.#batches.endAt(end, files.info.nextOffset)
-    await files.storeIndexes({ isDurable: false })
     return { files, droppedBytes: sizeBytes - end }
   }
 
@@ -452,6 +454,15 @@ export class SegmentFiles {
   async unpin(): Promise<void> {
     for (const index of this.#indexes) await index.unpin()
     this.#file.unpin()
+  }
+
+  /** @internal Frees the space of the batches, although the file is still open. */
+  async erase(): Promise<void> {
+    const { disk, folder } = this.#location
+    await this.#file.pin()
+    await disk.remove(this.path('log'))
+    await disk.syncDirectory(folder)
+    await this.#file.use(file => file.truncate(0))
   }
 
   /** Removes the files under their current names. */

@@ -155,11 +155,11 @@ export interface BrokerStatus {
   faults?: BrokerFault[]
 }
 
-export type FaultKind = 'hanging-transaction' | 'dead-letters-failing'
+export type FaultKind = 'hanging-transaction' | 'dead-letters-failing' | 'disk-full' | 'disk-hung'
 
 /** A fault that a Vivarium broker reports about itself, with the labels of its metric. */
 export interface BrokerFault {
-  /** `hanging-transaction` or `dead-letters-failing`. Later releases may add others. */
+  /** For example `hanging-transaction` or `disk-full`. Later releases may add others. */
   kind: string
   labels: Record<string, string>
 }

@@ -153,6 +153,8 @@ const scenes: Record<string, Scene> = {
   WritesStalled: { brokers: { stalled: trouble } },
   RemoteStorageReadsFailing: brokers({ remoteReadFailingSeconds: 90 }),
   DeadLettersFailing: brokers({ faults: [{ kind: 'dead-letters-failing', labels: { group: 'workers' } }] }),
+  DiskReserveReached: brokers({ faults: [{ kind: 'disk-full', labels: { path: '/kafka' } }] }),
+  DiskHung: brokers({ faults: [{ kind: 'disk-hung', labels: { path: '/kafka' } }] }),
   RemoteSegmentsOrphaned: brokers({ orphanedSegments: [{ topic: 'orders', count: 12 }] }),
 }
 

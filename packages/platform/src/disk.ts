@@ -14,6 +14,8 @@ export interface Disk {
   readFile(path: string): Promise<Buffer>
   /** Replaces a small file atomically and durably. Only its owner can read a secret file. */
   replaceFile(path: string, content: string | Uint8Array, options?: { isSecret?: boolean }): Promise<void>
+  /** @internal Creates a file that only occupies space. Some disks lack this. */
+  allocate?(path: string, sizeBytes: number): Promise<void>
   rename(from: string, to: string): Promise<void>
   /** Removes a file, if it exists. */
   remove(path: string): Promise<void>

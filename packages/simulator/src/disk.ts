@@ -45,6 +45,8 @@ export const healthyDisk: DiskFaults = {
 /** A machine's disk. It survives crashes. After a power loss, data that was not synced may be missing or incomplete. */
 export class SimulatedDisk {
   faults: DiskFaults = { ...healthyDisk }
+  /** @internal Writes fail that would make `usedBytes` exceed it. */
+  capacityBytes = Number.POSITIVE_INFINITY
   readonly #chance: Chance
   readonly #root = new Folder()
   /** Locked files, and the process that holds each lock. */
@@ -55,6 +57,19 @@ export class SimulatedDisk {
 
   constructor(chance: Chance) {
     this.#chance = chance
+  }
+
+  /** @internal */
+  get usedBytes(): number {
+    return this.#root
+      .files()
+      .reduce((sum, [, file]) => sum + inSectors(file.content.length + file.allocatedBytes), 0)
+  }
+
+  get #freeBytes(): number {
+    return Number.isFinite(this.capacityBytes)
+      ? Math.max(0, this.capacityBytes - this.usedBytes)
+      : totalBytes / 2
   }
 
   /** @internal Makes writes and syncs wait, as a hung drive does. Returns the function that lets them finish. */
@@ -256,11 +271,19 @@ export class SimulatedDisk {
           this.#risky(life, path, () => {
             this.#checkRename(null, path)
             const file = File.holding(content)
+            if (inSectors(file.content.length) > this.#freeBytes) throw noSpace()
             if (this.faults.isLying) file.durable = Buffer.alloc(0)
             this.#folderOf(path).change(new Map([[basename(path), file]]))
             this.#settleNames(dirname(path))
           }),
         ),
+      allocate: (path, allocatedBytes) =>
+        this.#risky(life, path, () => {
+          if (allocatedBytes > this.#freeBytes) throw noSpace()
+          this.#folderOf(path).change(
+            new Map([[basename(path), Object.assign(new File(), { allocatedBytes })]]),
+          )
+        }),
       rename: (from, to) => this.#retryWhileBusy(life, () => timed(() => this.#rename(from, to))),
       remove: path =>
         timed(() => {
@@ -278,10 +301,14 @@ export class SimulatedDisk {
           const node = this.#find(path)
           if (node === null) return null
           const isDirectory = node instanceof Folder
-          return { sizeBytes: isDirectory ? 0 : node.content.length, modifiedMs: 0, isDirectory }
+          return {
+            sizeBytes: isDirectory ? 0 : node.content.length + node.allocatedBytes,
+            modifiedMs: 0,
+            isDirectory,
+          }
         }),
       syncDirectory: path => timed(() => this.#settleNames(path)),
-      space: () => timed(() => ({ totalBytes, usableBytes: this.faults.isFull ? 0 : totalBytes / 2 })),
+      space: () => timed(() => ({ totalBytes, usableBytes: this.faults.isFull ? 0 : this.#freeBytes })),
       lock: path =>
         timed(() => {
           if (this.#locks.get(path)?.isOver === false) throw new FileLockedError(path, 'pid unknown')
@@ -296,12 +323,18 @@ export class SimulatedDisk {
     const settle = (writes: Parameters<File['settle']>[0]) => {
       if (!this.faults.isLying) file.settle(writes)
     }
+    const fits = (buffers: readonly Uint8Array[], position: number) =>
+      inSectors(buffers.reduce((end, { length }) => end + length, position)) -
+        inSectors(file.content.length) <=
+      this.#freeBytes
     return {
       write: (buffers, position) => {
+        if (!fits(buffers, position)) return Promise.reject(noSpace())
         file.put(buffers, position)
         return this.#risky(life, path, () => {})
       },
       writeDurably: (buffers, position) => {
+        if (!fits(buffers, position)) return Promise.reject(noSpace())
         const write = file.put(buffers, position)
         return this.#risky(
           life,
@@ -310,7 +343,7 @@ export class SimulatedDisk {
           () => file.giveUp([write], this.#chance),
         )
       },
-      read: (into, position) => this.#timed(life, () => file.content.copy(into, 0, position)),
+      read: (into, position) => this.#timed(life, () => file.content.subarray(position).copy(into)),
       sync: () => {
         // Windows flushes a file only through a handle that may write.
         if (isReadOnly && this.#windows !== null)
@@ -349,7 +382,7 @@ export class SimulatedDisk {
         this.#chance.happens(errorRate) || isBroken || (extraRate > 0 && this.#chance.happens(extraRate))
       if (!fails && !this.faults.isFull) return operation()
       onFailure()
-      throw fails ? failure('EIO', 'i/o error') : failure('ENOSPC', 'no space left on device')
+      throw fails ? failure('EIO', 'i/o error') : noSpace()
     })
   }
 
@@ -378,6 +411,14 @@ function lengthWithoutZeros(content: Buffer): number {
 
 function byPath([a]: [string, File], [b]: [string, File]): number {
   return a < b ? -1 : 1
+}
+
+function inSectors(sizeBytes: number): number {
+  return Math.ceil(sizeBytes / sectorBytes) * sectorBytes
+}
+
+function noSpace(): Error {
+  return failure('ENOSPC', 'no space left on device')
 }
 
 function missing(path: string): Error {

@@ -12,6 +12,8 @@ export interface Write {
 export class File {
   content: Buffer = Buffer.alloc(0)
   durable: Buffer = Buffer.alloc(0)
+  /** Space that it occupies without content. */
+  allocatedBytes = 0
   /** Dirty writes, which are not durable yet, oldest first. */
   #dirty: Write[] = []
 

@@ -24,6 +24,7 @@ import { ServerStats } from './stats.ts'
 import { initializeFiles, requireDirectories } from './storage/autocreate.ts'
 import { DataError } from './storage/data-error.ts'
 import { Database } from './storage/database.ts'
+import { Reserves } from './storage/reserves.ts'
 import type { TlsSettings } from './tls-settings.ts'
 import type { DataTree } from './tree/data-tree.ts'
 import type { ServerWorld } from './world.ts'
@@ -43,6 +44,7 @@ export class ZooKeeperServer {
   readonly #reloaded: ReloadedIdentity[] = []
   #peer: QuorumPeer | null = null
   readonly #locks: FileLock[] = []
+  readonly #reserves: Reserves
   #purging: Timer | null = null
   readonly #startedMs: number
   #isStopped = false
@@ -55,11 +57,12 @@ export class ZooKeeperServer {
    */
   constructor(settings: ServerSettings, world: ServerWorld, onFailure: (error: Error) => void) {
     this.#settings = settings
-    this.#world = world
+    this.#reserves = new Reserves(world, settings)
+    this.#world = { ...world, disk: this.#reserves.disk }
     this.#onFailure = onFailure
     this.#startedMs = world.clock.monotonicMs()
     const fail = (error: Error) => this.#fail(error)
-    this.database = new Database(world, settings, this.stats, fail)
+    this.database = new Database(this.#world, settings, this.stats, fail)
     const answer = (word: string) =>
       isFourLetterWord(word) ? answerWord(word, this.view, settings.fourLetterWords) : null
     const clientWorld = settings.values['client.certReload'] ? this.#reloading(settings.clientTls) : world
@@ -101,6 +104,7 @@ export class ZooKeeperServer {
     else await this.#joinEnsemble(quorum.sid, isDataWhole)
     if (!this.#isStopped) for (const reloaded of this.#reloaded) reloaded.start()
     const purgeHours = values['autopurge.purgeInterval']
+    if (!this.#isStopped) this.#reserves.start(() => purgeHours > 0 && this.#purge())
     if (purgeHours === 0) return
     this.#purge()
     this.#purging = this.#world.clock.every(purgeHours * 3_600_000, () => this.#purge())
@@ -232,6 +236,7 @@ export class ZooKeeperServer {
     if (!this.#hasFailed) await this.#restoring
     this.#audit?.ofServer('serverStop', 'invoked')
     this.#purging?.cancel()
+    this.#reserves.stop()
     for (const reloaded of this.#reloaded) reloaded.stop()
     await this.clients.close()
     await this.#peer?.stop()
@@ -284,6 +289,7 @@ export class ZooKeeperServer {
       settings: this.#settings,
       stats: this.stats,
       disk: this.#world.disk,
+      fullDirectories: this.#reserves.full,
       uptimeMs: this.#world.clock.monotonicMs() - this.#startedMs,
       nowMs: this.#world.clock.monotonicMs(),
     })

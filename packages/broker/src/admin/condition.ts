@@ -1,6 +1,5 @@
 import type { Broker } from '../broker.ts'
-
-const maxStallMs = 1_500
+import { diskProblems } from './disk-faults.ts'
 
 /** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
@@ -21,17 +20,14 @@ export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Brok
 export function problemsOf({ zookeeper, replicas, tiered, hanging, sharing }: Broker): string[] {
   const problems: string[] = []
   if (!zookeeper.isConnected) problems.push('The connection to ZooKeeper is lost.')
-  for (const { path, failure, damaged, progress } of replicas.directories()) {
-    if (progress.stalledMs > maxStallMs)
-      problems.push(
-        `The disk of ${path} hangs: writes have been waiting for ${Math.round(progress.stalledMs / 1000)} s.`,
-      )
+  for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
     else if (damaged.length > 0)
       problems.push(
         `Partitions in ${path} that are offline, because their logs have failed: ${damaged.slice(0, 20).join(', ')}${damaged.length > 20 ? ', …' : ''}.`,
       )
   }
+  problems.push(...diskProblems(replicas))
   let refusing = 0
   let behind = 0
   for (const { isLeader, isr, effectiveMinIsr, isUnderReplicated } of replicas.partitions()) {

@@ -6,6 +6,7 @@ import type { RequestTimes } from '../metrics/request-times.ts'
 import type { TrafficField } from '../metrics/traffic.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { Phase } from './condition.ts'
+import { diskMetrics } from './disk-faults.ts'
 import { remoteMetrics } from './remote-metrics.ts'
 import { shareMetrics } from './share-metrics.ts'
 
@@ -90,6 +91,7 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   ...durationsOf('kafka_log_logflushstats_logflushrateandtimems', 'Time that log flushes took.', ({ broker }) => [[{}, broker.metrics.logSyncs]]),
   gauge('vivarium_log_lost', 'Partitions that this broker had to recreate as their leader, because the disk came back empty: records are lost. Not in Apache Kafka.', ({ broker }) => broker.replicas.lostLogs),
 
+  ...diskMetrics,
   ...remoteMetrics,
 
   // ---- Controller: 0 on all brokers but one ----

@@ -22,6 +22,7 @@ import { isrsChanged, logDirsFailed, preferredElectionRequested, takeOver } from
 import { bringAllOnline } from './partition-states.ts'
 import { type AllocationAnswer, allocateProducerIds } from './producer-id-blocks.ts'
 import { alterReassignment, type ReassignmentAnswer, reassignmentRequested } from './reassignment.ts'
+import { type Resignation, resignReplicas } from './resignation.ts'
 import { topicChanged, topicsChanged } from './topic-changes.ts'
 import { deletionsRequested } from './topic-deletion.ts'
 import { ControllerMovedError, ZnodeEffects } from './znode-effects.ts'
@@ -168,6 +169,11 @@ export class Controller {
 
   alterPartitions(request: AlterPartitionRequest, apiVersion: number): Promise<AlterAnswer | null> {
     return this.#ask('AlterPartition', context => alterPartitions(context, request, apiVersion))
+  }
+
+  /** @internal */
+  resignReplicas(broker: number, resignations: readonly Resignation[]): Promise<number | null> {
+    return this.#ask('ResignReplicas', context => resignReplicas(context, broker, resignations))
   }
 
   allocateProducerIds(broker: number, brokerEpoch: number): Promise<AllocationAnswer | null> {

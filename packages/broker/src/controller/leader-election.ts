@@ -5,6 +5,10 @@ export type Strategy =
   | { kind: 'offline'; isUncleanAllowed: (partition: ControlledPartition) => boolean }
   | { kind: 'reassignment' }
   | { kind: 'preferred' }
+  | {
+      kind: 'resignation'
+      successors: ReadonlyMap<ControlledPartition, { leader: number; leaving: number | null }>
+    }
   | { kind: 'controlled-shutdown' }
 
 export interface Election {
@@ -24,6 +28,7 @@ export interface Election {
  * | offline | first live replica in the ISR; if there is none and it is allowed, any live replica |
  * | reassignment | first live replica in the ISR among the new ones |
  * | preferred | the first replica, if it is live and in the ISR |
+ * | resignation | the named successor, if it is live and in the ISR |
  * | controlled-shutdown | first live replica in the ISR that is not shutting down |
  */
 export function elect(
@@ -63,6 +68,12 @@ export function elect(
       const leader = replicas[0]
       if (leader === undefined || !isOnline(leader) || !isInSync(leader)) return null
       return { leader, isr, leaderRecoveryState, recipients: replicas, isUnclean: false }
+    }
+    case 'resignation': {
+      const { leader, leaving } = strategy.successors.get(partition)!
+      if (!isOnline(leader) || !isInSync(leader)) return null
+      const remaining = isr.filter(broker => broker !== leaving)
+      return { leader, isr: remaining, leaderRecoveryState, recipients: replicas, isUnclean: false }
     }
     case 'controlled-shutdown': {
       const recipients = replicas.filter(broker => context.isOnline(partition, broker, true))

@@ -19,6 +19,8 @@ const names = Object.keys(newestLevels) as FeatureName[]
 
 /** Concerns only the brokers, so clients are not told of it. Level 2 adds heartbeats. */
 const fastFailover = 'vivarium.fast.failover.version'
+/** The requests with which brokers recover from disk faults. */
+const diskRecovery = 'vivarium.disk.recovery.version'
 
 /** The registration of another broker. */
 export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
@@ -38,6 +40,7 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
   const upTo = (level: number) => ({ min_version: 1, max_version: level })
   return {
     ...Object.fromEntries(names.filter(name => !isOff(name)).map(name => [name, upTo(newestLevels[name])])),
+    [diskRecovery]: upTo(1),
     ...(values['vivarium.fast.failover.enable'] && {
       [fastFailover]: upTo(values['vivarium.fast.failover.timeout.ms'] === 0 ? 1 : 2),
     }),
@@ -116,6 +119,11 @@ export class ClusterFeatures {
   get fastFailoverLevel(): number {
     const all = [featuresOf(this.#broker.settings), ...this.#peers.values().map(({ features }) => features)]
     return Math.min(...all.map(features => features[fastFailover]?.max_version ?? 0))
+  }
+
+  /** @internal */
+  get hasDiskRecovery(): boolean {
+    return this.#peers.values().every(({ features }) => diskRecovery in features)
   }
 
   /**

@@ -94,6 +94,7 @@ export class Listeners {
 
   /** Closes all connections, and new ones until `open`. */
   refuse(reason: string): void {
+    if (this.#isOpen) this.#broker.log.error(`Refusing all connections, because ${reason}`)
     this.#isOpen = false
     for (const connection of this.#connections) connection.close(reason)
   }

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
 import { type Disk, isDiskError, type Log } from '@vivarium/platform'
+import type { DiskReserve } from '@vivarium/platform/internal'
 
 /** Linux creates a new id at each boot. */
 const systemBootId = '/proc/sys/kernel/random/boot_id'
@@ -28,6 +29,8 @@ export class LostRecords {
   readonly #folders = new Set<string>()
   /** Directories whose disk has failed. */
   readonly failed = new Map<string, Error>()
+  /** @internal These are the first writes of a startup, which may find the disk full. */
+  reserves: ReadonlyMap<string, DiskReserve> = new Map()
   /** Called when a controller knows of the losses. */
   onNoted: () => void = () => {}
 
@@ -53,7 +56,9 @@ export class LostRecords {
   }
 
   async #mayBeIn(folder: string, { isSynced, isNewCluster }: StartupFacts): Promise<boolean> {
-    const disk = this.#disk
+    const reserve = this.reserves.get(folder)
+    await reserve?.measure()
+    const disk = reserve?.disk ?? this.#disk
     const exists = async (name: string) => (await disk.stat(join(folder, name))) !== null
     const bootId = await textOf(disk, systemBootId)
     const isSameBoot = bootId !== null && bootId === (await textOf(disk, join(folder, ownBootId)))

@@ -57,6 +57,8 @@ export class Partition {
     removing: [],
   }
   readonly followers = new Map<number, FollowerProgress>()
+  /** @internal Whether this follower had no space for the last records that it fetched. */
+  lacksSpace = false
   /** An ISR that was proposed to the controller and has not been decided yet. */
   #proposedIsr: readonly number[] | null = null
   /**

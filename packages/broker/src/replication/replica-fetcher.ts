@@ -13,6 +13,7 @@ import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopic } from './by-topic.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
+import { hasSpace, hasSpaceFor } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
@@ -232,7 +233,7 @@ export class ReplicaFetcher {
       fetchOffset,
       lastFetchedEpoch: partition.log.leaderEpochs.latest,
       logStartOffset: startOffset,
-      partitionMaxBytes: this.#options.maxPartitionBytes,
+      partitionMaxBytes: hasSpace(partition) ? this.#options.maxPartitionBytes : 1,
     }
   }
 
@@ -299,7 +300,8 @@ export class ReplicaFetcher {
       return false
     }
     try {
-      if (records !== null && records.length > 0) {
+      partition.lacksSpace = records !== null && !hasSpaceFor(partition, records)
+      if (records !== null && records.length > 0 && !partition.lacksSpace) {
         log.appendAsFollower(records)
         this.#options.throttle.record(partition, records.length)
         partition.traffic.replicationBytesIn += records.length
@@ -313,7 +315,9 @@ export class ReplicaFetcher {
       return false
     }
     partition.followHighWatermark(highWatermark)
-    return log.logEndOffset !== one.fetchOffset || logStartOffset > one.startOffset
+    const hasChanged = log.logEndOffset !== one.fetchOffset || logStartOffset > one.startOffset
+    if (partition.lacksSpace && !hasChanged) this.#delay(one, null)
+    return hasChanged
   }
 
   /**

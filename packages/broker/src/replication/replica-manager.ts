@@ -19,6 +19,7 @@ import { logManagerSettings, minInSyncReplicas, topicLogConfig } from '../settin
 import type { BrokerSettings } from '../settings.ts'
 import { Appends } from './appends.ts'
 import { type ControlledReplicas, ControlRequests, type ReplicaRole } from './control-requests.ts'
+import { DiskWatch } from './disk-watch.ts'
 import { Isolation } from './isolation.ts'
 import { IsrChanges } from './isr-changes.ts'
 import { LedPartitions } from './led-partitions.ts'
@@ -85,6 +86,8 @@ export class ReplicaManager implements ControlledReplicas {
   readonly appends: Appends
   /** Log directories that may have lost records since the last run. */
   readonly losses: LostRecords
+  /** @internal */
+  readonly disks: DiskWatch
   /** Names of partitions whose log or log directory has failed. */
   readonly #offline = new Set<string>()
   #logs!: LogManager
@@ -102,7 +105,9 @@ export class ReplicaManager implements ControlledReplicas {
     this.#broker = broker
     this.#log = broker.log.named('state.change.logger')
     this.#onFailure = onFailure
+    this.disks = new DiskWatch(broker)
     this.losses = new LostRecords(broker)
+    this.losses.reserves = this.disks.reserves
     this.control = new ControlRequests(this, broker)
     this.leaderThrottle = new ReplicationThrottle('leader', broker)
     const { channels, controlChannels, clock, log, metadata, metrics, settings, zookeeper } = broker
@@ -167,6 +172,7 @@ export class ReplicaManager implements ControlledReplicas {
       {
         paths: settings.logDirs,
         failed: new Map([...failed, ...this.losses.failed]),
+        reserves: this.disks.reserves,
         brokerId: id,
         clusterId,
         compact,
@@ -230,10 +236,12 @@ export class ReplicaManager implements ControlledReplicas {
     this.led.start()
     this.#broker.configs.onTopicChange(topic => this.#logs.configure(topic))
     this.#logs.start()
+    this.disks.start(this.directories())
   }
 
   async stop(): Promise<void> {
     this.led.stop()
+    this.disks.stop()
     this.#fetchers.stop()
     await this.control.stop()
     // Undefined if the start failed early.

@@ -17,6 +17,7 @@ export const faults = [
   'refused connections during a pause',
   'freeze',
   'hung disk',
+  'full disk',
   'duplicate id',
   'failing disk',
   'failing syncs, then power loss',
@@ -144,6 +145,14 @@ export function strike(
       happened('hung disk')
       world.timeline.after(chance.between(300, 5_000), world.machine(victim.host).disk.hang())
     },
+    'full disk': () => {
+      happened('full disk')
+      for (const { host } of chance.happens(0.3) ? brokers : [victim]) {
+        const { disk } = world.machine(host)
+        // Another program takes the space, and perhaps that of the ballast, too.
+        disk.capacityBytes = chance.pick([0, disk.usedBytes, disk.usedBytes + 50_000])
+      }
+    },
     'duplicate id': () => {
       events.add('duplicate id')
       luck.duplicates.start(victim, { hasCopiedSession: chance.happens(0.5) })
@@ -205,7 +214,11 @@ export function strike(
 }
 
 function resetDisks({ world, brokers }: SimulatedCluster): void {
-  for (const { host } of brokers) world.machine(host).disk.faults = { ...healthyDisk }
+  for (const { host } of brokers)
+    Object.assign(world.machine(host).disk, {
+      faults: { ...healthyDisk },
+      capacityBytes: Number.POSITIVE_INFINITY,
+    })
 }
 
 export function heal(cluster: SimulatedCluster): void {

@@ -62,6 +62,7 @@ export async function live(seed: number): Promise<Outcome> {
     settings: focus?.settings ?? {
       // Shorter than the session timeout, as by default.
       'vivarium.fast.failover.timeout.ms': 750,
+      'vivarium.disk.reserve.bytes': 40_000,
       ...(features.isSynced && { 'log.flush.interval.messages': 1 }),
       ...(features.hasTwoDisks && { 'log.dirs': disks.join() }),
       ...(features.hasTransactions && transactionLimits),

@@ -144,11 +144,11 @@ export class LogCleaner {
     }
   }
 
-  /** A compaction writes new segments before it removes old ones. If that filled the disk, the broker would stop. */
+  /** A compaction writes new segments before it removes old ones. That must not fill the disk, but may use the reserve of a full one. */
   async #hasRoomFor(log: PartitionLog): Promise<boolean> {
     const neededBytes = Math.min(log.sizeBytes, 2 * log.config.segmentBytes)
     const { usableBytes } = await this.#disk.space(log.folder)
-    if (usableBytes > neededBytes) return true
+    if (usableBytes > neededBytes || log.reserve?.isFull) return true
     this.#postponed.set(log, this.#clock.monotonicMs() + roomCheckMs)
     this.#log.warn(
       `${log.name} is not being compacted, because that needs up to ${neededBytes} bytes and its disk has ${usableBytes} free. Free some space`,
@@ -158,6 +158,11 @@ export class LogCleaner {
 
   #giveUp(log: PartitionLog, error: Error): void {
     if (this.#stop.signal.aborted || !log.isOpen) return
+    // Only the message of an error comes from the compaction's thread.
+    if (/ENOSPC|EDQUOT/.test(error.message)) {
+      this.#postponed.set(log, this.#clock.monotonicMs() + roomCheckMs)
+      return this.#log.warn(`${log.name} is not being compacted, because its disk is full. Free some space`)
+    }
     log.isUncleanable = true
     this.#log.warn(
       `${log.name} could not be compacted and is marked uncleanable until the next restart`,

@@ -5,6 +5,8 @@ import { labelsIn } from './metric-labels.ts'
 const metricNames: Readonly<Record<FaultKind, string>> = {
   'hanging-transaction': 'vivarium_hanging_transaction',
   'dead-letters-failing': 'vivarium_share_group_dead_letters_failing',
+  'disk-full': 'vivarium_log_directory_full',
+  'disk-hung': 'vivarium_log_directory_hung',
 }
 const maxFaultsOfKind = 100
 

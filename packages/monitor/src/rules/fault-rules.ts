@@ -5,15 +5,15 @@ import { type Finding, type Rule, rule } from './rule.ts'
 function faultRule(
   kind: FaultKind,
   declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'>,
-  describe: (labels: BrokerFault['labels']) => Pick<Finding, 'labels' | 'summary'>,
+  describe: (labels: BrokerFault['labels'], broker: string) => Pick<Finding, 'labels' | 'summary'>,
 ): Rule {
   return rule({
     ...declared,
     find: ({ brokers }) =>
-      (brokers?.brokers ?? []).flatMap(({ isUp, faults = [] }) =>
+      (brokers?.brokers ?? []).flatMap(({ id, isUp, faults = [] }) =>
         faults
           .filter(fault => isUp && fault.kind === kind)
-          .map(({ labels }) => ({ ...describe(labels), value: null })),
+          .map(({ labels }) => ({ ...describe(labels, `broker-${id}`), value: null })),
       ),
   })
 }
@@ -34,7 +34,7 @@ export const faultRules: readonly Rule[] = [
     },
     ({ topic = '', partition = '', producer_id: producer = '', start_offset: offset }) => ({
       labels: { topic, partition, producer },
-      summary: `A hanging transaction of producer ${producer} blocks ${topic}-${partition}. To abort it: kafka-transactions.sh --bootstrap-server HOST:PORT abort --topic ${topic} --partition ${partition} --start-offset ${offset}`,
+      summary: `A hanging transaction of producer ${producer} blocks ${topic}-${partition}. To abort it: kafka-transactions.sh --bootstrap-broker HOST:PORT abort --topic ${topic} --partition ${partition} --start-offset ${offset}`,
     }),
   ),
   faultRule(
@@ -51,6 +51,36 @@ export const faultRules: readonly Rule[] = [
     ({ group = '' }) => ({
       labels: { group },
       summary: `The dead letters of share group ${group} cannot be written`,
+    }),
+  ),
+  faultRule(
+    'disk-full',
+    {
+      name: 'DiskReserveReached',
+      when: 'a log directory has no free space but its reserve, so that it refuses producers',
+      severity: 'critical',
+      forSeconds: 0,
+      advice:
+        'Lower retention.ms or retention.bytes of large topics, delete a topic, or enlarge the disk. Consumers go on meanwhile, and writes resume without a restart.',
+    },
+    ({ path = '' }, broker) => ({
+      labels: { broker, path },
+      summary: `${broker} has no space for new records in ${path}`,
+    }),
+  ),
+  faultRule(
+    'disk-hung',
+    {
+      name: 'DiskHung',
+      when: 'a log directory completes no writes, and its broker has not been fenced',
+      severity: 'critical',
+      forSeconds: 5,
+      advice:
+        'Check the kernel log and the volume. If the disk does not recover, kill the broker, so that other replicas take over.',
+    },
+    ({ path = '' }, broker) => ({
+      labels: { broker, path },
+      summary: `The disk of ${path} on ${broker} hangs`,
     }),
   ),
 ]

@@ -104,7 +104,7 @@ export const kafkaRules: readonly Rule[] = [
     forSeconds: 5,
     thresholds: { restartSeconds },
     advice:
-      "Check the broker's log, and start it again unless its supervisor does. Partitions with other in-sync replicas keep working.",
+      "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see its `/health` and the kernel log. Partitions with other in-sync replicas keep working.",
     find: (view, limits) =>
       (view.brokers?.brokers ?? [])
         .map(broker => ({ ...broker, name: `broker-${broker.id}` }))
@@ -200,7 +200,8 @@ export const kafkaRules: readonly Rule[] = [
     thresholds: { above: 0.85 },
     measure: ({ disk }) => (disk === null ? 0 : 1 - disk.freeBytes / disk.totalBytes),
     summarize: ratio => `has filled ${Math.round(ratio * 100)} % of its disk`,
-    advice: 'A broker stops when its disk is full. Lower retention.ms of large topics, or enlarge the disk.',
+    advice:
+      'A broker refuses producers when its disk is full, and Apache’s stops. Lower retention.ms of large topics, or enlarge the disk.',
   }),
   brokersThat({
     name: 'RecordsLost',

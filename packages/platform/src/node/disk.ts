@@ -24,6 +24,7 @@ import {
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { isInPageCache } from './page-cache.ts'
+import { nodeRandom } from './random.ts'
 import { syncInThread } from './sync-thread.ts'
 import { isWindows, retryWhileBusy } from './windows.ts'
 
@@ -75,6 +76,17 @@ export const nodeDisk: Disk = {
     await writeFile(temporary, content, { flush: true, mode: isSecret ? 0o600 : 0o644 })
     await nodeDisk.rename(temporary, path)
     await nodeDisk.syncDirectory(dirname(path))
+  },
+  allocate: async (path, sizeBytes) => {
+    const handle = await open(path, 'w', 0o644)
+    try {
+      // Not zeros, which a file system with compression would not store.
+      const piece = nodeRandom.bytes(smallReadBytes)
+      await writeAll(handle, path, Array(Math.ceil(sizeBytes / piece.length)).fill(piece), 0)
+      await handle.truncate(sizeBytes)
+    } finally {
+      await handle.close()
+    }
   },
   rename: (from, to) => retryWhileBusy(() => rename(from, to)),
   remove: async path => {

@@ -12,6 +12,8 @@ import type { AdminView } from './view.ts'
 interface Parts extends Measured {
   readonly settings: ServerSettings
   readonly disk: Disk
+  /** @internal */
+  readonly fullDirectories?: readonly string[]
 }
 
 /** A server as operators see it. Reads all values when they are requested. */
@@ -36,8 +38,12 @@ export class ServerView implements AdminView {
 
   /** Describes each problem that an operator should look at. */
   problems(): string[] {
-    if (this.#parts.peer?.isDamaged !== true) return []
+    const full = (this.#parts.fullDirectories ?? []).map(
+      path => `The disk of ${path} is full. The server exits when its reserve is used up.`,
+    )
+    if (this.#parts.peer?.isDamaged !== true) return full
     return [
+      ...full,
       'Data on disk is corrupt. The server does not vote until it has recovered the lost data from its peers.',
     ]
   }

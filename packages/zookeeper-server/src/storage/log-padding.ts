@@ -1,4 +1,5 @@
 import type { DiskFile } from '@vivarium/platform'
+import { isOutOfSpace } from '@vivarium/platform/internal'
 
 /** Zeros are written up to this far ahead of the records, if the file grows in steps of at least twice this size. */
 const maxBytesAhead = 1024 * 1024
@@ -73,13 +74,8 @@ export class LogPadding {
       this.#filledTo = to
     } catch (error) {
       // If the disk has no space for zeros, it may still have some for records, whose writes report their own errors.
-      if (!isNoRoom(error)) this.#error = error as Error
+      if (!isOutOfSpace(error)) this.#error = error as Error
     }
     this.#filling = null
   }
-}
-
-function isNoRoom(error: unknown): boolean {
-  const { code } = error as NodeJS.ErrnoException
-  return code === 'ENOSPC' || code === 'EDQUOT'
 }

@@ -1,0 +1,39 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { ControlBatch } from './control-batch.ts'
+import type { ControlledPartition, ControllerContext } from './controller-context.ts'
+import type { Deciding } from './effects.ts'
+import { bringOnline } from './partition-states.ts'
+
+export interface Resignation {
+  topic: string
+  partition: number
+  leaderEpoch: number
+  /** The next leader. A follower names the current one. */
+  successor: number
+}
+
+/** Replaces a broker as leader, or removes it from the ISR where it follows. Ignores resignations of an earlier leader epoch. */
+export function* resignReplicas(
+  context: ControllerContext,
+  broker: number,
+  resignations: readonly Resignation[],
+): Deciding<number> {
+  const successors = new Map<ControlledPartition, { leader: number; leaving: number | null }>()
+  for (const { topic, partition: index, leaderEpoch, successor } of resignations) {
+    const partition = context.topics.get(topic)?.partitions.get(index)
+    if (
+      partition?.leadership?.leaderEpoch !== leaderEpoch ||
+      context.isDeleting(topic) ||
+      successor === broker
+    )
+      continue
+    successors.set(partition, {
+      leader: successor,
+      leaving: partition.leadership.leader === broker ? null : broker,
+    })
+  }
+  const batch = new ControlBatch(context)
+  yield* bringOnline(context, batch, [...successors.keys()], { kind: 'resignation', successors })
+  yield* batch.flush()
+  return errorCode.NONE
+}

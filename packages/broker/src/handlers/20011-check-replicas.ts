@@ -1,0 +1,14 @@
+import { checkReplicas } from '@vivarium/kafka-protocol/internal'
+import { handler, type Service } from '../requests/handler.ts'
+
+export { permission } from './20003-trace-producers.ts'
+
+/** A leader looks for a successor (`disks/resignations.ts`). */
+const service = handler(checkReplicas, [0, 0], ({ partitions }, _context, { replicas }) => ({
+  areFit: partitions.map(({ topic, partition }) => {
+    const log = replicas.partition(topic, partition)?.log
+    return log?.reserve?.isAmple === true
+  }),
+}))
+
+export default { ...service, isAnnounced: () => false } satisfies Service

@@ -1,0 +1,16 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { resignReplicas } from '@vivarium/kafka-protocol/internal'
+import { handler, type Service } from '../requests/handler.ts'
+
+export { permission } from './20003-trace-producers.ts'
+
+/** A broker gives up roles that its disk cannot serve (`disks/resignations.ts`). */
+const service = handler(
+  resignReplicas,
+  [0, 0],
+  async ({ brokerId, partitions }, _context, { controller }) => ({
+    errorCode: (await controller.resignReplicas(brokerId, partitions)) ?? errorCode.NOT_CONTROLLER,
+  }),
+)
+
+export default { ...service, isAnnounced: () => false } satisfies Service

@@ -1,0 +1,126 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { deleteTopics, errorCode, incrementalAlterConfigs, offsetCommit } from '@vivarium/kafka-protocol'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { type ClusterWithTopic, clusterWithOrders } from './orders.ts'
+import { isWhole } from './replicas.ts'
+
+const settings = {
+  'vivarium.disk.reserve.bytes': 60_000,
+  'min.insync.replicas': 2,
+  'log.segment.bytes': 2 ** 30,
+  'log.retention.ms': -1,
+  'log.retention.check.interval.ms': 300_000,
+  'replica.lag.time.max.ms': 30_000,
+  'auto.leader.rebalance.enable': 'false',
+}
+
+async function scene() {
+  const made = await clusterWithOrders(1, [[1, 2, 3]], settings)
+  const { world, cluster, client } = made
+  await world.pass(2_000)
+  const state = () => cluster.brokers[1]!.broker!.metadata.partition('orders', 0)!
+  const write = () =>
+    during(world, 'a write ends', client.write(state().leader, 'orders', 0, 'x'.repeat(5_000)))
+  const writeUntil = async (code: number, withinMs: number) => {
+    for (const endMs = world.nowMs + withinMs; (await write()) !== code; await world.pass(20))
+      assert.ok(world.nowMs < endMs, `no write returns ${code}`)
+  }
+  for (let n = 0; n < 40; n++) await write()
+  return {
+    ...made,
+    state,
+    write,
+    writeUntil,
+    disks: cluster.brokers.map(({ host }) => world.machine(host).disk),
+  }
+}
+
+async function lowerRetention({ world, client }: ClusterWithTopic): Promise<void> {
+  const configs = [{ name: 'retention.ms', configOperation: 0, value: '1000' }]
+  const resources = [{ resourceType: 2, resourceName: 'orders', configs }]
+  const response = await during(
+    world,
+    'it is altered',
+    client.ask(1, incrementalAlterConfigs, 1, { resources }),
+  )
+  assert.equal(response!.responses[0]!.errorCode, errorCode.NONE)
+}
+
+async function assertReadable({ world, client }: ClusterWithTopic, id: number): Promise<void> {
+  const fetched = await during(world, 'it is read', client.fetch({ id, epoch: -1 }, 'orders', 0, 0))
+  assert.ok(fetched!.records!.length > 0)
+}
+
+for (const [who, leftBytes] of [
+  ['producers', 150_000],
+  ['other programs', 0],
+] as const)
+  test(`when ${who} fill all disks, reads and commits go on, and writes resume after the retention is lowered`, async () => {
+    const made = await scene()
+    const { world, cluster, client, disks, writeUntil } = made
+    for (const disk of disks) disk.capacityBytes = disk.usedBytes + leftBytes
+    await world.pass(leftBytes === 0 ? 0 : 1_100)
+    await writeUntil(errorCode.KAFKA_STORAGE_ERROR, 5_000)
+    await during(world, 'the offsets topic is created', client.coordinator('readers'))
+    await world.pass(3_000)
+    await assertReadable(made, 1)
+    const coordinator = await during(world, 'it is found', client.coordinator('readers'))
+    const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, committedOffset: 1 }] }]
+    const committed = await during(
+      world,
+      'it commits',
+      client.ask(coordinator!, offsetCommit, 8, { groupId: 'readers', topics }),
+    )
+    assert.equal(committed!.topics[0]!.partitions[0]!.errorCode, errorCode.NONE)
+    assert.ok(isWhole(cluster))
+    for (const { broker } of cluster.brokers)
+      assert.match(broker!.problems().join(), /The disk of \/kafka is full/)
+    await lowerRetention(made)
+    await writeUntil(errorCode.NONE, 2_000)
+  })
+
+test('a broker whose disk fills alone hands over, leaves the ISR, and returns', async () => {
+  const { world, disks, state, write, writeUntil } = await scene()
+  disks[0]!.capacityBytes = disks[0]!.usedBytes
+  await world.until('another broker leads', 3_000, () => state().leader === 2)
+  for (let n = 0; n < 20; n++) await writeUntil(errorCode.NONE, 2_000)
+  const { isr, leaderEpoch } = state()
+  assert.deepEqual(isr, [2, 3])
+  await world.pass(5_000)
+  assert.equal(state().leaderEpoch, leaderEpoch)
+  disks[0]!.capacityBytes *= 10
+  await world.until('it is in sync', 3_000, () => state().isr.length === 3)
+  assert.equal(await write(), errorCode.NONE)
+})
+
+for (const remedy of ['retention', 'deletion'])
+  test(`killed brokers start without a free byte or a ballast, and recover through ${remedy}`, async () => {
+    const made = await scene()
+    const { world, cluster, client, disks, state } = made
+    for (const broker of cluster.brokers) broker.kill()
+    for (const disk of disks) {
+      disk.replace('/kafka/.disk-reserve')
+      disk.capacityBytes = disk.usedBytes
+    }
+    for (const broker of cluster.brokers) broker.boot()
+    await world.until('all are in sync', 10_000, () => isWhole(cluster))
+    await world.pass(35_000)
+    await assertReadable(made, state().leader)
+    const controller = await during(world, 'it is known', client.controller())
+    if (remedy === 'retention') await lowerRetention(made)
+    else void client.ask(controller!, deleteTopics, 4, { topicNames: ['orders'], timeoutMs: 1_000 })
+    await world.until('there is space', 3_000, () =>
+      cluster.brokers.every(({ broker }) => broker!.problems().length === 0),
+    )
+  })
+
+test('a ZooKeeper server on a full disk goes on with its ballast, so that the retention can be lowered', async () => {
+  const made = await scene()
+  const [member] = made.cluster.ensemble.members
+  const { disk } = made.world.machine(member!.host)
+  await made.world.pass(5_000)
+  disk.capacityBytes = disk.usedBytes
+  for (let n = 0; n < 100; n++) await lowerRetention(made)
+  assert.match(member!.server!.view.problems().join(), /is full/)
+})

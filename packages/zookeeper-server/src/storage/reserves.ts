@@ -1,0 +1,49 @@
+import { background, type Disk, type Timer } from '@vivarium/platform'
+import { DiskReserve, defaultReserveBytes } from '@vivarium/platform/internal'
+import type { ServerSettings } from '../settings.ts'
+import type { ServerWorld } from '../world.ts'
+
+const checkMs = 5_000
+
+/** The reserves of `dataDir` and `dataLogDir`. A server that has used them up exits, because one that waited would stall its clients. */
+export class Reserves {
+  /** The disk, with writes that may use the reserves. */
+  readonly disk: Disk
+  readonly #world: ServerWorld
+  readonly #reserves: DiskReserve[] = []
+  #timer: Timer | null = null
+
+  constructor(world: ServerWorld, { directories }: ServerSettings) {
+    this.#world = world
+    this.disk = world.disk
+    const log = world.log.named('FileTxnSnapLog')
+    for (const { path } of directories) {
+      const options = { path, reserveBytes: defaultReserveBytes, whenExhausted: 'fail' } as const
+      const reserve: DiskReserve = new DiskReserve({ ...world, disk: this.disk, log }, options)
+      this.#reserves.push(reserve)
+      this.disk = reserve.disk
+    }
+  }
+
+  /** The directories that have only their reserve left. */
+  get full(): string[] {
+    return this.#reserves.filter(({ isFull }) => isFull).map(({ path }) => path)
+  }
+
+  /** Calls `onFull` periodically while a disk is full. */
+  start(onFull: () => void): void {
+    const { clock, log } = this.#world
+    const check = async () => {
+      for (const reserve of this.#reserves) await reserve.check()
+      if (this.full.length > 0 && this.#timer !== null) onFull()
+    }
+    const run = () =>
+      background(check(), error => log.warn(`Cannot check the free disk space: ${error.message}`))
+    this.#timer = clock.every(checkMs, run)
+  }
+
+  stop(): void {
+    this.#timer?.cancel()
+    this.#timer = null
+  }
+}
