@@ -64,7 +64,7 @@ export async function fetchOffsets(
   { groupId, topics = [], resolveOffsets }: AdminArgument<'fetchOffsets'>,
 ): Promise<{ topic: string; partitions: FetchOffsetsPartition[] }[]> {
   need(groupId, `Invalid groupId ${groupId}`)
-  need(Array.isArray(topics), 'Expected topic or topics array to be set')
+  need(Array.isArray(topics), 'Expected topics array to be set')
   return connection.use(async cluster => {
     const wanted = (await Promise.all(topics.map(topic => currentPartitionsOf(cluster, topic)))).flat()
     const committed = await new Admin(cluster).listConsumerGroupOffsets(

@@ -1,4 +1,4 @@
-import { Admin, errorCodes, PartitionsError, type Refusal } from '@vivarium/kafka-client'
+import { Admin, PartitionsError } from '@vivarium/kafka-client'
 import type { Connection } from '../client/connection.ts'
 import { checkTopic, latest, need, offsetOf, partitionOf } from '../common/checks.ts'
 import { currentPartitionsOf } from '../common/metadata.ts'
@@ -9,7 +9,6 @@ import {
   KafkaJSBrokerNotFound,
   KafkaJSDeleteTopicRecordsError,
   KafkaJSNonRetriableError,
-  KafkaJSOffsetOutOfRange,
 } from '../types/errors.ts'
 
 export async function fetchTopicOffsets(
@@ -74,7 +73,7 @@ export async function deleteTopicRecords(
       if (!(error instanceof PartitionsError)) throw error
       const refused = error.refusals.map(refusal => ({
         ...entryOf(refusal.partition),
-        error: errorOf(refusal),
+        error: protocolErrorOf(refusal.error),
       }))
       const cause = new KafkaJSDeleteTopicRecordsError({ partitions: refused })
       throw new KafkaJSNonRetriableError(cause, { cause })
@@ -88,11 +87,4 @@ export async function deleteTopicRecords(
         )
     }
   })
-}
-
-function errorOf({ topic, partition, error }: Refusal) {
-  const translated = protocolErrorOf(error)
-  return error.code === errorCodes.OFFSET_OUT_OF_RANGE
-    ? new KafkaJSOffsetOutOfRange(translated, { topic, partition })
-    : translated
 }

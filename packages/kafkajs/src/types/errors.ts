@@ -235,7 +235,7 @@ export class KafkaJSConnectionClosedError extends KafkaJSConnectionError {
 
   constructor(problem: Problem = '', details?: { host: string; port: number }) {
     super(problem)
-    Object.assign(this, details)
+    Object.assign(this, details, details && { broker: `${details.host}:${details.port}` })
   }
 }
 
