@@ -89,3 +89,67 @@ test('restarts and elections are found, also if no sample saw the process down',
     { ts: 2, kind: 'restart', text: 'broker-1 restarted' },
   ])
 })
+
+test('entries rank by what they say, by their server and level, and then by their distance', () => {
+  const ranked = [
+    entry(9, 'other', 'WARN', 'The certificate has expired'),
+    entry(10, 'other', 'WARN', 'OutOfMemoryError'),
+    entry(11, 'other', 'WARN', 'heap out of memory'),
+    entry(8, 'broker-1', 'ERROR', 'own error'),
+    entry(7, 'broker-1', 'INFO', 'Stopping: SIGTERM'),
+    entry(6, 'other', 'WARN', 'about a replica'),
+    entry(-4, 'broker-1', 'WARN', 'own warning'),
+    entry(5, 'other', 'ERROR', 'other error'),
+    entry(1, 'other', 'WARN', 'about the quorum'),
+    entry(60, 'broker-1', 'WARN', 'a minute later'),
+  ]
+  const causes = [brokerDown, { ...alert('ErrorBurst', {}), startsAt: startsAt + 300_000 }]
+  const hidden = entry(0, 'broker-1', 'INFO', 'Not Stopping: yet')
+  assert.deepEqual(
+    rankLogs([hidden, ...ranked.toReversed()], causes).events.map(one => one.message),
+    ranked.map(one => one.message),
+  )
+  assert.deepEqual(
+    ranked.map(one => Number(rankLogs([one], causes).evidence !== null)),
+    [1, 1, 1, 1, 1, 1, 1, 0, 0, 0],
+  )
+  assert.notEqual(rankLogs([ranked[8]!], [alert('NoLeader', {})]).evidence, null)
+})
+
+test('a repeated entry is shown once: the first since the start, or else the last, with a bounded stack', () => {
+  const shown = (...times: number[]) =>
+    rankLogs(
+      times.map(at => entry(at, 's', 'WARN', 'x', 's'.repeat(2_001))),
+      [brokerDown],
+    ).events
+  const expected = {
+    server: 's',
+    level: 'WARN',
+    message: 'x',
+    kind: 'log',
+    count: 3,
+    stack: 's'.repeat(2_000),
+  }
+  assert.deepEqual(shown(-5, -4, 9), [{ ...expected, ts: startsAt - 4_000 }])
+  assert.deepEqual(shown(-9, -8, -7), [{ ...expected, ts: startsAt - 7_000 }])
+})
+
+test('only the entries of its own server have raised an alert', () => {
+  const entries = ['host1', 'host2'].map(server =>
+    entry(0, server, 'INFO', 'Expiring session 0x1, timeout of 4000ms exceeded'),
+  )
+  const { events } = rankLogs(entries, [brokerDown, alert('SessionExpiryBurst', { server: 'host2' })])
+  assert.deepEqual(
+    events.map(({ server }) => server),
+    ['host2'],
+  )
+})
+
+test('a configuration change names its entity', () => {
+  const entries = ['', 'Quoting: '].map((prefix, at) =>
+    entry(at * 9, 'b', 'INFO', `${prefix}Processing override for entityPath: topics/orders with`),
+  )
+  assert.deepEqual(configEvents(entries), [
+    { ts: startsAt, kind: 'config', text: 'The configuration of topics/orders changed' },
+  ])
+})

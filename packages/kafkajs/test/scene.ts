@@ -2,7 +2,7 @@
 import { after, before, type TestContext } from 'node:test'
 import { startCluster, type TestCluster } from '@vivarium/testing'
 import { until } from '../../test-support/src/until.ts'
-import { type ConsumerConfig, Kafka, logLevel } from '../src/index.ts'
+import { type ConsumerConfig, Kafka, type LoggerEntryContent } from '../src/index.ts'
 
 export let cluster: TestCluster
 let scenes = 0
@@ -20,9 +20,13 @@ export const numbered = (count: number, partition = 0) =>
 export async function scene(t: TestContext, partitions = 1) {
   const topic = `topic-${++scenes}`
   await cluster.createTopic(topic, { partitions })
+  const logged: LoggerEntryContent[] = []
   const kafka = new Kafka({
     brokers: cluster.bootstrapServers,
-    logLevel: logLevel.NOTHING,
+    logCreator:
+      () =>
+      ({ log }) =>
+        logged.push(log),
     connectionTimeout: 60_000,
   })
   const [producer, admin] = [kafka.producer(), kafka.admin()]
@@ -36,5 +40,5 @@ export async function scene(t: TestContext, partitions = 1) {
   }
   const committed = async () =>
     (await admin.fetchOffsets({ groupId: topic, topics: [topic] }))[0]!.partitions.map(({ offset }) => offset)
-  return { topic, kafka, producer, admin, subscribe, committed }
+  return { topic, kafka, producer, admin, subscribe, committed, logged }
 }

@@ -1,5 +1,8 @@
 import assert from 'node:assert/strict'
+import { readFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { test } from 'node:test'
+import { depthOf, explains, isCause, isFatal, isLasting, isOutage, isRoot } from '../src/alerts/causes.ts'
 import { Incidents } from '../src/alerts/incidents.ts'
 import type { AlertRecord } from '../src/records.ts'
 import { rules } from '../src/rules/rules.ts'
@@ -12,7 +15,8 @@ type Life = readonly [name: string, pending: number, firing: number, over: numbe
 function notifications(lives: readonly Life[], silenced: readonly string[] = []): string[] {
   const incidents = new Incidents()
   const lines: string[] = []
-  for (let second = 0; second < 600; second++) {
+  const seconds = lives.some(([, , , over]) => over > 999) ? 1_300 : 600
+  for (let second = 0; second < seconds; second++) {
     const open = lives
       .filter(([, pending, , over]) => second >= pending && second < over)
       .map(([name, , firing]) => {
@@ -155,4 +159,99 @@ test('a resolved incident does not absorb the consequences of the next one', () 
     ['LeaderChanged', 40, 41, 999],
   ])[2]
   assert.equal(second, '43 firing: ServerDown b, LeaderChanged')
+})
+
+const down: Life = ['BrokerDown 1', 0, 5, 999]
+const brief: Life = ['BrokerDown 1', 0, 5, 20]
+const [fires, resolves] = ['5 firing: BrokerDown 1', '20 resolved: BrokerDown 1']
+const pair: Life[] = [
+  ['ServerDown a', 0, 3, 20],
+  ['ServerDown b', 0, 3, 20],
+]
+const ofPair = ['3 firing: ServerDown a, ServerDown b', '20 resolved: ServerDown a, ServerDown b']
+
+// biome-ignore format: a table
+const timelines: [title: string, lives: Life[], expected: string[], silenced?: string[]][] = [
+  ['an outage within 20 s belongs to its cause', [down, ['UnderMinIsr', 24, 24, 999]], [fires]],
+  ['an outage after 20 s is an escalation', [down, ['UnderMinIsr', 25, 25, 999]], [fires, '25 firing: UnderMinIsr']],
+  ['other consequences have 90 s', [down, ['IsrShrinks', 94, 94, 999], ['SlowWrites', 95, 95, 999]], [fires, '95 firing: SlowWrites']],
+  ['events within 90 s after the end are its aftermath', [brief, ['IsrShrinks', 109, 109, 999], ['SlowWrites', 110, 110, 999]], [fires, resolves, '110 firing: SlowWrites']],
+  ['an aftermath is reported after 20 minutes', [brief, ['IsrShrinks', 10, 10, 9_999]], [fires, resolves, '1220 firing: IsrShrinks']],
+  ['an outage after the resolution is new', [brief, ['UnderMinIsr', 21, 21, 999]], [fires, resolves, '21 firing: UnderMinIsr']],
+  ['an outage during the recovery is not', [brief, ['UnderReplicated', 0, 9, 30], ['UnderMinIsr', 25, 25, 40]], [fires, '40 resolved: BrokerDown 1']],
+  ['a pending consequence delays the resolution', [brief, ['UnderReplicated', 0, 999, 90]], [fires, '90 resolved: BrokerDown 1']],
+  ['a crash loop pages once', [brief, ['UnderReplicated', 0, 1, 100], ['BrokerDown 1', 30, 35, 90]], [fires, '100 resolved: BrokerDown 1']],
+  ['a cause that returns after the resolution pages again', [brief, ['BrokerDown 1', 21, 26, 999]], [fires, resolves, '26 firing: BrokerDown 1']],
+  ['an incident lasts as long as any of its causes', [brief, ['BrokerDown 2', 0, 5, 30]], [`${fires}, BrokerDown 2`, '30 resolved: BrokerDown 1, BrokerDown 2']],
+  ['the election that ends a double failure belongs to it', [...pair, ['LeaderChanged', 24, 24, 999]], ofPair],
+  ['a later election does not', [...pair, ['LeaderChanged', 25, 25, 999]], [...ofPair, '25 firing: LeaderChanged']],
+  ['a full disk explains a crash at any time, but only of its own process', [['BrokerDiskFull 1', 0, 0, 999], ['BrokerDown 1', 200, 200, 999], ['BrokerDown 2', 300, 300, 999]], ['7 firing: BrokerDiskFull 1', '300 firing: BrokerDown 2']],
+  ['a crash explains only its own fatal errors', [down, ['UnrecoverableError 1', 9, 9, 999], ['UnrecoverableError 2', 9, 9, 999]], [fires, '9 firing: UnrecoverableError 2']],
+  ['fatal errors wait for each other, and for nothing else', [['DataUnreadable a', 0, 0, 999], ['DataUnreadable b', 0, 2, 999], ['ConsumerStuck', 0, 1, 999], ['SlowWrites', 0, 999, 9]], ['1 firing: ConsumerStuck', '2 firing: DataUnreadable a', '2 firing: DataUnreadable b']],
+  ['an alert waits at most 7 s for its cause', [['UnderMinIsr', 0, 0, 999], ['BrokerDown 1', 0, 999, 99], ['NoLeader', 0, 999, 99]], ['7 firing: UnderMinIsr']],
+  ['an alert waits neither for its consequences nor for unrelated causes', [['OfflinePartitions', 0, 0, 999], ['UnderMinIsr', 0, 5, 999], ['ServerDown a', 0, 999, 9], ['LeaderChanged', 0, 999, 9]], ['0 firing: OfflinePartitions']],
+  ['the deepest cause leads, and critical consequences page nobody', [['UnderMinIsr', 0, 5, 999], ['DataUnreadable 1', 5, 5, 999], down], [fires]],
+  ['an alert does not wait for a silenced cause', [['UnderMinIsr', 0, 1, 999], down], ['1 firing: UnderMinIsr'], ['BrokerDown 1']],
+  ['a silenced cause takes no other with it', [down, ['BrokerDown 2', 0, 5, 9]], ['5 firing: BrokerDown 2', '9 resolved: BrokerDown 2'], ['BrokerDown 1']],
+]
+for (const [title, lives, expected, silenced] of timelines)
+  test(title, () => assert.deepEqual(notifications(lives, silenced), expected))
+
+test('a notification lists up to 20 consequences, and is neither repeated nor left open after a restart', () => {
+  const [now, cause] = [{ nowMs: 0, wallMs: 0 }, alert({})]
+  for (const [count, last] of [
+    [0, undefined],
+    [20, 'NoLeader: server-1 is down'],
+    [22, '… and 2 more'],
+  ] as const) {
+    const effects = Array.from({ length: count }, (_, i) => alert({ rule: 'NoLeader', fingerprint: `${i}` }))
+    const incidents = new Incidents()
+    const lines = incidents
+      .update([cause, ...effects], now, () => false)[0]!
+      .annotations.consequences?.split('\n')
+    assert.deepEqual([lines?.length ?? 0, lines?.at(-1)], [Math.min(count, 21), last])
+    const adopting = new Incidents()
+    adopting.adopt(incidents.notified, 0)
+    for (const next of [new Incidents(incidents.state), adopting]) {
+      assert.deepEqual(
+        next.update([cause], now, () => false),
+        [],
+      )
+      assert.deepEqual(
+        [next.update([], now, () => false).map(({ state }) => state), next.notified],
+        [['resolved'], []],
+      )
+      next.update([], { ...now, nowMs: 90_000 }, () => false)
+      assert.deepEqual(next.state, [])
+    }
+  }
+})
+
+test('a warning hides no critical alert, and a disk that is only filling up hides nothing', () => {
+  const outage = alert({ rule: 'NoLeader', fingerprint: 'outage' })
+  for (const cause of [alert({ severity: 'warning' }), alert({ rule: 'ServerDiskFull', value: 0.9 })])
+    assert.equal(new Incidents().update([cause, outage], { nowMs: 0, wallMs: 0 }, () => false).length, 2)
+})
+
+test('the tables of causes name only rules that exist', () => {
+  const source = readFileSync(new URL('../src/alerts/causes.ts', import.meta.url), 'utf8')
+  const names = new Set(source.match(/(?<=')[A-Z]\w+(?=')/g))
+  assert.deepEqual([...names.difference(new Set(rules.map(({ name }) => name)))], [])
+})
+
+test('which alerts hide which others changes only on purpose', t => {
+  const all = rules.map(({ name }) => alert({ rule: name, value: 1 })).sort((a, b) => depthOf(a) - depthOf(b))
+  const namesOf = (isSo: (one: AlertRecord) => boolean) =>
+    all
+      .filter(isSo)
+      .map(({ rule }) => rule)
+      .sort()
+      .join(' ')
+  const lines = [
+    ...[isRoot, isFatal, isOutage, isLasting].map(isSo => `${isSo.name}: ${namesOf(isSo)}`),
+    ...all.filter(isCause).map(cause => `${cause.rule} explains: ${namesOf(one => explains(cause, one))}`),
+  ]
+  t.assert.fileSnapshot(`${lines.join('\n')}\n`, join(import.meta.dirname, 'causes.txt'), {
+    serializers: [String],
+  })
 })

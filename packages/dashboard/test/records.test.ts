@@ -523,3 +523,53 @@ test('a body that is not declared as JSON is refused instead of ignored', async 
   const response = await fetch(`${origin}/topics/dead/replays`, { method: 'POST', body: '{"to":"mails"}' })
   assert.match(await response.text(), /content-type: application\/json/)
 })
+
+test('a replay resumes at the given offsets, and one that fails says where to resume', async () => {
+  const back = { value: 'back', headers: [['__dlq.errors.topic', 'resumed']] } as const
+  await topicWith('resumed')
+  await topicWith('resuming', [back, back, back])
+  const resumeAt = [{ partition: 0, offset: 1 }]
+  const { id: _, ...view } = await replay('resuming', { resumeAt, where: { only: '0:0,0:1,0:9' } })
+  assert.deepEqual(view, {
+    ...{ kind: 'replay', state: 'done', share: 1, written: 1, targets: ['resumed'] },
+    ...{ skipped: { deleted: 1 }, notices: [], error: null, resume: null },
+  })
+  assert.deepEqual((await replay('resuming', { where: { only: '0:0', search: 'absent' } })).skipped, {})
+  await producer.send([{ topic: 'resuming', value: 'without an origin' }])
+  assert.deepEqual((await replay('resuming', { resumeAt })).resume!.resumeAt, resumeAt)
+})
+
+test('single records are copied in the given order, or not at all', async () => {
+  await topicWith('picked', [{ value: 'a' }, { value: 'b' }])
+  await topicWith('picks')
+  const copy = (status: number, ...offsets: number[]) =>
+    post<TransferView>(
+      '/topics/picked/copies',
+      { to: 'picks', messages: offsets.map(offset => ({ partition: 0, offset })) },
+      status,
+    )
+  assert.match((await copy(404, 0, 7)).error!, /picked.*7|7.*picked/)
+  assert.equal((await copy(201, 1, 0)).written, 2)
+  assert.deepEqual(values(await browse('picks', { from: 'oldest' })), ['b', 'a'])
+  assert.match(await get('/topics/picked/export?from=live&isPreview=true'), /a live tail has no end/)
+})
+
+test('an import that fails says how many records it has written, and a preview writes none', async () => {
+  await topicWith('partial')
+  const file = `${'{"value":1}\n'.repeat(2_000)}{}`
+  assert.match(
+    (await post<TransferView>('/topics/partial/import?isPreview=true', file, 400)).error!,
+    /plain lines$/,
+  )
+  assert.match(
+    (await post<TransferView>('/topics/partial/import', file, 400)).error!,
+    /\(2000 records were imported before\)$/,
+  )
+  assert.equal(linesOf(await get('/topics/partial/export')).length, 2_000)
+  await ended('partial')
+  const all: TransferView[] = JSON.parse(await get('/topics/partial/transfers'))
+  assert.deepEqual(
+    all.map(one => `${one.kind} ${one.state} ${one.share} ${one.targets}`),
+    ['import failed 1 partial', 'export done 1 '],
+  )
+})

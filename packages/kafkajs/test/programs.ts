@@ -1,7 +1,7 @@
 // Programs for kafkajs. Each returns what it has seen, which must be the same with the adapter.
 import { setTimeout as delay } from 'node:timers/promises'
-import type * as Kafkajs from '@vivarium/kafkajs'
-import { until } from './brokers.ts'
+import { until } from '../../test-support/src/until.ts'
+import type * as Kafkajs from '../src/index.ts'
 
 export type Library = typeof Kafkajs
 
@@ -16,11 +16,51 @@ export interface Scene {
   consumer(config?: Partial<Kafkajs.ConsumerConfig>): Promise<Kafkajs.Consumer>
 }
 
-const waitFor = (isSo: () => boolean | Promise<boolean>) =>
-  until(isSo, () => `still not true: ${isSo}`, 60_000)
+/** Returns what a program has seen, with its names made neutral. */
+export async function run(
+  library: Library,
+  broker: string,
+  name: string,
+  program: (scene: Scene) => Promise<unknown>,
+): Promise<unknown> {
+  const kafka = new library.Kafka({ brokers: [broker], logLevel: 0, connectionTimeout: 30_000 })
+  await using clients = new AsyncDisposableStack()
+  const connected = async <Client extends Pick<Kafkajs.Admin, 'connect' | 'disconnect'>>(client: Client) => {
+    clients.defer(() => client.disconnect())
+    await client.connect()
+    return client
+  }
+  const admin = await connected(kafka.admin())
+  const configEntries = [{ name: 'retention.ms', value: '-1' }]
+  await admin.createTopics({ topics: [{ topic: name, numPartitions: 2, configEntries }] })
+  const consumer: Scene['consumer'] = async config => {
+    const one = await connected(kafka.consumer({ groupId: name, maxWaitTimeInMs: 100, ...config }))
+    await one.subscribe({ topics: [name], fromBeginning: true })
+    return one
+  }
+  const seen = await program({
+    library,
+    kafka,
+    admin,
+    producer: await connected(kafka.producer()),
+    name,
+    consumer,
+  })
+  // A client-side throttle time is a field that kafkajs leaks from its protocol layer.
+  const plain = JSON.stringify(seen, (key, value) => {
+    if (key === 'port') return broker.endsWith(`:${value}`)
+    return key === 'clientSideThrottleTime' ? undefined : key === 'clusterId' ? value.length : value
+  })
+  return JSON.parse(plain.replaceAll(name, 'NAME'))
+}
+
+const waitFor = (isSo: () => boolean | Promise<boolean>) => until(isSo, () => `still not true: ${isSo}`)
 const numbered = (count: number) => Array.from({ length: count }, (_, i) => ({ partition: 0, value: `${i}` }))
 const byPartition = <T extends { partition: number }>(list: T[]) =>
   list.toSorted((a, b) => a.partition - b.partition)
+
+/** The adapter also returns the other fields that the types of kafkajs declare. */
+const resourcesOf = ({ resources }: Kafkajs.DescribeAclResponse) => resources
 
 /** The parts of an error on which programs decide. */
 function describeError(error: unknown): object {
@@ -306,6 +346,119 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
     )
   },
 
+  async 'the cluster as an assigner sees it'(scene) {
+    const { name: topic, library } = scene
+    await scene.producer.send({ topic, messages: numbered(2) })
+    let cluster!: Kafkajs.Cluster
+    const spy: Kafkajs.PartitionAssigner = args => {
+      cluster = args.cluster
+      return library.PartitionAssigners.roundRobin(args)
+    }
+    const consumer = await scene.consumer({ partitionAssigners: [spy] })
+    await consumer.run({ eachMessage: async () => {} })
+    const other = `${topic}-other`
+    await scene.admin.createTopics({ topics: [{ topic: other }] })
+    await cluster.addTargetTopic(other)
+    await cluster.refreshMetadataIfNecessary()
+    const partitions = [{ partition: 0 }]
+    const seen = await outcomesOf(
+      () =>
+        cluster.findTopicPartitionMetadata(other).map(({ offlineReplicas: _, ...documented }) => documented),
+      () => cluster.findLeaderForPartitions(topic, [0, 1, 9]),
+      async () => (await cluster.findGroupCoordinatorMetadata({ groupId: topic })).coordinator,
+      () => cluster.fetchTopicsOffset([{ topic, partitions, fromBeginning: true }]),
+      () => cluster.fetchTopicsOffset([{ topic, partitions, fromBeginning: false }]),
+      () => cluster.fetchTopicsOffset([{ topic, partitions, fromTimestamp: 1 }]),
+      async () => (await cluster.metadata()).brokers.map(({ nodeId, port }) => ({ nodeId, port })),
+      async () =>
+        (await cluster.metadata()).topicMetadata.find(one => one.topic === topic)!.partitionMetadata.length,
+      () => [cluster.getNodeIds().map(Number), cluster.isConnected()],
+    )
+    await consumer.disconnect()
+    return [seen, cluster.isConnected()]
+  },
+
+  async 'patterns, and the groups that are running'(scene) {
+    const { kafka, admin, name: topic } = scene
+    const replicaAssignment = [1, 0, 2].map(partition => ({ partition, replicas: [1] }))
+    await admin.createTopics({
+      topics: [{ topic: `${topic}-a`, replicaAssignment }, { topic: `${topic}-ignored` }],
+    })
+    await admin.createPartitions({
+      topicPartitions: [{ topic, count: 3, assignments: [[1]] }],
+      validateOnly: true,
+    })
+    const consumer = await scene.consumer()
+    await consumer.subscribe({ topic: new RegExp(`^${topic}-a`), fromBeginning: true })
+    const seen = watch(consumer, 'GROUP_JOIN')
+    await consumer.run({ eachMessage: async () => {} })
+    for (const client of [
+      kafka.admin(),
+      kafka.producer(),
+      kafka.consumer({ groupId: topic }),
+    ] as Kafkajs.Admin[]) {
+      for (const key of ['CONNECT', 'DISCONNECT'] as const)
+        client.on(client.events[key], ({ type }) => seen.push(type))
+      await client.connect()
+      await client.disconnect()
+    }
+    return outcomesOf(
+      () => seen,
+      async () => (await admin.listGroups()).groups.filter(({ groupId }) => groupId === topic),
+      async () => (await admin.listTopics()).includes('__consumer_offsets'),
+      () => admin.resetOffsets({ groupId: topic, topic, earliest: false }),
+      () => admin.deleteGroups([topic]),
+    )
+  },
+
+  async 'the ends of partitions, and refused changes'({ admin, producer, name: topic }) {
+    await producer.send({ topic, messages: numbered(3) })
+    const deleteBefore = (partition: number, offset: string) =>
+      admin
+        .deleteTopicRecords({
+          topic,
+          partitions: [
+            { partition: 1, offset: '0' },
+            { partition, offset },
+          ],
+        })
+        .catch(error => {
+          const refused: Kafkajs.KafkaJSDeleteTopicRecordsErrorPartition[] = (error.cause ?? error).partitions
+          return [describeError(error), refused.map(one => ({ ...one, error: describeError(one.error) }))]
+        })
+    const resource = { type: 2, name: topic } as const
+    const offsets = async (resolveOffsets: boolean) =>
+      byPartition(
+        (await admin.fetchOffsets({ groupId: topic, topics: [topic], resolveOffsets }))[0]!.partitions,
+      )
+    return outcomesOf(
+      async () => byPartition(await admin.fetchTopicOffsetsByTimestamp(topic, Date.now() + 3_600_000)),
+      () => offsets(true),
+      () => offsets(false),
+      async () => (await admin.fetchOffsets({ groupId: topic })).map(one => byPartition(one.partitions)),
+      () => deleteBefore(0, '9'),
+      () => deleteBefore(2, '1'),
+      () => deleteBefore(0, '-1'),
+      async () => byPartition(await admin.fetchTopicOffsets(topic)),
+      () => admin.alterConfigs({ resources: [{ ...resource, configEntries: [] }], validateOnly: true }),
+      async () => {
+        const { resources } = await admin.describeConfigs({
+          resources: [resource, { type: 4, name: '1' }],
+          includeSynonyms: false,
+        })
+        return resources.flatMap(one => one.configEntries).filter(one => one.configName === 'retention.ms')
+      },
+      () =>
+        admin.alterPartitionReassignments({
+          topics: [{ topic, partitionAssignment: [{ partition: 0, replicas: [1] }] }],
+        }),
+      () =>
+        admin.alterPartitionReassignments({
+          topics: [{ topic, partitionAssignment: [{ partition: 0, replicas: [9] }] }],
+        }),
+    )
+  },
+
   async errors({ library, kafka, admin, producer, name: topic, consumer }) {
     const idle = await consumer()
     const strict = kafka.producer({ allowAutoTopicCreation: false, retry: { retries: 1 } })
@@ -330,8 +483,44 @@ export const programs: Record<string, (scene: Scene) => Promise<unknown>> = {
       () => admin.deleteGroups([`${topic}-missing`]),
       () => admin.fetchTopicMetadata({ topics: [`${topic}-missing`] }),
       () => admin.deleteTopics({ topics: [`${topic}-missing`] }),
-      () => admin.describeAcls({ resourceType: 1, resourcePatternType: 1, operation: 1, permissionType: 1 }),
+      () =>
+        admin
+          .describeAcls({ resourceType: 1, resourcePatternType: 1, operation: 1, permissionType: 1 })
+          .then(resourcesOf),
       () => unreachable.admin().connect(),
+    )
+  },
+}
+
+/** These need a broker that checks ACLs. */
+export const withAuthorizer: typeof programs = {
+  async ACLs({ admin, name }) {
+    const read = {
+      principal: 'User:a',
+      host: '*',
+      resourceType: 2,
+      resourcePatternType: 3,
+      operation: 3,
+      permissionType: 3,
+    } as const
+    const any = { resourceType: 1, resourcePatternType: 1, operation: 1, permissionType: 1 } as const
+    const acl = ([read, { ...read, operation: 4 }, { ...read, resourceType: 3 }] as const).map(one => ({
+      ...one,
+      resourceName: name,
+    }))
+    return outcomesOf(
+      () => admin.createAcls({ acl }),
+      () => admin.describeAcls(any).then(resourcesOf),
+      () =>
+        admin
+          .deleteAcls({
+            filters: [
+              { ...any, operation: 4 },
+              { ...any, principal: 'User:b' },
+            ],
+          })
+          .then(({ filterResponses }) => filterResponses),
+      () => admin.describeAcls({ ...any, resourceType: 2 }).then(resourcesOf),
     )
   },
 }

@@ -1,0 +1,162 @@
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import type { AlertRecord } from '@vivarium/monitor'
+import { Incidents } from '../src/server/alerts/incidents.ts'
+
+/** Times are seconds after the start of the first alert. */
+const ms = (seconds: number) => 1_000_000_000 + seconds * 1_000
+const seconds = (time: number) => (time - ms(0)) / 1_000
+
+/** The records of an alert that begins, fires and ends at these times. */
+function episode(
+  rule: string,
+  start: number,
+  fired: number | null,
+  end: number | null,
+  more: object = {},
+): AlertRecord[] {
+  const common = {
+    rule,
+    fingerprint: rule,
+    labels: {},
+    annotations: { summary: '' },
+    startsAt: ms(start),
+    value: 1,
+    endsAt: null,
+  }
+  const firedAt = fired === null ? null : ms(fired)
+  return [
+    { ...common, state: 'pending', ts: ms(start), firedAt: null, value: 9 },
+    firedAt !== null && { ...common, state: 'firing', ts: firedAt, firedAt },
+    end !== null && { ...common, state: 'resolved', ts: ms(end), firedAt, endsAt: ms(end) },
+  ].flatMap(one => (one ? ({ ...one, ...more } as AlertRecord) : []))
+}
+
+function pageOf(
+  t: TestContext,
+  records: AlertRecord[],
+  {
+    now = 10_000,
+    isOpen = false,
+    changes = [] as number[],
+    logged = [] as number[],
+    id = `${records[0]?.rule}-${ms(0)}`,
+  } = {},
+) {
+  t.mock.timers.reset()
+  t.mock.timers.enable({ apis: ['Date'], now: ms(now) })
+  const within =
+    <T extends { ts: number }>(list: T[]) =>
+    ({ from, to }: { from: number; to: number }) =>
+      list.filter(({ ts }) => ts >= from && ts <= to)
+  const entries = logged.map(at => ({
+    ts: ms(at),
+    server: 's',
+    level: 'WARN',
+    message: '',
+    template: `${at}`,
+  }))
+  const history = {
+    transitions: within(records),
+    events: within(changes.map(at => ({ ts: ms(at), kind: 'restart' }))),
+    logs: (range: never) => ({ between: within(within(entries)(range)) }),
+  }
+  const live = {
+    snapshot: () => ({
+      alerts: isOpen ? records : [],
+      history: [],
+      brokers: isOpen ? { partitions: 40 } : null,
+    }),
+  }
+  return new Incidents(history as never, live as never).describe(id)
+}
+
+test('an unknown incident is not found', async t => {
+  for (const id of ['nothing', `other-${ms(0)}`])
+    await assert.rejects(pageOf(t, [], { id }), { status: 404, message: /There is no incident/ })
+})
+
+test('the causes of an alert are those that held while it fired, except for blips', async t => {
+  const causesOf = async (...others: AlertRecord[][]) =>
+    (await pageOf(t, [episode('UnderMinIsr', 0, 10, 100), ...others].flat())).causes
+      .map(({ rule }) => rule)
+      .join()
+  for (const [start, fired, end] of [
+    [-3_000, -2_990, 10],
+    [100, 101, 102],
+    [10, null, 11],
+    [50, null, 55],
+    [-9, -5, null],
+  ] as const)
+    assert.equal(await causesOf(episode('BrokerDown', start, fired, end)), 'BrokerDown', `from ${start}`)
+  for (const [start, fired, end] of [
+    [-20, -15, 9],
+    [101, 106, 200],
+    [50, null, 54],
+  ] as const)
+    assert.equal(await causesOf(episode('BrokerDown', start, fired, end)), 'UnderMinIsr', `from ${start}`)
+  const crashLoop = [0, 40].map(at => episode('BrokerDown', at, at + 5, at + 20))
+  assert.equal(
+    await causesOf(...crashLoop, episode('BrokerDown', 0, 5, 20, { fingerprint: 'other' })),
+    'BrokerDown,BrokerDown',
+  )
+})
+
+test('the page covers the time from before the first cause until after the end, or until now', async t => {
+  const timesOf = async (records: AlertRecord[], options = {}) => {
+    const { range, isOpen, endsAt } = await pageOf(t, records, options)
+    return [seconds(range.from), seconds(range.to), isOpen, endsAt && seconds(endsAt)]
+  }
+  const down = (end: number | null) => episode('BrokerDown', 0, 5, end)
+  assert.deepEqual(await timesOf(down(100)), [-180, 160, false, 100])
+  assert.deepEqual(await timesOf(down(100), { now: 110, isOpen: true }), [-180, 110, false, 100])
+  assert.deepEqual(await timesOf(down(5_000)), [-180, 5_060, false, 5_000])
+  assert.deepEqual(await timesOf(down(null)), [-180, 3_660, false, null])
+  assert.deepEqual(await timesOf(down(null), { now: 9e6, isOpen: true }), [
+    -180,
+    30 * 86_400 - 180,
+    true,
+    null,
+  ])
+  assert.equal(
+    (await timesOf([...down(100), ...episode('BrokerDown', -20, -15, 100, { fingerprint: 'other' })]))[0],
+    -200,
+  )
+  assert.equal((await timesOf(episode('ConsumerStuck', 0, 5, 9, { labels: { group: 'g' } })))[0], -720)
+})
+
+test('the page shows the worst value with which the alert has fired', async t => {
+  const records = [2, 5, 3].flatMap(value =>
+    episode('OfflinePartitions', 0, 5, null).map(one => ({ ...one, value: one.value! * value })),
+  )
+  const { alert, impact } = await pageOf(t, records, { isOpen: true })
+  assert.deepEqual([alert.state, alert.value], ['firing', 5])
+  assert.match(impact!, /5 of 40/)
+})
+
+test('the timeline keeps the changes nearest to start and end, and counts the others', async t => {
+  const range = (from: number, length: number) => Array.from({ length }, (_, i) => from + i)
+  const changes = [500, ...range(960, 30), ...range(100, 30)]
+  const { timeline, omitted } = await pageOf(t, episode('BrokerDown', 0, 5, 1_000), {
+    changes,
+    logged: [...range(0, 26), 600, 601],
+  })
+  assert.deepEqual(
+    timeline.map(({ ts }) => seconds(ts)),
+    [...range(0, 25), ...range(100, 30), ...range(960, 30)],
+  )
+  assert.equal(omitted, 3)
+})
+
+test('the page of a stuck consumer links to its record', async t => {
+  const recordOf = async (rule: string, summary: string) =>
+    (await pageOf(t, episode(rule, 0, 5, 9, { annotations: { summary } }))).record
+  const summary = 'billing is stuck at offset 42 of shop.orders-v2-11 with a lag of 70'
+  assert.deepEqual(await recordOf('ConsumerStuck', summary), {
+    topic: 'shop.orders-v2',
+    partition: 11,
+    offset: 42,
+  })
+  assert.equal(await recordOf('ConsumerLag', summary), null)
+  assert.equal(await recordOf('ConsumerStuck', `${summary} is the name of a group`), null)
+})

@@ -1,0 +1,103 @@
+// `npm run mutate -- [AREA …] [--count N] [--seed TEXT]`: mutation testing. Stryker generates the mutants, and this runs the nearest
+// tests on a random sample of N in each area. Stryker's own runner cannot sample, and all mutants would take hours.
+import { spawn } from 'node:child_process'
+import { hash } from 'node:crypto'
+import { once } from 'node:events'
+import { globSync, readFileSync } from 'node:fs'
+import { createInterface } from 'node:readline'
+import { pathToFileURL } from 'node:url'
+import { parseArgs } from 'node:util'
+import { fetchPeer, program } from '../interop/peers.ts'
+import { testEnvironment } from '../tests/environment.ts'
+import { areas } from './areas.ts'
+
+interface Mutant {
+  id: string
+  fileName: string
+  replacement: string
+  mutatorName: string
+  /** Lines and columns count from 0. */
+  location: Record<'start' | 'end', { line: number; column: number }>
+}
+
+type Outcome = 'survived' | 'killed' | 'timed out'
+
+const { positionals, values } = parseArgs({
+  allowPositionals: true,
+  options: { count: { type: 'string', default: '15' }, seed: { type: 'string', default: `${Date.now()}` } },
+})
+if (!positionals.every(name => Object.hasOwn(areas, name)) || !(Number(values.count) > 0)) {
+  console.error(`usage: npm run mutate -- [${Object.keys(areas).join(' | ')}] [--count N] [--seed TEXT]`)
+  process.exit(2)
+}
+const problem = await fetchPeer('stryker')
+if (problem !== null) throw new Error(`Cannot install Stryker: ${problem}`)
+const stryker = program('stryker', 'node_modules/@stryker-mutator/instrumenter/dist/src/index.js')
+const { Instrumenter } = await import(pathToFileURL(stryker).href)
+
+for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
+  const { sources, tests } = areas[name]!
+  const stages = []
+  for (const pattern of tests) {
+    const startMs = performance.now()
+    if ((await runTests(pattern, {}, 600_000)) !== 'survived')
+      throw new Error(`${pattern} fails without a mutant`)
+    stages.push({ pattern, timeoutMs: 4 * (performance.now() - startMs) + 10_000 })
+  }
+  const all = await mutantsIn(sources.flatMap(filesOf))
+  const rankOf = ({ id }: Mutant) => hash('sha1', `${values.seed} ${id}`)
+  const counts: Record<Outcome, number> = { killed: 0, 'timed out': 0, survived: 0 }
+  for (const mutant of all
+    .toSorted((a, b) => (rankOf(a) < rankOf(b) ? -1 : 1))
+    .slice(0, Number(values.count))) {
+    const { title, ...module } = apply(mutant)
+    let outcome: Outcome = 'survived'
+    for (const { pattern, timeoutMs } of stages)
+      if (outcome === 'survived') outcome = await runTests(pattern, module, timeoutMs)
+    counts[outcome]++
+    if (outcome !== 'killed') console.log(`${outcome}: ${title}`)
+  }
+  console.log(`${name}, seed ${values.seed}, sampled from ${all.length} mutants:`, counts)
+}
+
+function filesOf(pattern: string): string[] {
+  return globSync(`packages/${pattern}`).sort()
+}
+
+async function mutantsIn(paths: readonly string[]): Promise<Mutant[]> {
+  const silent = { debug() {}, info() {}, warn: console.warn, isDebugEnabled: () => false }
+  const files = paths.map(name => ({ name, content: readFileSync(name, 'utf8'), mutate: true }))
+  const options = { plugins: null, excludedMutations: [], ignorers: [] }
+  return (await new Instrumenter(silent).instrument(files, options)).mutants
+}
+
+function apply({ fileName, location: { start, end }, replacement, mutatorName }: Mutant) {
+  const text = readFileSync(fileName, 'utf8')
+  const [from, to] = [start, end].map(
+    ({ line, column }) => text.split('\n', line).join('').length + line + column,
+  )
+  const brief = (code: string) => code.replace(/\s+/g, ' ').slice(0, 100)
+  // Without parentheses, the new operator could bind differently, or be a syntax error beside `??`.
+  const code = mutatorName === 'LogicalOperator' ? `(${replacement})` : replacement
+  return {
+    url: pathToFileURL(fileName).href,
+    source: text.slice(0, from) + code + text.slice(to),
+    title: `${fileName}:${start.line + 1}: ${brief(text.slice(from, to))} → ${brief(replacement)}`,
+  }
+}
+
+/** Stops at the first failed test. */
+async function runTests(pattern: string, module: object, timeout: number): Promise<Outcome> {
+  const hooks = ['../tests/resolver.mjs', './apply.ts'].map(path => `--import=${import.meta.resolve(path)}`)
+  const args = [...hooks, '--test', '--test-isolation=none', '--test-reporter=tap', ...filesOf(pattern)]
+  const options = { env: testEnvironment(process.env), timeout, killSignal: 'SIGKILL' } as const
+  const child = spawn(process.execPath, ['--conditions=source', ...args], options)
+  child.stdin.end(JSON.stringify(module))
+  child.stderr.resume()
+  let hasFailed = false
+  createInterface(child.stdout).on('line', line => {
+    hasFailed ||= /^ *not ok/.test(line) && child.kill('SIGKILL')
+  })
+  const [code] = await once(child, 'close')
+  return code === 0 ? 'survived' : code === null && !hasFailed ? 'timed out' : 'killed'
+}
