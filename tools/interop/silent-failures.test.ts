@@ -38,6 +38,8 @@ for (const [what, cause] of Object.entries(faults))
   test(`acks=all resumes after the host of a leader or follower ${what}`, { skip }, async t => {
     await using site = await Site.start()
     const brokers = (await deploy(site, 'systemd', { start: ['zookeeper', 'broker'] })).all('broker')
+    // The deployment has not synced `myid`.
+    for (const host of site.hosts) await host.exec('sync', '--file-system', '/var/lib/vivarium')
     const stalls = { leader: [] as number[], follower: [] as number[] }
     for (let run = 0; run < Number(RUNS); run++) {
       using orders = new Orders()

@@ -1,5 +1,6 @@
 import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 import { requireFeatures } from './features.ts'
+import { diskBugs } from './planted-disk-bugs.ts'
 import { tieringMistakes } from './planted-tiering-bugs.ts'
 
 const replication = 'broker/src/replication'
@@ -167,6 +168,7 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     wrong: '',
   },
   ...tieringMistakes,
+  ...diskBugs,
 }
 
 /** The features that a seed needs to find a bug. */

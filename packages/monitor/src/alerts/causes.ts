@@ -44,7 +44,7 @@ const ofKafka = [
   'OfflinePartitions', 'UnderMinIsr', 'UnderReplicated', 'WritesFail', 'ReadsFail', 'IsrShrinks', 'SlowWrites', 'LeadersNotPreferred',
   'LeadersUneven', 'TwoControllers', 'ControllerQuorumLost', 'ControllerDown', 'CanarySlow', ...ofEither,
 ]
-const ofFullDisk = [...fatal, 'OfflineLogDir', 'DiskFills', ...ofZooKeeper, ...ofKafka]
+const ofFullDisk = [...fatal, 'OfflineLogDir', 'DiskFills', 'DiskReserveReached', ...ofZooKeeper, ...ofKafka]
 
 /** The rules whose alerts can be the cause of an incident, the most fundamental first, each with its consequences. */
 const consequences: ReadonlyMap<string, readonly string[]> = new Map([
