@@ -1,6 +1,7 @@
 // Six incidents on the test site. Each alert arrives in a real Alertmanager; a browser follows its link through nginx, and finds
 // impact, cause and evidence on that page. Then the fault is undone, and the alert resolves in Alertmanager.
 import assert from 'node:assert/strict'
+import { randomBytes } from 'node:crypto'
 import { test } from 'node:test'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Admin, Cluster, GroupConsumer, Producer } from '@vivarium/kafka-client'
@@ -182,6 +183,9 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
 
   await t.test('a full disk', async () => {
     const free = site.hosts[2]!.fillDisk()
+    // Its replicas stay in sync until they have used their part of the reserve. Some writes fail before it has handed over.
+    for (let n = 0; n < 60; n++)
+      await producer.send([{ topic: 'shop.orders', value: randomBytes(500_000) }]).catch(() => {})
     await investigate('disk', /BrokerDiskFull|BrokerDown/, {
       impact: /replica missing|fail on/,
       cause: /broker-3 (has filled 100 % of its disk|is down)/,

@@ -1,5 +1,5 @@
 import assert from 'node:assert/strict'
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { appendFileSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -65,11 +65,13 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
   const written = new Set<string>()
   const writer = new RecordWriter(cluster.bootstrapServers, 'ledger', written)
   await cluster.until('records are written', () => written.size > 20)
-  fill()
-  await cluster.until('a broker has exited', () => /broker-\d exited/.test(cluster.output))
-  await cluster.until('the reason is told', () =>
-    /Nothing can be written to .*its disk is full/.test(cluster.output),
-  )
+  await cluster.until('the reason is told', () => {
+    // Also takes the space of each ballast that a server gives up. The disk is checked when a process exits.
+    fill()
+    const pid = cluster.pid('registry')
+    if (pid !== null) spawnSync('sh', ['-c', `kill -KILL ${pid}`])
+    return /Nothing can be written to .*its disk is full/.test(cluster.output)
+  })
   rmSync(filler)
   await cluster.until('room is noticed', () => cluster.output.includes('is writable again'))
   const before = written.size
@@ -90,5 +92,6 @@ test('a cluster whose disk was full works again once there is space', { skip }, 
     ]
     return names.every(name => cluster.pid(name) !== null)
   })
+  assert.doesNotMatch(cluster.output, /broker-\d exited/)
   assert.match(await cluster.leader(), /^server-/)
 })
