@@ -148,8 +148,7 @@ export class DiskReserve {
   #guard(disk: Disk): Disk {
     const guarded = <T>(write: () => Promise<T>, fallback = write) =>
       write().catch(error => this.#retry(error, write, fallback))
-    return {
-      ...disk,
+    const writes: Partial<Disk> = {
       open: async (path, mode) => {
         const file = await guarded(() => disk.open(path, mode))
         // The object stays the same, because sendfile needs the platform's own.
@@ -168,6 +167,9 @@ export class DiskReserve {
       rename: (from, to) => guarded(() => disk.rename(from, to)),
       makeDirectory: path => guarded(() => disk.makeDirectory(path)),
     }
+    // Not a copy, because the disk may be an instance of a class.
+    const bound = (member: unknown) => (typeof member === 'function' ? member.bind(disk) : member)
+    return new Proxy(disk, { get: (_, name: keyof Disk) => writes[name] ?? bound(disk[name]) })
   }
 
   async #retry<T>(firstError: unknown, write: () => Promise<T>, fallback: () => Promise<T>): Promise<T> {
