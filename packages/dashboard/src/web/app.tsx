@@ -2,7 +2,7 @@ import { useEffect } from 'preact/hooks'
 import { groupIdIn } from '../api/group-path.ts'
 import { Account } from './components/account.tsx'
 import { ClusterBar } from './components/cluster-bar.tsx'
-import { Dialogs, openDialog } from './components/dialog.tsx'
+import { DialogButton, Dialogs } from './components/dialog.tsx'
 import { Empty, PageHead } from './components/page.tsx'
 import { RangeSwitch } from './components/range-switch.tsx'
 import { span } from './format.ts'
@@ -83,15 +83,11 @@ export function App() {
           <RangeSwitch />
           <Freshness />
           {me.value.name === null ? null : (
-            <button type="button" class="quiet me" onClick={() => openDialog(<Account />)}>
-              {me.value.name}
-            </button>
+            <DialogButton text={me.value.name} class="quiet me" dialog={<Account />} />
           )}
           <div class="switches">
             <ThemeSwitch />
-            <button type="button" class="quiet" onClick={() => openDialog(<Keys />)}>
-              Keys
-            </button>
+            <DialogButton text="Keys" class="quiet" dialog={<Keys />} />
           </div>
         </div>
       </header>

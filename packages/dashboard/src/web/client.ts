@@ -36,12 +36,9 @@ export function askForLogin({ status }: { status: number }): void {
 
 /** Returns the content of a response. Throws the server's reason if it refuses. */
 export async function ask<T>(answer: Promise<Answer<T>>): Promise<T> {
-  let response: Answer<T>
-  try {
-    response = await answer
-  } catch {
+  const response = await answer.catch(() => {
     throw new Error('The dashboard does not answer.')
-  }
+  })
   askForLogin(response)
   if (!response.ok) throw await refusalOf(response)
   return response.json()

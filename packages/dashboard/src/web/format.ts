@@ -134,3 +134,12 @@ export function hexDump(base64: string): string {
   }
   return lines.join('\n')
 }
+
+export function partitionName({ topic, partition }: { topic: string; partition: number }): string {
+  return `${topic}-${partition}`
+}
+
+/** `3 of 12 topics` during a search, else `12 topics`. */
+export function foundOf({ found, total }: { found: number; total: number }, noun: string, search: string) {
+  return search === '' ? counted(total, noun) : `${count(found)} of ${counted(total, noun)}`
+}

@@ -1,5 +1,5 @@
 import type { GroupDetails, GroupPartition } from '../api/groups.ts'
-import { count, counted, rate, span } from './format.ts'
+import { count, counted, partitionName, rate, span } from './format.ts'
 
 /** Records/s that are produced to a group's partitions, and that it consumes; null if they are not known. */
 export interface GroupRates {
@@ -84,7 +84,7 @@ export function subscribedOf({ partitions, look }: GroupDetails): GroupPartition
 /** Partitions by their names, as members list them. */
 export function readBy({ partitions }: GroupDetails, names: readonly string[]): GroupPartition[] {
   const wanted = new Set(names)
-  return partitions.filter(({ topic, partition }) => wanted.has(`${topic}-${partition}`))
+  return partitions.filter(one => wanted.has(partitionName(one)))
 }
 
 export function oldestOf(partitions: readonly GroupPartition[]): number | null {
@@ -102,7 +102,7 @@ export function sumOf(partitions: readonly GroupPartition[]): number {
 }
 
 function named(partitions: readonly GroupPartition[]): string {
-  const [first, ...others] = partitions.map(({ topic, partition }) => `${topic}-${partition}`)
+  const [first, ...others] = partitions.map(partitionName)
   return others.length === 0 ? first! : `${first} and ${counted(others.length, 'other partition')}`
 }
 

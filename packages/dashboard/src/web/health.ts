@@ -16,6 +16,10 @@ export interface Statement {
   href: string
 }
 
+type Finding = Omit<Statement, 'href'> & { href?: string }
+
+const finding = (state: State, text: string, detail = ''): Finding => ({ state, text, detail })
+
 const ranks: Record<State, number> = { bad: 0, warn: 1, unknown: 2, good: 3 }
 
 /** Alerts that repeat the statement about a part of the cluster. */
@@ -45,12 +49,12 @@ export function partsOf(
   const quorum = live.brokers?.quorum
   const ofKafka = [
     ...(quorum === undefined ? [] : [{ name: 'quorum' as const, ...quorumOf(quorum) }]),
-    { name: 'brokers' as const, ...brokers(live) },
-    { name: 'partitions' as const, ...partitions(live) },
-    { name: 'consumers' as const, ...consumers(live) },
+    { name: 'brokers' as const, href: '/brokers', ...brokers(live) },
+    { name: 'partitions' as const, href: '/topics?sort=trouble&descending=true', ...partitions(live) },
+    { name: 'consumers' as const, href: '/groups', ...consumers(live) },
   ]
   return [
-    ...(lacks === 'ZooKeeper' ? [] : [{ name: 'ensemble' as const, ...ensemble(live) }]),
+    ...(lacks === 'ZooKeeper' ? [] : [{ name: 'ensemble' as const, href: '/zookeeper', ...ensemble(live) }]),
     ...(lacks === 'Kafka' ? [] : ofKafka),
   ].map(part =>
     isStale && part.state === 'good' ? { ...part, state: 'unknown', text: `Last known: ${part.text}` } : part,
@@ -78,11 +82,9 @@ export function alertStatements({ alerts: all, unlisted }: Brief, nowMs: number)
   })
 }
 
-function ensemble({ servers }: Brief): Statement {
-  const href = '/zookeeper'
+function ensemble({ servers }: Brief): Finding {
   const known = servers.filter(({ metrics }) => metrics !== null)
-  if (known.length === 0)
-    return { state: 'unknown', text: 'The ensemble has not been sampled yet', detail: '', href }
+  if (known.length === 0) return finding('unknown', 'The ensemble has not been sampled yet')
   const voters = servers.filter(({ metrics }) => metrics?.role !== 'observer')
   const up = voters.filter(({ metrics }) => isServing(metrics?.role)).length
   const leader = servers.find(({ metrics }) => metrics?.role === 'leader')
@@ -92,36 +94,24 @@ function ensemble({ servers }: Brief): Statement {
       : `${leader.name} has led for ${span(leader.metrics?.values.leader_uptime ?? 0)}`
   if (voters.length === 1)
     return up === 1
-      ? {
-          state: 'good',
-          text: 'The ZooKeeper server is up',
-          detail: 'Standalone: it tolerates no failure',
-          href,
-        }
-      : { state: 'bad', text: 'The ZooKeeper server is not serving', detail: '', href }
+      ? finding('good', 'The ZooKeeper server is up', 'Standalone: it tolerates no failure')
+      : finding('bad', 'The ZooKeeper server is not serving')
   const needed = Math.floor(voters.length / 2) + 1
   if (up < needed)
-    return {
-      state: 'bad',
-      text: `The ensemble has no quorum: ${up} of ${voters.length} servers are up, ${needed} are needed`,
-      detail: 'Nothing can be written',
-      href,
-    }
+    return finding(
+      'bad',
+      `The ensemble has no quorum: ${up} of ${voters.length} servers are up, ${needed} are needed`,
+      'Nothing can be written',
+    )
   const spare = up - needed
   const loss = spare === 0 ? 'no other may fail' : `${spare} more may fail`
   if (up < voters.length)
-    return {
-      state: 'warn',
-      text: `${up} of ${voters.length} ZooKeeper servers are up; ${loss}`,
-      detail,
-      href,
-    }
-  return {
-    state: 'good',
-    text: `All ${up} ZooKeeper servers are up; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
+    return finding('warn', `${up} of ${voters.length} ZooKeeper servers are up; ${loss}`, detail)
+  return finding(
+    'good',
+    `All ${up} ZooKeeper servers are up; ${spare === 0 ? 'none may fail' : `${spare} may fail`}`,
     detail,
-    href,
-  }
+  )
 }
 
 export function isServing(role: string | undefined): boolean {
@@ -138,13 +128,10 @@ export function answerOf({ isUp, isController, silentMs }: BrokerView): { state:
   return { state: 'good', text: isController ? 'up, controller' : 'up' }
 }
 
-function brokers({ brokers: record }: Brief): Statement {
-  const href = '/brokers'
-  if (record === null)
-    return { state: 'unknown', text: 'The brokers have not been sampled yet', detail: '', href }
+function brokers({ brokers: record }: Brief): Finding {
+  if (record === null) return finding('unknown', 'The brokers have not been sampled yet')
   const all = record.brokers
-  if (all.length === 0)
-    return { state: 'bad', text: 'No broker is reachable', detail: 'The Alerts page has the reason', href }
+  if (all.length === 0) return finding('bad', 'No broker is reachable', 'The Alerts page has the reason')
   const down = all.filter(({ isUp }) => !isUp)
   const controller = all.find(({ isController, isUp }) => isController && isUp)
   // With KRaft, the controllers have a statement of their own.
@@ -153,119 +140,75 @@ function brokers({ brokers: record }: Brief): Statement {
   const detail = lacksController ? 'No controller' : named
   if (down.length > 0) {
     const names = down.map(({ id }) => `broker-${id}`).join(', ')
-    return { state: 'bad', text: `${names} ${down.length === 1 ? 'is' : 'are'} down`, detail, href }
+    return finding('bad', `${names} ${down.length === 1 ? 'is' : 'are'} down`, detail)
   }
   const slow = all.filter(({ silentMs }) => silentMs !== undefined)
   if (slow.length > 0)
-    return {
-      state: 'warn',
-      text: `${slow.map(({ id }) => `broker-${id}`).join(', ')} ${slow.length === 1 ? 'answers' : 'answer'} slowly`,
+    return finding(
+      'warn',
+      `${slow.map(({ id }) => `broker-${id}`).join(', ')} ${slow.length === 1 ? 'answers' : 'answer'} slowly`,
       detail,
-      href,
-    }
+    )
   const state = lacksController ? 'bad' : 'good'
-  return {
-    state,
-    text: all.length === 1 ? 'The broker is up' : `All ${all.length} brokers are up`,
-    detail,
-    href,
-  }
+  return finding(state, all.length === 1 ? 'The broker is up' : `All ${all.length} brokers are up`, detail)
 }
 
-function partitions({ brokers: record }: Brief): Statement {
-  const href = '/topics?sort=trouble&descending=true'
-  if (record === null)
-    return { state: 'unknown', text: 'Partitions have not been sampled yet', detail: '', href }
+function partitions({ brokers: record }: Brief): Finding {
+  if (record === null) return finding('unknown', 'Partitions have not been sampled yet')
   const { offline, underMinIsr, underReplicated, stalled } = record
   const named = ({ names, count: total }: typeof offline) =>
     `${names.slice(0, 3).join(', ')}${total > 3 ? ` and ${total - 3} more` : ''}`
   if (offline.count > 0)
-    return {
-      state: 'bad',
-      text: `${counted(offline.count, 'partition')} offline`,
-      detail: named(offline),
-      href,
-    }
+    return finding('bad', `${counted(offline.count, 'partition')} offline`, named(offline))
   if (underMinIsr.count > 0)
-    return {
-      state: 'bad',
-      text: `${counted(underMinIsr.count, 'partition')} refuse writes with acks=all`,
-      detail: named(underMinIsr),
-      href,
-    }
+    return finding(
+      'bad',
+      `${counted(underMinIsr.count, 'partition')} refuse writes with acks=all`,
+      named(underMinIsr),
+    )
   if (stalled !== undefined && stalled.count > 0)
-    return {
-      state: 'bad',
-      text: `Writes to ${counted(stalled.count, 'partition')} are stalled`,
-      detail: named(stalled),
-      href,
-    }
+    return finding('bad', `Writes to ${counted(stalled.count, 'partition')} are stalled`, named(stalled))
   if (underReplicated.count > 0)
-    return {
-      state: 'warn',
-      text: `${counted(underReplicated.count, 'partition')} under-replicated`,
-      detail: named(underReplicated),
-      href,
-    }
+    return finding(
+      'warn',
+      `${counted(underReplicated.count, 'partition')} under-replicated`,
+      named(underReplicated),
+    )
   // The dashboard has noticed a failure that the record does not know yet.
   if (record.error !== undefined || record.brokers.some(({ isUp, holds }) => !isUp && holds > 0))
-    return {
-      state: 'unknown',
-      text: 'The state of the partitions is not known',
-      detail: 'Brokers are down',
-      href,
-    }
+    return finding('unknown', 'The state of the partitions is not known', 'Brokers are down')
   const text = `All ${counted(record.partitions, 'partition')} are in sync`
   return { state: 'good', text, detail: counted(record.topics, 'topic'), href: '/topics' }
 }
 
-function consumers({ consumers: byVerdict, brokers: record }: Brief): Statement {
-  const href = '/groups'
+function consumers({ consumers: byVerdict, brokers: record }: Brief): Finding {
   const { stuck, stalled, 'falling-behind': behind, empty } = byVerdict
   // Without new records every group seems to keep up, and its samples may be old.
   if (record !== null && record.underMinIsr.count + (record.stalled?.count ?? 0) > 0 && stuck === undefined)
-    return {
-      state: 'unknown',
-      text: 'The lag of consumer groups is not known',
-      detail: 'Writes and commits fail',
-      href,
-    }
+    return finding('unknown', 'The lag of consumer groups is not known', 'Writes and commits fail')
   if (stuck !== undefined)
-    return {
-      state: 'bad',
-      text: `${counted(stuck.count, 'consumer group')} stuck`,
-      detail: stuck.names.join(', '),
-      href,
-    }
+    return finding('bad', `${counted(stuck.count, 'consumer group')} stuck`, stuck.names.join(', '))
   if (stalled !== undefined)
-    return {
-      state: 'warn',
-      text: `${counted(stalled.count, 'consumer group')} without progress`,
-      detail: stalled.names.join(', '),
-      href,
-    }
+    return finding(
+      'warn',
+      `${counted(stalled.count, 'consumer group')} without progress`,
+      stalled.names.join(', '),
+    )
   if (behind !== undefined)
-    return {
-      state: 'warn',
-      text: `${counted(behind.count, 'consumer group')} falling behind`,
-      detail: behind.names.join(', '),
-      href,
-    }
+    return finding(
+      'warn',
+      `${counted(behind.count, 'consumer group')} falling behind`,
+      behind.names.join(', '),
+    )
   if (
     record !== null &&
     (record.error !== undefined || record.offline.count > 0 || record.brokers.every(({ isUp }) => !isUp))
   )
-    return {
-      state: 'unknown',
-      text: 'The lag of consumer groups is not known',
-      detail: 'Brokers are down',
-      href,
-    }
+    return finding('unknown', 'The lag of consumer groups is not known', 'Brokers are down')
   const total = Object.values(byVerdict).reduce((sum, alike) => sum + alike.count, 0)
-  if (total === 0) return { state: 'good', text: 'No consumer groups', detail: '', href }
+  if (total === 0) return finding('good', 'No consumer groups')
   const detail = empty === undefined ? '' : `${count(empty.count)} without members: ${empty.names.join(', ')}`
   const rest = total - (empty?.count ?? 0)
-  if (rest === 0)
-    return { state: 'unknown', text: `No members in ${counted(total, 'consumer group')}`, detail: '', href }
-  return { state: 'good', text: `${counted(rest, 'consumer group')} keeping up`, detail, href }
+  if (rest === 0) return finding('unknown', `No members in ${counted(total, 'consumer group')}`)
+  return finding('good', `${counted(rest, 'consumer group')} keeping up`, detail)
 }

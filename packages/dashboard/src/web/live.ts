@@ -1,14 +1,7 @@
 import { computed, type Signal, signal } from '@preact/signals'
 import { acknowledgementKey } from '@vivarium/monitor/internal'
 import { isSilencedBy } from '@vivarium/monitor/silencing'
-import type {
-  Brief,
-  BriefSnapshot,
-  BriefUpdate,
-  OtherCluster,
-  Sample,
-  ThroughputSample,
-} from '../api/live.ts'
+import type { Brief, BriefSnapshot, BriefUpdate, Sample, ThroughputSample } from '../api/live.ts'
 import { isAbout } from '../api/parts.ts'
 import { includesRole, type Me, type Role } from '../api/users.ts'
 import { entriesOf } from './alert-entries.ts'
@@ -21,15 +14,14 @@ const silentMs = 3_000
 /** The monitor writes to its topics every ten seconds. */
 const defaultMaxAgeMs = 20_000
 
-export const cluster: Signal<string> = signal('')
-export const isProduction: Signal<boolean> = signal(false)
-export const otherClusters: Signal<readonly OtherCluster[]> = signal([])
-const isReadOnly = signal(false)
-const allowsSilences = signal(false)
-const hasRegistry = signal(true)
+/** The latest snapshot, for the facts that updates do not change. */
+const setup = signal<Partial<BriefSnapshot>>({})
+export const cluster = computed(() => setup.value.cluster ?? '')
+export const isProduction = computed(() => setup.value.production ?? false)
+export const otherClusters = computed(() => setup.value.otherClusters ?? [])
 /** The part that the cluster does not have. */
-export const lacks: Signal<BriefSnapshot['lacks']> = signal(undefined)
-export const me: Signal<Me> = signal({ name: null, role: 'administer', canLogOut: false })
+export const lacks = computed(() => setup.value.lacks)
+export const me = computed((): Me => setup.value.me ?? { name: null, role: 'administer', canLogOut: false })
 /** null until the first message from the server. */
 export const live: Signal<Brief | null> = signal(null)
 /** Number of snapshots: after each, only what follows is known here. */
@@ -50,13 +42,18 @@ export const firing = computed(() => live.value?.alerts.filter(alert => alert.st
 
 /** Whether the page offers actions that need this role. The server checks it, too. */
 export function may(role: Exclude<Role, 'read'>): boolean {
-  return !isReadOnly.value && includesRole(me.value.role, role)
+  return !setup.value.isReadOnly && includesRole(me.value.role, role)
 }
 
 /** Why the page at this path does not apply; null if it does. */
 export function whyHidden(path: string): string | null {
   if (isAbout(lacks.value, path)) return `This cluster has no ${lacks.value}`
-  return path === '/schemas' && !hasRegistry.value ? 'No schema registry is configured' : null
+  return path === '/schemas' && setup.value.hasRegistry === false ? 'No schema registry is configured' : null
+}
+
+export function processNames(): string[] {
+  const { servers = [], brokers } = live.value ?? {}
+  return [...servers.map(({ name }) => name), ...(brokers?.brokers ?? []).map(({ id }) => `broker-${id}`)]
 }
 
 export function readsMetrics(): boolean {
@@ -64,7 +61,7 @@ export function readsMetrics(): boolean {
 }
 
 export function maySilence(): boolean {
-  return (allowsSilences.value || !isReadOnly.value) && includesRole(me.value.role, 'write')
+  return (setup.value.allowsSilences || !setup.value.isReadOnly) && includesRole(me.value.role, 'write')
 }
 
 /** The silence that keeps an alert from being sent. */
@@ -119,27 +116,8 @@ function take(message: BriefUpdate): void {
 }
 
 function begin(snapshot: BriefSnapshot): void {
-  const {
-    cluster: name,
-    production = false,
-    otherClusters: others = [],
-    isReadOnly: readOnly,
-    allowsSilences: silences = false,
-    lacks: part,
-    hasRegistry: registry = true,
-    me: user,
-    samples: newer,
-    throughput: flow,
-    ...rest
-  } = snapshot
-  cluster.value = name
-  isProduction.value = production
-  otherClusters.value = others
-  isReadOnly.value = readOnly
-  allowsSilences.value = silences
-  lacks.value = part
-  hasRegistry.value = registry
-  me.value = user
+  const { samples: newer, throughput: flow, ...rest } = snapshot
+  setup.value = rest
   samples.value = newer
   throughput.value = flow
   snapshots.value++

@@ -63,40 +63,36 @@ export function AlertHistory() {
         )}
       </Empty>
     )
-  return (
-    <>
-      {[...days].map(([day, alerts]) => (
-        <section key={day} class="day">
-          <h3>{day}</h3>
-          <table class="history">
-            <tbody>
-              {alerts.map(alert => {
-                const end = ended.get(episodeOf(alert))
-                return (
-                  <tr key={alert.id}>
-                    <td>
-                      <a href={logOf(alert)} title="The log of that moment">
-                        <time dateTime={new Date(alert.ts).toISOString()}>{time(alert.ts)}</time>
-                      </a>
-                    </td>
-                    <th scope="row">{alert.rule}</th>
-                    <td class="summary">
-                      <a href={href(['incidents', episodeOf(alert)])}>{plainSummary(alert)}</a>
-                    </td>
-                    <td class="number soft">
-                      {end !== undefined
-                        ? `for ${span(end.ts - alert.startsAt)}`
-                        : reachesNow
-                          ? 'still firing'
-                          : 'lasted longer'}
-                    </td>
-                  </tr>
-                )
-              })}
-            </tbody>
-          </table>
-        </section>
-      ))}
-    </>
-  )
+  return [...days].map(([day, alerts]) => (
+    <section key={day} class="day">
+      <h3>{day}</h3>
+      <table class="history">
+        <tbody>
+          {alerts.map(alert => {
+            const end = ended.get(episodeOf(alert))
+            return (
+              <tr key={alert.id}>
+                <td>
+                  <a href={logOf(alert)} title="The log of that moment">
+                    <time dateTime={new Date(alert.ts).toISOString()}>{time(alert.ts)}</time>
+                  </a>
+                </td>
+                <th scope="row">{alert.rule}</th>
+                <td class="summary">
+                  <a href={href(['incidents', episodeOf(alert)])}>{plainSummary(alert)}</a>
+                </td>
+                <td class="number soft">
+                  {end !== undefined
+                    ? `for ${span(end.ts - alert.startsAt)}`
+                    : reachesNow
+                      ? 'still firing'
+                      : 'lasted longer'}
+                </td>
+              </tr>
+            )
+          })}
+        </tbody>
+      </table>
+    </section>
+  ))
 }

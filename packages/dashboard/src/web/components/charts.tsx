@@ -36,6 +36,20 @@ export function Charts({ value, error, children }: Asked<unknown> & { children: 
   )
 }
 
+/** Returns a function that draws charts over the same `times`, with a line for each name. */
+export function chartsOver(times: readonly number[] | undefined) {
+  type Values = Record<string, readonly (number | null)[] | undefined>
+  return (title: string, format: (value: number) => string, lines: Values, whenMissing?: string) => (
+    <SeriesChart
+      title={title}
+      times={times}
+      lines={Object.entries(lines)}
+      format={format}
+      whenMissing={whenMissing}
+    />
+  )
+}
+
 /** One chart of the chosen time range. `times` are milliseconds, and missing while the data loads. */
 export function SeriesChart(props: {
   title: string
@@ -43,7 +57,7 @@ export function SeriesChart(props: {
   lines: readonly (readonly [name: string, values: readonly (number | null)[] | undefined])[]
   format: (value: number) => string
   /** The reason why samples can lack these values. */
-  whenMissing?: string
+  whenMissing?: string | undefined
 }) {
   const { title, times, lines, format, whenMissing } = props
   const chosen = range.value?.bounds()

@@ -1,8 +1,9 @@
 import { signal } from '@preact/signals'
-import type { ComponentChildren, VNode } from 'preact'
+import type { ComponentChildren, ComponentProps, VNode } from 'preact'
 import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { changed } from '../client.ts'
-import { cluster, isProduction } from '../live.ts'
+import { cluster, isProduction, may } from '../live.ts'
+import { Problem } from './page.tsx'
 
 const open = signal<VNode | null>(null)
 /** Confirms the last action for some seconds. */
@@ -33,6 +34,19 @@ export function Dialogs() {
         {notice.value}
       </output>
     </>
+  )
+}
+
+/** Opens a dialog. Users who lack the role that it `needs` do not see it. */
+export function DialogButton(
+  props: ComponentProps<'button'> & { text: string; dialog: VNode; needs?: 'write' | 'administer' },
+) {
+  const { text, dialog, needs, ...attributes } = props
+  if (needs !== undefined && !may(needs)) return null
+  return (
+    <button type="button" {...attributes} onClick={() => openDialog(dialog)}>
+      {text}
+    </button>
   )
 }
 
@@ -92,11 +106,7 @@ export function Dialog(props: {
             <input value={typed} onInput={event => setTyped(event.currentTarget.value)} autocomplete="off" />
           </Field>
         )}
-        {problem === null ? null : (
-          <p class="problem" role="alert">
-            {problem}
-          </p>
-        )}
+        <Problem text={problem} />
         <footer>
           <button type="button" onClick={closeDialog}>
             Cancel
@@ -127,7 +137,7 @@ export function Frame({ title, children }: { title: string; children: ComponentC
   )
 }
 
-export function Field(props: { label: string; hint?: string; children: ComponentChildren }) {
+export function Field(props: { label: string; hint?: string | undefined; children: ComponentChildren }) {
   return (
     // biome-ignore lint/a11y/noLabelWithoutControl: the control is among the children.
     <label class="field">

@@ -30,14 +30,8 @@ export function nodeDetail({ kind, hosts = 1, recordsPerSecond, verdict }: FlowN
       ? 'topic'
       : `topic, ${recordsPerSecond === 0 ? 'idle' : rate(recordsPerSecond)}`
   if (kind === 'producer') return hosts > 1 ? `producer, ${counted(hosts, 'host')}` : 'producer'
-  const state = {
-    stuck: ', stuck',
-    'falling-behind': ', behind',
-    empty: ', empty',
-    new: '',
-    'keeping-up': '',
-  }
-  return `${kind}${state[verdict ?? 'new']}`
+  const state: Record<string, string> = { stuck: ', stuck', 'falling-behind': ', behind', empty: ', empty' }
+  return `${kind}${state[verdict ?? 'new'] ?? ''}`
 }
 
 export function isIdle({ idleMs = 0, recordsPerSecond }: FlowEdge): boolean {

@@ -51,8 +51,8 @@ export function Tabs({ tabs }: { tabs: readonly { text: string; href: string; is
 }
 
 /** Replaces an empty list, and tells the user what to do about it. */
-export function Empty({ children }: { children: ComponentChildren }) {
-  return <div class="empty">{children}</div>
+export function Empty({ text, children }: { text?: string; children?: ComponentChildren }) {
+  return <div class="empty">{children ?? <p>{text}</p>}</div>
 }
 
 /** Shows the error of a failed request. */
@@ -71,5 +71,15 @@ export function Scroll({ label, children }: { label: string; children: Component
     <section class="scroll" aria-label={label} tabIndex={0}>
       {children}
     </section>
+  )
+}
+
+/** An entry of a definition list. It is left out without `children`. */
+export function Fact(props: { name: string; isCode?: boolean; children: ComponentChildren }) {
+  return props.children === undefined ? null : (
+    <div>
+      <dt>{props.name}</dt>
+      <dd class={props.isCode ? 'mono' : undefined}>{props.children}</dd>
+    </div>
   )
 }

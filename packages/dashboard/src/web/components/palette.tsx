@@ -31,14 +31,12 @@ export function Palette({ pages }: { pages: readonly { name: string; href: strin
   const groups = useSearch('groups', wanted, () =>
     ask(api.lag.$get({ query: { internal: 'true', search: wanted, from: '0', count: String(shown) } })),
   )
+  const brokers = live.value?.brokers?.brokers.map(({ id }) => `broker-${id}`) ?? []
+  const servers = live.value?.servers ?? []
   const destinations: Destination[] = [
     ...pages.map(page => ({ ...page, kind: 'page' })),
-    ...(live.value?.brokers?.brokers ?? []).map(({ id }) => ({
-      ...{ name: `broker-${id}`, kind: 'broker', href: href(['brokers', `broker-${id}`]) },
-    })),
-    ...(live.value?.servers ?? []).map(({ name }) => ({
-      ...{ name, kind: 'log', href: href(['logs'], { server: name }) },
-    })),
+    ...brokers.map(name => ({ name, kind: 'broker', href: href(['brokers', name]) })),
+    ...servers.map(({ name }) => ({ name, kind: 'log', href: href(['logs'], { server: name }) })),
     ...(topics.value?.rows ?? []).map(({ name }) => ({ name, kind: 'topic', href: href(['topics', name]) })),
     ...(groups.value?.rows ?? []).map(({ id }) => ({ name: id, kind: 'group', href: href(['groups', id]) })),
   ]

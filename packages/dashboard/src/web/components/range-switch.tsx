@@ -1,6 +1,7 @@
 import { useState } from 'preact/hooks'
 import { range, recent, showBetween, showRecent } from '../range.ts'
-import { Dialog, Field, openDialog } from './dialog.tsx'
+import { Dialog, openDialog } from './dialog.tsx'
+import { InputField } from './inputs.tsx'
 
 const other = 'other'
 
@@ -48,12 +49,8 @@ function ChooseRange() {
         return 'The pages show that time'
       }}
     >
-      <Field label="From">
-        <input type="datetime-local" value={from} onInput={event => setFrom(event.currentTarget.value)} />
-      </Field>
-      <Field label="To">
-        <input type="datetime-local" value={to} onInput={event => setTo(event.currentTarget.value)} />
-      </Field>
+      <InputField label="From" type="datetime-local" value={from} onInput={setFrom} />
+      <InputField label="To" type="datetime-local" value={to} onInput={setTo} />
       <p class="soft">
         Logs and measurements are kept for 7 days, alerts for 30. You can also drag across a chart.
       </p>

@@ -1,16 +1,8 @@
 import { useState } from 'preact/hooks'
 import { aclsFor, type Program, programs, type Sentence, sentencesOf } from '../access-words.ts'
 import { api, ask } from '../client.ts'
-import { Dialog, Field } from '../components/dialog.tsx'
-
-function Text(props: { label: string; hint?: string; value: string; onInput(text: string): void }) {
-  const { label, hint, value, onInput } = props
-  return (
-    <Field label={label} {...(hint !== undefined && { hint })}>
-      <input value={value} autocomplete="off" onInput={event => onInput(event.currentTarget.value)} />
-    </Field>
-  )
-}
+import { Dialog } from '../components/dialog.tsx'
+import { InputField, SelectField, TextField } from '../components/inputs.tsx'
 
 /** Creates all ACLs that a client needs. */
 export function AllowProgram() {
@@ -31,24 +23,16 @@ export function AllowProgram() {
         return `${user} may do that now`
       }}
     >
-      <Field label="Client">
-        <select value={program} onChange={event => setProgram(event.currentTarget.value as Program)}>
-          {Object.entries(programs).map(([value, text]) => (
-            <option key={value} value={value}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </Field>
-      <Text label="User" value={user} onInput={setUser} />
-      <Text
+      <SelectField label="Client" value={program} options={Object.entries(programs)} onChange={setProgram} />
+      <TextField label="User" value={user} onInput={setUser} />
+      <TextField
         label="Topic"
         hint="shop-* means all topics that begin with shop-"
         value={topic}
         onInput={setTopic}
       />
       {program === 'producer' ? null : (
-        <Text label={program === 'consumer' ? 'Group' : 'Application id'} value={id} onInput={setId} />
+        <TextField label={program === 'consumer' ? 'Group' : 'Application id'} value={id} onInput={setId} />
       )}
       {isReady ? (
         <div>
@@ -95,15 +79,15 @@ export function AddUser() {
         return `${name} can authenticate`
       }}
     >
-      <Text label="Name" value={name} onInput={setName} />
-      <Field label="Password" hint="At least 8 characters. It replaces the password of an existing user.">
-        <input
-          type="password"
-          value={password}
-          autocomplete="new-password"
-          onInput={event => setPassword(event.currentTarget.value)}
-        />
-      </Field>
+      <TextField label="Name" value={name} onInput={setName} />
+      <InputField
+        label="Password"
+        hint="At least 8 characters. It replaces the password of an existing user."
+        type="password"
+        value={password}
+        autocomplete="new-password"
+        onInput={setPassword}
+      />
       <p class="soft">For authentication with SCRAM-SHA-512. Grant access separately.</p>
     </Dialog>
   )
@@ -126,6 +110,8 @@ export function DeleteUser({ name }: { name: string }) {
   )
 }
 
+const entityTypes = { user: 'A user', 'client-id': 'A client id' }
+
 export function SetQuota() {
   const [type, setType] = useState<'user' | 'client-id'>('user')
   const [name, setName] = useState('')
@@ -144,15 +130,10 @@ export function SetQuota() {
         return `The quota of ${name} is set`
       }}
     >
-      <Field label="For">
-        <select value={type} onChange={event => setType(event.currentTarget.value as typeof type)}>
-          <option value="user">A user</option>
-          <option value="client-id">A client id</option>
-        </select>
-      </Field>
-      <Text label="Name" value={name} onInput={setName} />
-      <Text label="Produce quota in MB/s" value={writes} onInput={setWrites} />
-      <Text
+      <SelectField label="For" value={type} options={Object.entries(entityTypes)} onChange={setType} />
+      <TextField label="Name" value={name} onInput={setName} />
+      <TextField label="Produce quota in MB/s" value={writes} onInput={setWrites} />
+      <TextField
         label="Fetch quota in MB/s"
         hint="For each broker. An empty field means no limit."
         value={reads}

@@ -1,9 +1,10 @@
 import type { VNode } from 'preact'
 import type { AccessView, Acl, QuotaView } from '../../api/access.ts'
 import { includesRole } from '../../api/users.ts'
-import { actions, mayDo, type Sentence, sentencesOf } from '../access-words.ts'
+import { actions, mayDo, sentencesOf } from '../access-words.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
+import { ParamSelect } from '../components/inputs.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Problem, Tabs } from '../components/page.tsx'
 import { bytes, counted } from '../format.ts'
@@ -46,16 +47,10 @@ function Permissions({ tabs }: { tabs: VNode | null }) {
         {!may('administer') || view === null ? null : (
           <>
             {view.isEnforced ? (
-              <button type="button" class="primary" onClick={() => openDialog(<AllowProgram />)}>
-                Grant access …
-              </button>
+              <DialogButton text="Grant access …" class="primary" dialog={<AllowProgram />} />
             ) : null}
-            <button type="button" onClick={() => openDialog(<AddUser />)}>
-              Add user …
-            </button>
-            <button type="button" onClick={() => openDialog(<SetQuota />)}>
-              Set quota …
-            </button>
+            <DialogButton text="Add user …" dialog={<AddUser />} />
+            <DialogButton text="Set quota …" dialog={<SetQuota />} />
           </>
         )}
       </PageHead>
@@ -79,6 +74,7 @@ function Check({ view }: { view: AccessView }) {
   const isAsked = who !== '' && name !== ''
   const principal = who.includes(':') ? who : `User:${who}`
   const answer = isAsked ? mayDo(view, { principal, resourceType, operation, name }) : null
+  const choices = actions.map(({ text }, index) => [String(index), `may ${text}`] as const)
   const field = (key: string, label: string) => (
     <input
       class="search"
@@ -94,17 +90,7 @@ function Check({ view }: { view: AccessView }) {
       <h2>May somebody do something?</h2>
       <div class="tools">
         {field('who', 'User')}
-        <select
-          aria-label="Action"
-          value={String(what)}
-          onChange={event => setParams({ what: event.currentTarget.value })}
-        >
-          {actions.map(({ text }, index) => (
-            <option key={text} value={String(index)}>
-              may {text}
-            </option>
-          ))}
-        </select>
+        <ParamSelect name="what" label="Action" value={String(what)} options={choices} />
         {field('name', 'Name')}
       </div>
       <output>
@@ -136,11 +122,7 @@ function Users({ view: { users, acls, superUsers } }: { view: AccessView }) {
   return (
     <>
       <h2>{counted(principals.size, 'user')}</h2>
-      {principals.size === 0 ? (
-        <Empty>
-          <p>There are no SCRAM users or ACLs yet.</p>
-        </Empty>
-      ) : null}
+      {principals.size === 0 ? <Empty text="There are no SCRAM users or ACLs yet." /> : null}
       <ul class="people">
         {[...principals].map(principal => (
           <li key={principal}>
@@ -166,37 +148,26 @@ function User(props: { principal: string; isSuper: boolean; hasPassword: boolean
         {principal === 'User:*' ? 'Everybody' : name}{' '}
         <span class="soft">{hasPassword ? 'has SCRAM credentials' : ''}</span>{' '}
         {hasPassword && may('administer') ? (
-          <button type="button" class="quiet" onClick={() => openDialog(<DeleteUser name={name} />)}>
-            Delete {name} …
-          </button>
+          <DialogButton text={`Delete ${name} …`} class="quiet" dialog={<DeleteUser name={name} />} />
         ) : null}
       </h3>
       <ul class="plain">
         {isSuper ? <li>may do everything: a super user</li> : null}
         {sentencesOf(acls).map(sentence => (
-          <Right key={sentence.text} principal={principal} sentence={sentence} />
+          <li key={sentence.text}>
+            {sentence.text}{' '}
+            <DialogButton
+              needs="administer"
+              text="Delete ACL …"
+              class="quiet"
+              aria-label={`Delete ACL: ${sentence.text}`}
+              dialog={<TakeAway principal={principal} sentence={sentence} />}
+            />
+          </li>
         ))}
         {!isSuper && acls.length === 0 ? <li class="soft">has no ACLs of its own</li> : null}
       </ul>
     </>
-  )
-}
-
-function Right({ principal, sentence }: { principal: string; sentence: Sentence }) {
-  return (
-    <li>
-      {sentence.text}{' '}
-      {!may('administer') ? null : (
-        <button
-          type="button"
-          class="quiet"
-          aria-label={`Delete ACL: ${sentence.text}`}
-          onClick={() => openDialog(<TakeAway principal={principal} sentence={sentence} />)}
-        >
-          Delete ACL …
-        </button>
-      )}
-    </li>
   )
 }
 

@@ -6,7 +6,8 @@ import { isAlertInScope, isRestricted } from '../../api/users.ts'
 import { type AlertEntry, entriesOf, worstFirst } from '../alert-entries.ts'
 import { api, ask } from '../client.ts'
 import { AlertHistory, logOf, useAlertChanges } from '../components/alert-history.tsx'
-import { Dialog, Field, openDialog, say } from '../components/dialog.tsx'
+import { Dialog, DialogButton, say } from '../components/dialog.tsx'
+import { SelectField, TextField } from '../components/inputs.tsx'
 import { Mark, Marked } from '../components/mark.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
 import { count, counted, dateTime, span } from '../format.ts'
@@ -18,6 +19,7 @@ import {
   maySilence,
   me,
   nowMs,
+  processNames,
   silenceOf,
   unlistedLike,
 } from '../live.ts'
@@ -27,6 +29,14 @@ type Alert = Brief['alerts'][number]
 
 /** Alerts of one rule that are listed one by one. */
 const shownAlike = 5
+/** In minutes. */
+const durations = [
+  ['30', '30 minutes'],
+  ['60', '1 hour'],
+  ['480', '8 hours'],
+  ['1440', '1 day'],
+  ['10080', '1 week'],
+] as const
 
 export const stateOf = (alert: Alert) => (alert.severity === 'critical' ? 'bad' : 'warn')
 export function Alerts() {
@@ -41,9 +51,7 @@ export function Alerts() {
     <>
       <PageHead title={entries.length === 0 ? calm : `${counted(entries.length, 'alert')} firing`}>
         {!maySilence() || isRestricted(me.value) ? null : (
-          <button type="button" onClick={() => openDialog(<PlanMaintenance />)}>
-            Maintenance …
-          </button>
+          <DialogButton text="Maintenance …" dialog={<PlanMaintenance />} />
         )}
       </PageHead>
       {kind === 'old' ? (
@@ -138,9 +146,7 @@ export function AlertActions(props: { alert: Alert; isCause: boolean; isMany: bo
         {isAcknowledged ? 'Unacknowledge' : 'Acknowledge'}
       </button>
       {silenceOf(alert) !== undefined ? null : (
-        <button type="button" onClick={() => openDialog(<AddSilence {...props} />)}>
-          Silence …
-        </button>
+        <DialogButton text="Silence …" dialog={<AddSilence {...props} />} />
       )}
     </>
   )
@@ -216,30 +222,25 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
     { key: alert.rule, text: `Every alert of ${alert.rule}` },
   ].filter(one => one.key === alert.fingerprint || !isRestricted(me.value))
   const [key, setKey] = useState(keys.at(isMany ? -1 : 0)!.key)
-  const [minutes, setMinutes] = useState(60)
+  const [minutes, setMinutes] = useState('60')
   const [note, setNote] = useState('')
   return (
     <Dialog
       title={`Silence ${alert.rule}`}
       action="Silence"
       run={async () => {
-        await ask(api.silences.$post({ json: { key, minutes, note } }))
+        await ask(api.silences.$post({ json: { key, minutes: Number(minutes), note } }))
         return `${alert.rule} is silenced`
       }}
     >
-      <Field label="What">
-        <select value={key} onChange={event => setKey(event.currentTarget.value)}>
-          {keys.map(({ key: value, text }) => (
-            <option key={value} value={value}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </Field>
-      <Duration minutes={minutes} choose={setMinutes} />
-      <Field label="Note">
-        <input value={note} onInput={event => setNote(event.currentTarget.value)} autocomplete="off" />
-      </Field>
+      <SelectField
+        label="What"
+        value={key}
+        options={keys.map(one => [one.key, one.text])}
+        onChange={setKey}
+      />
+      <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
+      <TextField label="Note" value={note} onInput={setNote} />
       <p>Nobody is notified meanwhile. The alert stays on this page.</p>
     </Dialog>
   )
@@ -247,52 +248,27 @@ function AddSilence({ alert, isCause, isMany }: { alert: Alert; isCause: boolean
 
 /** Silences what follows from maintenance on one server or broker. */
 function PlanMaintenance() {
-  const names = [
-    ...(live.value?.servers.map(({ name }) => name) ?? []),
-    ...(live.value?.brokers?.brokers.map(({ id }) => `broker-${id}`) ?? []),
-  ]
+  const names = processNames()
   const [name, setName] = useState(names[0] ?? '')
-  const [minutes, setMinutes] = useState(30)
+  const [minutes, setMinutes] = useState('30')
   const [note, setNote] = useState('')
   return (
     <Dialog
       title="Maintenance"
       action="Start"
       run={async () => {
-        await ask(api.silences.$post({ json: { key: maintenanceKey(name), minutes, note } }))
+        await ask(api.silences.$post({ json: { key: maintenanceKey(name), minutes: Number(minutes), note } }))
         return `Alerts that follow from maintenance on ${name} are silenced`
       }}
     >
-      <Field label="On">
-        <select value={name} onChange={event => setName(event.currentTarget.value)}>
-          {names.map(one => (
-            <option key={one}>{one}</option>
-          ))}
-        </select>
-      </Field>
-      <Duration minutes={minutes} choose={setMinutes} />
-      <Field label="Note">
-        <input value={note} onInput={event => setNote(event.currentTarget.value)} autocomplete="off" />
-      </Field>
+      <SelectField label="On" value={name} options={names.map(one => [one, one])} onChange={setName} />
+      <SelectField label="Duration" value={minutes} options={durations} onChange={setMinutes} />
+      <TextField label="Note" value={note} onInput={setNote} />
       <p>
         Nobody is notified that it is down, or what follows from that. If data cannot be read or written, you
         still hear of it.
       </p>
     </Dialog>
-  )
-}
-
-function Duration({ minutes, choose }: { minutes: number; choose(minutes: number): void }) {
-  return (
-    <Field label="Duration">
-      <select value={minutes} onChange={event => choose(Number(event.currentTarget.value))}>
-        <option value={30}>30 minutes</option>
-        <option value={60}>1 hour</option>
-        <option value={480}>8 hours</option>
-        <option value={1440}>1 day</option>
-        <option value={10080}>1 week</option>
-      </select>
-    </Field>
   )
 }
 

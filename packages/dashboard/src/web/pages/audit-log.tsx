@@ -1,8 +1,9 @@
 import type { AuditEntry } from '../../api/users.ts'
 import { api, ask, useSearch } from '../client.ts'
 import { Marked } from '../components/mark.tsx'
-import { Empty, Problem, Scroll } from '../components/page.tsx'
+import { Empty, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
+import { Table } from '../components/table.tsx'
 import { dateTime } from '../format.ts'
 import { nowMs } from '../live.ts'
 import { param } from '../location.ts'
@@ -27,47 +28,26 @@ export function AuditLog() {
       {entries === null ? null : entries.length === 0 ? (
         <Empty>{search === '' ? 'Nobody has done anything yet.' : 'Nothing matches the search.'}</Empty>
       ) : (
-        <Scroll label="Audit log">
-          <table class="audit">
-            <thead>
-              <tr>
-                <th>Time</th>
-                <th>User</th>
-                <th>Action</th>
-                <th>Result</th>
-                <th class="wide">Address</th>
-              </tr>
-            </thead>
-            <tbody>
-              {entries.map((entry, index) => (
-                <Entry key={`${entry.ts} ${index}`} {...entry} />
-              ))}
-            </tbody>
-          </table>
-        </Scroll>
+        <Table
+          label="Audit log"
+          class="audit"
+          isPlain
+          rows={entries}
+          keyOf={({ ts }, index) => `${ts} ${index}`}
+          columns={[
+            ['Time', row => <time>{dateTime(row.ts, nowMs.value)}</time>, 'soft'],
+            ['User', row => row.person ?? <span class="soft">anonymous</span>],
+            ['Action', row => row.action],
+            ['Result', resultOf],
+            ['Address', row => row.address, 'wide soft'],
+          ]}
+        />
       )}
     </>
   )
 }
 
-function Entry({ ts, person, address, action, result, reason }: AuditEntry) {
-  return (
-    <tr>
-      <td class="soft">
-        <time>{dateTime(ts, nowMs.value)}</time>
-      </td>
-      <td>{person ?? <span class="soft">anonymous</span>}</td>
-      <td>{action}</td>
-      <td>
-        {result === 'done' ? (
-          <span class="soft">done</span>
-        ) : (
-          <Marked state={result === 'refused' ? 'bad' : 'warn'}>
-            {result}: {reason}
-          </Marked>
-        )}
-      </td>
-      <td class="wide soft">{address}</td>
-    </tr>
-  )
+function resultOf({ result, reason }: AuditEntry) {
+  if (result === 'done') return <span class="soft">done</span>
+  return <Marked state={result === 'refused' ? 'bad' : 'warn'}>{`${result}: ${reason ?? ''}`}</Marked>
 }

@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { BrokerConfig, BrokerDetails } from '../../api/brokers.ts'
 import { api, ask } from '../client.ts'
-import { Dialog, Field, openDialog } from '../components/dialog.tsx'
+import { Dialog, DialogButton } from '../components/dialog.tsx'
+import { Checkbox, TextField } from '../components/inputs.tsx'
 import { Empty } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { SettingsTable } from '../components/settings-table.tsx'
@@ -24,14 +25,12 @@ export function BrokerConfigs({ broker: { id, settings, isUp } }: { broker: Brok
     config.isReadOnly ? (
       <small class="soft">read-only</small>
     ) : (
-      <button
-        type="button"
+      <DialogButton
+        text="Change"
         class="quiet"
         aria-label={`Change ${config.name}`}
-        onClick={() => openDialog(<ChangeConfig id={id} config={config} />)}
-      >
-        Change
-      </button>
+        dialog={<ChangeConfig id={id} config={config} />}
+      />
     )
   return (
     <>
@@ -51,13 +50,8 @@ export function BrokerConfigs({ broker: { id, settings, isUp } }: { broker: Brok
   )
 }
 
-function ChangeConfig({
-  id,
-  config: { name, about, source, isSecret, value: current },
-}: {
-  id: number
-  config: BrokerConfig
-}) {
+function ChangeConfig({ id, config }: { id: number; config: BrokerConfig }) {
+  const { name, about, source, isSecret, value: current } = config
   const [value, setValue] = useState(current ?? '')
   const [isClusterWide, setClusterWide] = useState(source === 'cluster')
   // Brokers do not reveal a secret, so its field starts empty, and must not remove it by accident.
@@ -79,25 +73,14 @@ function ChangeConfig({
       }}
     >
       {about === '' ? null : <p class="soft">{about}</p>}
-      <Field
+      <TextField
         label="Value"
         hint={`It applies at once and overrides the file.${isSecret ? '' : ' Leave empty to remove the dynamic value.'}`}
-      >
-        <input
-          {...(isSecret && { type: 'password' })}
-          value={value}
-          onInput={event => setValue(event.currentTarget.value)}
-          autocomplete="off"
-        />
-      </Field>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={isClusterWide}
-          onChange={event => setClusterWide(event.currentTarget.checked)}
-        />
-        Set the cluster-wide default
-      </label>
+        {...(isSecret && { type: 'password' })}
+        value={value}
+        onInput={setValue}
+      />
+      <Checkbox label="Set the cluster-wide default" checked={isClusterWide} onChange={setClusterWide} />
       {isClusterWide && source === 'broker' ? (
         <p class="soft">broker-{id} keeps its own value until you remove that.</p>
       ) : null}

@@ -1,8 +1,9 @@
-import type { BrokerDetails, BrokerDirectory } from '../../api/brokers.ts'
+import type { BrokerDetails, BrokerDirectory, HeldPartition } from '../../api/brokers.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { Marked } from '../components/mark.tsx'
-import { PageHead, Problem, Scroll, Tabs } from '../components/page.tsx'
-import { bytes, count, counted } from '../format.ts'
+import { PageHead, Problem, Tabs } from '../components/page.tsx'
+import { RowLink, Table } from '../components/table.tsx'
+import { bytes, count, counted, partitionName } from '../format.ts'
 import { answerOf } from '../health.ts'
 import { live } from '../live.ts'
 import { href } from '../location.ts'
@@ -88,36 +89,19 @@ function Data({ broker }: { broker: BrokerDetails }) {
         </>
       )}
       <h2>{counted(held, 'partition')}</h2>
-      <Scroll label="Partitions">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th>Role</th>
-              <th class="number">Size</th>
-            </tr>
-          </thead>
-          <tbody>
-            {partitions.map(({ topic, partition, isLeader, isInSync, bytes: size }) => (
-              <tr key={`${topic}-${partition}`}>
-                <th scope="row">
-                  <a href={href(['topics', topic, 'partitions'])} data-row>
-                    {topic}-{partition}
-                  </a>
-                </th>
-                <td>
-                  {isInSync ? (
-                    <span class="soft">{isLeader ? 'leader' : 'follower'}</span>
-                  ) : (
-                    <Marked state="warn">out of sync</Marked>
-                  )}
-                </td>
-                <td class="number">{bytes(size)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Partitions"
+        rows={partitions}
+        keyOf={partitionName}
+        columns={[
+          [
+            'Partition',
+            row => <RowLink to={['topics', row.topic, 'partitions']}>{partitionName(row)}</RowLink>,
+          ],
+          ['Role', roleOf],
+          ['Size', row => bytes(row.bytes), 'number'],
+        ]}
+      />
       {held > partitions.length ? (
         <p class="soft">and {count(held - partitions.length)} smaller ones</p>
       ) : null}
@@ -133,4 +117,9 @@ function Directory({ path, problem, replicas, bytes: size }: BrokerDirectory) {
       </Marked>
     </li>
   )
+}
+
+function roleOf({ isLeader, isInSync }: HeldPartition) {
+  if (!isInSync) return <Marked state="warn">out of sync</Marked>
+  return <span class="soft">{isLeader ? 'leader' : 'follower'}</span>
 }

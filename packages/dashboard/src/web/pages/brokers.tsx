@@ -1,11 +1,11 @@
 import type { BrokerView } from '../../api/live.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
 import { Marked } from '../components/mark.tsx'
-import { Empty, PageHead, Scroll, Tabs } from '../components/page.tsx'
+import { Empty, PageHead, Tabs } from '../components/page.tsx'
+import { RowLink, Table } from '../components/table.tsx'
 import { bytes, count, counted, ms } from '../format.ts'
 import { answerOf } from '../health.ts'
-import { live, may } from '../live.ts'
-import { href } from '../location.ts'
+import { live } from '../live.ts'
 import { ElectPreferred } from './election-dialogs.tsx'
 import { Moves } from './moves.tsx'
 import { Quorum } from './quorum.tsx'
@@ -41,70 +41,43 @@ function NotPreferred({ partitions }: { partitions: number }) {
   return (
     <div class="below">
       <p>The preferred replica is not the leader of {counted(partitions, 'partition')}.</p>
-      {!may('administer') ? null : (
-        <button type="button" onClick={() => openDialog(<ElectPreferred partitions={partitions} />)}>
-          Elect preferred leaders …
-        </button>
-      )}
+      <DialogButton
+        needs="administer"
+        text="Elect preferred leaders …"
+        dialog={<ElectPreferred partitions={partitions} />}
+      />
     </div>
   )
 }
 
 function BrokerTable() {
   const record = live.value?.brokers
-  if (record == null)
-    return (
-      <Empty>
-        <p>The monitor has not sampled the brokers yet.</p>
-      </Empty>
-    )
+  if (record == null) return <Empty text="The monitor has not sampled the brokers yet." />
   return (
-    <Scroll label="Brokers">
-      <table>
-        <thead>
-          <tr>
-            <th>Broker</th>
-            <th>State</th>
-            <th class="wide">Address</th>
-            <th class="number">Leaders</th>
-            <th class="number wide">Replicas</th>
-            <th class="number wide">Produce p99</th>
-            <th class="number wide">Size</th>
-            <th class="number">Disk free</th>
-          </tr>
-        </thead>
-        <tbody>
-          {record.brokers.map(broker => (
-            <Row key={broker.id} broker={broker} />
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Brokers"
+      rows={record.brokers}
+      keyOf={row => row.id}
+      columns={[
+        ['Broker', ({ id }) => <RowLink to={['brokers', `broker-${id}`]}>broker-{id}</RowLink>],
+        ['State', row => <Marked state={answerOf(row).state}>{answerOf(row).text}</Marked>],
+        ['Address', row => row.address ?? 'unknown', 'mono wide'],
+        ['Leaders', row => count(row.leads), 'number'],
+        ['Replicas', row => count(row.holds), 'number wide'],
+        ['Produce p99', row => ms(row.produceMs), 'number wide'],
+        ['Size', row => bytes(row.sizeBytes), 'number wide'],
+        ['Disk free', freeSpaceOf, 'number'],
+      ]}
+    />
   )
 }
 
-function Row({ broker }: { broker: BrokerView }) {
-  const { id, address, leads, holds, produceMs, sizeBytes, disk } = broker
-  const { state, text } = answerOf(broker)
+function freeSpaceOf({ disk }: BrokerView) {
+  if (disk === null) return '–'
   return (
-    <tr>
-      <th scope="row">
-        <a href={href(['brokers', `broker-${id}`])} data-row>
-          broker-{id}
-        </a>
-      </th>
-      <td>
-        <Marked state={state}>{text}</Marked>
-      </td>
-      <td class="mono wide">{address ?? 'unknown'}</td>
-      <td class="number">{count(leads)}</td>
-      <td class="number wide">{count(holds)}</td>
-      <td class="number wide">{ms(produceMs)}</td>
-      <td class="number wide">{bytes(sizeBytes)}</td>
-      <td class="number">
-        {disk === null ? '–' : bytes(disk.freeBytes)}
-        {disk === null ? null : <span class="soft wide"> of {bytes(disk.totalBytes)}</span>}
-      </td>
-    </tr>
+    <>
+      {bytes(disk.freeBytes)}
+      <span class="soft wide"> of {bytes(disk.totalBytes)}</span>
+    </>
   )
 }

@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { SchemaConflict, SchemaDraft, SchemaVerdict, SchemaVersion } from '../../api/schemas.ts'
 import { api, ask } from '../client.ts'
-import { Dialog, Field } from '../components/dialog.tsx'
+import { Dialog } from '../components/dialog.tsx'
+import { CodeField } from '../components/inputs.tsx'
 import { Marked } from '../components/mark.tsx'
 
 /** Time after the last key before a schema is checked. */
@@ -38,15 +39,13 @@ export function ChangeSchema({ subject, newest }: { subject: string; newest: Sch
         return `The schema has the id ${id}`
       }}
     >
-      <Field label={`Schema (${newest.type})`}>
-        <textarea
-          class="mono"
-          rows={14}
-          spellcheck={false}
-          value={text}
-          onInput={event => setText(event.currentTarget.value)}
-        />
-      </Field>
+      <CodeField
+        label={`Schema (${newest.type})`}
+        rows={14}
+        spellcheck={false}
+        value={text}
+        onInput={setText}
+      />
       <output>
         <Consequences verdict={verdict} />
       </output>
@@ -60,8 +59,10 @@ function Consequences({ verdict }: { verdict: SchemaVerdict | string | null }) {
   const { refusals, conflicts, groups } = verdict
   if (refusals.length + conflicts.length === 0)
     return <Marked state="good">It breaks nobody: old and new consumers can read all records.</Marked>
-  const old = byReason(conflicts, ({ oldReader }) => oldReader)
-  const late = byReason(conflicts, ({ newReader }) => newReader)
+  const consequences = [
+    ...byReason(conflicts, 'oldReader', versions => `use ${versions} cannot read new records`),
+    ...byReason(conflicts, 'newReader', versions => `use the new schema cannot read records of ${versions}`),
+  ]
   const state = refusals.length > 0 ? 'bad' : 'warn'
   return (
     <ul>
@@ -70,18 +71,9 @@ function Consequences({ verdict }: { verdict: SchemaVerdict | string | null }) {
           <Marked state="bad">The registry refuses it, because of the compatibility of the subject.</Marked>
         </li>
       )}
-      {old.map(({ reason, versions }) => (
-        <li key={`old ${reason}`}>
-          <Marked state={state}>
-            Consumers that use {versions} cannot read new records: {reason}
-          </Marked>
-        </li>
-      ))}
-      {late.map(({ reason, versions }) => (
-        <li key={`new ${reason}`}>
-          <Marked state={state}>
-            Consumers that use the new schema cannot read records of {versions}: {reason}
-          </Marked>
+      {consequences.map(text => (
+        <li key={text}>
+          <Marked state={state}>{text}</Marked>
         </li>
       ))}
       {groups.length === 0 ? null : <li class="soft">These groups read the topic: {groups.join(', ')}</li>}
@@ -92,12 +84,13 @@ function Consequences({ verdict }: { verdict: SchemaVerdict | string | null }) {
 /** Puts versions together that have the same first reason, such as `versions 1, 2`. */
 function byReason(
   conflicts: readonly SchemaConflict[],
-  reasonsOf: (conflict: SchemaConflict) => readonly string[],
-): { reason: string; versions: string }[] {
-  const found = Map.groupBy(conflicts, conflict => reasonsOf(conflict)[0])
+  reader: 'oldReader' | 'newReader',
+  predicate: (versions: string) => string,
+): string[] {
+  const found = Map.groupBy(conflicts, conflict => conflict[reader][0])
   return [...found].flatMap(([reason, list]) => {
     const numbers = list.map(({ version }) => version).sort((a, b) => a - b)
     const versions = `${numbers.length === 1 ? 'version' : 'versions'} ${numbers.join(', ')}`
-    return reason === undefined ? [] : [{ reason, versions }]
+    return reason === undefined ? [] : `Consumers that ${predicate(versions)}: ${reason}`
   })
 }

@@ -1,12 +1,13 @@
 import { useEffect, useState } from 'preact/hooks'
-import type { FlowEdge, FlowMap, FlowNode } from '../../api/flow.ts'
+import type { FlowMap, FlowNode } from '../../api/flow.ts'
 import { api, ask, useSearch } from '../client.ts'
 import type FlowDiagram from '../components/flow-diagram.tsx'
 import { edgeFacts, NodeName, nodeDetail } from '../components/flow-node.tsx'
+import { ParamCheckbox } from '../components/inputs.tsx'
 import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { count } from '../format.ts'
-import { href, param, setParams } from '../location.ts'
+import { href, param } from '../location.ts'
 import { onlyIdempotent } from './producers.tsx'
 
 /** The producers and groups of topics: as a diagram, and as a table that also fits a phone. */
@@ -32,14 +33,7 @@ export function Flow() {
       />
       <div class="tools">
         {query.topic === '' ? <SearchBox label="Search topics, clients, groups" /> : null}
-        <label class="check">
-          <input
-            type="checkbox"
-            checked={query.internal === 'true'}
-            onChange={event => setParams({ internal: event.currentTarget.checked ? 'true' : '' })}
-          />
-          Show internal topics
-        </label>
+        <ParamCheckbox name="internal" label="Show internal topics" />
       </div>
       <Problem text={error ?? (flow?.problems.join(' ') || null)} />
       {flow === null && error === null ? <p class="soft">Loading …</p> : null}
@@ -84,8 +78,9 @@ function Diagram({ flow }: { flow: FlowMap }) {
 
 function FlowTable({ flow: { nodes, edges }, topics }: { flow: FlowMap; topics: readonly FlowNode[] }) {
   const byId = new Map(nodes.map(node => [node.id, node]))
-  const neighbours = (found: readonly FlowEdge[], end: 'from' | 'to') =>
-    found.length === 0 ? (
+  const neighbours = ({ id }: FlowNode, end: 'from' | 'to') => {
+    const found = edges.filter(edge => (end === 'from' ? edge.to : edge.from) === id)
+    return found.length === 0 ? (
       <span class="soft">none known</span>
     ) : (
       <ul>
@@ -97,6 +92,7 @@ function FlowTable({ flow: { nodes, edges }, topics }: { flow: FlowMap; topics: 
         ))}
       </ul>
     )
+  }
   return (
     <table class="flow wrapping" aria-label="Flow">
       <thead>
@@ -109,12 +105,7 @@ function FlowTable({ flow: { nodes, edges }, topics }: { flow: FlowMap; topics: 
       <tbody>
         {topics.map(topic => (
           <tr key={topic.id}>
-            <td>
-              {neighbours(
-                edges.filter(({ to }) => to === topic.id),
-                'from',
-              )}
-            </td>
+            <td>{neighbours(topic, 'from')}</td>
             <th scope="row">
               <NodeName node={topic} />
               <span class="soft">{nodeDetail(topic)}</span>
@@ -126,12 +117,7 @@ function FlowTable({ flow: { nodes, edges }, topics }: { flow: FlowMap; topics: 
                 </span>
               )}
             </th>
-            <td>
-              {neighbours(
-                edges.filter(({ from }) => from === topic.id),
-                'to',
-              )}
-            </td>
+            <td>{neighbours(topic, 'to')}</td>
           </tr>
         ))}
       </tbody>

@@ -1,10 +1,11 @@
-import { useEffect, useState } from 'preact/hooks'
+import { useState } from 'preact/hooks'
 import type { GroupDetails, OffsetMove, OffsetReset } from '../../api/groups.ts'
-import { api, ask } from '../client.ts'
-import { Dialog, Field, Note } from '../components/dialog.tsx'
+import { api, ask, useAnswer } from '../client.ts'
+import { Dialog, Note } from '../components/dialog.tsx'
+import { InputField, SelectField } from '../components/inputs.tsx'
+import { Table } from '../components/table.tsx'
 import { count, counted } from '../format.ts'
 import { go } from '../location.ts'
-import { Select } from '../records/inputs.tsx'
 
 const targets = [
   ['earliest', 'Earliest'],
@@ -22,8 +23,6 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
   const [partition, setPartition] = useState('')
   const [to, setTo] = useState<OffsetReset['to']>('earliest')
   const [typed, setTyped] = useState('')
-  const [moves, setMoves] = useState<readonly OffsetMove[]>([])
-  const [problem, setProblem] = useState('')
   const numbers = group.partitions.flatMap(one => (one.topic === topic ? String(one.partition) : []))
   const needsNumber = to !== 'earliest' && to !== 'latest'
   const at = needsNumber ? numberIn(typed, to) : 0
@@ -40,19 +39,10 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
         },
       }),
     )
-  useEffect(() => {
-    setMoves([])
-    setProblem('')
-    if (topic === '' || at === null) return
-    let isOver = false
-    move(true).then(
-      found => isOver || setMoves(found),
-      error => isOver || setProblem(error.message),
-    )
-    return () => {
-      isOver = true
-    }
-  }, [topic, partition, to, at])
+  const preview = useAnswer(`${topic} ${partition} ${to} ${at}`, async () =>
+    topic === '' || at === null ? [] : move(true),
+  )
+  const [moves, problem] = [preview.value ?? [], preview.error ?? '']
   if (members.length > 0)
     return (
       <Note title={`Reset the offsets of ${id}`}>
@@ -72,46 +62,37 @@ export function ResetOffsets({ group }: { group: GroupDetails }) {
         return `Reset the offsets of ${id}`
       }}
     >
-      <Field label="Topic">
-        <Select
-          value={topic}
-          options={topics.map(name => [name, name])}
-          onChange={name => {
-            setTopic(name)
-            setPartition('')
-          }}
-        />
-      </Field>
-      <Field label="Partition">
-        <Select
-          value={partition}
-          options={[['', 'All partitions'], ...numbers.map(one => [one, one] as const)]}
-          onChange={setPartition}
-        />
-      </Field>
-      <Field label="Reset to">
-        <select
-          value={to}
-          onChange={event => {
-            setTo(event.currentTarget.value as OffsetReset['to'])
-            setTyped('')
-          }}
-        >
-          {targets.map(([value, text]) => (
-            <option key={value} value={value}>
-              {text}
-            </option>
-          ))}
-        </select>
-      </Field>
+      <SelectField
+        label="Topic"
+        value={topic}
+        options={topics.map(name => [name, name])}
+        onChange={name => {
+          setTopic(name)
+          setPartition('')
+        }}
+      />
+      <SelectField
+        label="Partition"
+        value={partition}
+        options={[['', 'All partitions'], ...numbers.map(one => [one, one] as const)]}
+        onChange={setPartition}
+      />
+      <SelectField
+        label="Reset to"
+        value={to}
+        options={targets}
+        onChange={target => {
+          setTo(target)
+          setTyped('')
+        }}
+      />
       {!needsNumber ? null : (
-        <Field label={to === 'time' ? 'Time' : 'Number'}>
-          <input
-            type={to === 'time' ? 'datetime-local' : 'number'}
-            value={typed}
-            onInput={event => setTyped(event.currentTarget.value)}
-          />
-        </Field>
+        <InputField
+          label={to === 'time' ? 'Time' : 'Number'}
+          type={to === 'time' ? 'datetime-local' : 'number'}
+          value={typed}
+          onInput={setTyped}
+        />
       )}
       {problem !== '' ? <p class="problem">{problem}</p> : null}
       {problem === '' && at === null ? (
@@ -143,24 +124,16 @@ function Preview({ moves }: { moves: readonly OffsetMove[] }) {
         {effects.length === 0 ? 'Nothing changes: the group is there already.' : `${effects.join(', ')}.`}
       </p>
       <div class="preview">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th class="number">From</th>
-              <th class="number">To</th>
-            </tr>
-          </thead>
-          <tbody>
-            {moves.map(({ partition, from, to }) => (
-              <tr key={partition}>
-                <td>{partition}</td>
-                <td class="number">{count(from)}</td>
-                <td class="number">{count(to)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <Table
+          isPlain
+          rows={moves}
+          keyOf={row => row.partition}
+          columns={[
+            ['Partition', row => row.partition],
+            ['From', row => count(row.from), 'number'],
+            ['To', row => count(row.to), 'number'],
+          ]}
+        />
       </div>
     </>
   )

@@ -1,12 +1,18 @@
 import type { GivenUpJobs, GroupDetails } from '../../api/groups.ts'
-import { Scroll } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { count, counted } from '../format.ts'
-import { attemptsOf } from '../job-attempts.ts'
+import { type Attempt, attemptsOf } from '../job-attempts.ts'
 import { href } from '../location.ts'
 
 /** The jobs of a queue: which attempt they are in, and where those go that always fail. */
 export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
   const rows = look?.attempts ? attemptsOf(look.attempts, look.lag) : null
+  const deliveryOf = ({ attempt }: Attempt) => (
+    <>
+      {attempt}
+      {attempt === givenUp?.mostAttempts ? <span class="soft"> the last</span> : null}
+    </>
+  )
   return (
     <>
       <h2>Jobs</h2>
@@ -15,29 +21,16 @@ export function Jobs({ group: { look, givenUp } }: { group: GroupDetails }) {
           The monitor does not know which jobs are acquired: it gets no metrics from the brokers.
         </p>
       ) : (
-        <Scroll label="Jobs">
-          <table>
-            <thead>
-              <tr>
-                <th>Delivery</th>
-                <th class="number">Acquired</th>
-                <th class="number">Available</th>
-              </tr>
-            </thead>
-            <tbody>
-              {rows.map(({ attempt, held, waiting }) => (
-                <tr key={attempt}>
-                  <th scope="row">
-                    {attempt}
-                    {attempt === givenUp?.mostAttempts ? <span class="soft"> the last</span> : null}
-                  </th>
-                  <td class="number">{count(held)}</td>
-                  <td class="number">{count(waiting)}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </Scroll>
+        <Table
+          label="Jobs"
+          rows={rows}
+          keyOf={row => row.attempt}
+          columns={[
+            ['Delivery', deliveryOf],
+            ['Acquired', row => count(row.held), 'number'],
+            ['Available', row => count(row.waiting), 'number'],
+          ]}
+        />
       )}
       {givenUp === null ? null : <GivenUp {...givenUp} />}
     </>

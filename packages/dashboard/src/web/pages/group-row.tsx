@@ -1,8 +1,8 @@
 import type { GroupPage } from '../../api/groups.ts'
 import { Marked } from '../components/mark.tsx'
+import { RowLink } from '../components/table.tsx'
 import { count, span } from '../format.ts'
 import type { State } from '../health.ts'
-import { href } from '../location.ts'
 
 type Look = GroupPage['rows'][number]['look']
 type Verdict = NonNullable<Look>['verdict'] | 'unknown'
@@ -28,9 +28,7 @@ export function GroupRow({ id, look, lag }: { id: string; look: Look; lag: numbe
   return (
     <tr>
       <th scope="row">
-        <a href={href(['groups', id])} data-row>
-          {id || '(empty id)'}
-        </a>
+        <RowLink to={['groups', id]}>{id || '(empty id)'}</RowLink>
       </th>
       <td>
         <Marked state={state}>{text}</Marked>

@@ -1,10 +1,11 @@
-import type { GroupDetails } from '../../api/groups.ts'
+import type { GroupDetails, GroupMemberView } from '../../api/groups.ts'
 import type { PastGroup } from '../../api/history.ts'
 import { type Asked, api, ask, useAnswer } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
 import { Lines } from '../components/lines.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { count, counted, rate, shortCount, span } from '../format.ts'
 import {
   lagOf,
@@ -45,14 +46,13 @@ export function Group({ id }: { id: string }) {
       >
         {!may('write') || group === null ? null : (
           <>
-            <button type="button" onClick={() => openDialog(<ResetOffsets group={group} />)}>
-              Reset offsets …
-            </button>
-            {!may('administer') ? null : (
-              <button type="button" class="danger" onClick={() => openDialog(<DeleteGroup group={group} />)}>
-                Delete …
-              </button>
-            )}
+            <DialogButton text="Reset offsets …" dialog={<ResetOffsets group={group} />} />
+            <DialogButton
+              needs="administer"
+              text="Delete …"
+              class="danger"
+              dialog={<DeleteGroup group={group} />}
+            />
           </>
         )}
       </PageHead>
@@ -67,23 +67,19 @@ export function Group({ id }: { id: string }) {
 
 function Unsubscribed({ group: { id, look, partitions } }: { group: GroupDetails }) {
   const topics = look?.unsubscribed?.filter(name => partitions.some(({ topic }) => topic === name)) ?? []
-  return (
-    <>
-      {topics.map(topic => (
-        <p key={topic} class="banner">
-          <span>
-            The group no longer subscribes to <a href={href(['topics', topic])}>{topic}</a>. Its offsets there
-            do not count as lag.
-          </span>
-          {!may('write') ? null : (
-            <button type="button" onClick={() => openDialog(<DeleteOffsets id={id} topic={topic} />)}>
-              Delete these offsets …
-            </button>
-          )}
-        </p>
-      ))}
-    </>
-  )
+  return topics.map(topic => (
+    <p key={topic} class="banner">
+      <span>
+        The group no longer subscribes to <a href={href(['topics', topic])}>{topic}</a>. Its offsets there do
+        not count as lag.
+      </span>
+      <DialogButton
+        needs="write"
+        text="Delete these offsets …"
+        dialog={<DeleteOffsets id={id} topic={topic} />}
+      />
+    </p>
+  ))
 }
 
 /** The samples of a group in the chosen time, or else in the last hour. */
@@ -165,14 +161,18 @@ function lastHour(): { from: string; to: string } {
 function Details({ group }: { group: GroupDetails }) {
   const most = Math.max(1, ...group.partitions.map(partition => lagOf(partition) ?? 0))
   const slowest = slowestMember(group)
+  const clientOf = ({ id, clientId }: GroupMemberView) => (
+    <>
+      {clientId}
+      {slowest?.id === id && group.members.length > 1 ? <span class="soft"> slowest</span> : null}
+    </>
+  )
   const maySkip = may('write') && !group.isQueue
   return (
     <>
       <h2>Partitions</h2>
       {group.partitions.length === 0 ? (
-        <Empty>
-          <p>The group has no committed offsets yet.</p>
-        </Empty>
+        <Empty text="The group has no committed offsets yet." />
       ) : (
         <Scroll label="Partitions">
           <table>
@@ -226,14 +226,12 @@ function Details({ group }: { group: GroupDetails }) {
                     {!maySkip ? null : (
                       <td class="number">
                         {!lag ? null : (
-                          <button
-                            type="button"
+                          <DialogButton
+                            text="Skip …"
                             class="quiet"
                             aria-label={`Skip the next record of ${topic}-${partition}`}
-                            onClick={() => openDialog(<SkipRecord group={group} position={position} />)}
-                          >
-                            Skip …
-                          </button>
+                            dialog={<SkipRecord group={group} position={position} />}
+                          />
                         )}
                       </td>
                     )}
@@ -248,33 +246,18 @@ function Details({ group }: { group: GroupDetails }) {
       {group.members.length === 0 ? (
         <p class="soft">None. Records wait until a consumer of this group starts.</p>
       ) : (
-        <Scroll label="Members">
-          <table>
-            <thead>
-              <tr>
-                <th>Client</th>
-                <th>Host</th>
-                <th class="number">Lag</th>
-                <th>Partitions</th>
-              </tr>
-            </thead>
-            <tbody>
-              {group.members.map(({ id, clientId, host, partitions }) => (
-                <tr key={id}>
-                  <th scope="row" title={id}>
-                    {clientId}
-                    {slowest?.id === id && group.members.length > 1 ? (
-                      <span class="soft"> slowest</span>
-                    ) : null}
-                  </th>
-                  <td class="mono">{host}</td>
-                  <td class="number">{count(sumOf(readBy(group, partitions)))}</td>
-                  <td>{partitions.length === 0 ? <span class="soft">none</span> : partitions.join(', ')}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </Scroll>
+        <Table
+          label="Members"
+          rows={group.members}
+          keyOf={row => row.id}
+          tooltipOf={row => row.id}
+          columns={[
+            ['Client', clientOf],
+            ['Host', row => row.host, 'mono'],
+            ['Lag', row => count(sumOf(readBy(group, row.partitions))), 'number'],
+            ['Partitions', row => row.partitions.join(', ') || <span class="soft">none</span>],
+          ]}
+        />
       )}
     </>
   )

@@ -1,10 +1,11 @@
 import { useState } from 'preact/hooks'
 import { api, ask } from '../client.ts'
+import { ParamCheckbox } from '../components/inputs.tsx'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { VirtualRows } from '../components/virtual-rows.tsx'
-import { count, counted } from '../format.ts'
-import { param, setParams } from '../location.ts'
+import { foundOf } from '../format.ts'
+import { param } from '../location.ts'
 import { GroupRow } from './group-row.tsx'
 
 export function Groups() {
@@ -14,31 +15,17 @@ export function Groups() {
   const search = param('search')
   const load = (from: number, rows: number) =>
     ask(api.lag.$get({ query: { search, internal, from: String(from), count: String(rows) } }))
-  const about =
-    page === null
-      ? undefined
-      : search === ''
-        ? counted(page.total, 'group')
-        : `${count(page.found)} of ${counted(page.total, 'group')}`
+  const about = page === null ? undefined : foundOf(page, 'group', search)
   return (
     <>
       <PageHead title="Consumer groups" about={about} />
       <Problem text={problem} />
       <div class="tools">
         <SearchBox label="Search groups" />
-        <label class="check" title="The groups of schema registries">
-          <input
-            type="checkbox"
-            checked={internal === 'true'}
-            onChange={event => setParams({ internal: event.currentTarget.checked ? 'true' : '' })}
-          />
-          Show internal groups
-        </label>
+        <ParamCheckbox name="internal" label="Show internal groups" title="The groups of schema registries" />
       </div>
       {page?.total === 0 ? (
-        <Empty>
-          <p>This cluster has no consumer groups yet.</p>
-        </Empty>
+        <Empty text="This cluster has no consumer groups yet." />
       ) : (
         <table class="virtual groups">
           <thead>

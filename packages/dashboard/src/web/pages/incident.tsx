@@ -135,13 +135,9 @@ function StuckRecord({ topic, partition, offset }: NonNullable<Described['record
 function NextRecords({ id }: { id: string }) {
   const { value: group, error } = useAnswer(id, () => ask(api.groups[':id'].$get({ param: { id } })), everyMs)
   if (group === null) return <Problem text={error} />
-  return (
-    <>
-      {stalledPartitions(group).map(position => (
-        <NextRecord key={`${position.topic} ${position.partition}`} group={group} position={position} />
-      ))}
-    </>
-  )
+  return stalledPartitions(group).map(position => (
+    <NextRecord key={`${position.topic} ${position.partition}`} group={group} position={position} />
+  ))
 }
 
 function ChartsAbout({ labels: { group, server, broker } }: { labels: Record<string, string> }) {

@@ -1,18 +1,21 @@
 import type { LogKind } from '../../api/logs.ts'
 import { api, ask, useAnswer, useSearch } from '../client.ts'
+import { ParamSelect } from '../components/inputs.tsx'
 import { Mark } from '../components/mark.tsx'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { Sparkline } from '../components/sparkline.tsx'
 import { count, counted, dateTime, span } from '../format.ts'
 import type { State } from '../health.ts'
-import { live, nowMs } from '../live.ts'
+import { nowMs, processNames } from '../live.ts'
 import { param, setParams } from '../location.ts'
 import { range } from '../range.ts'
 
 type Level = 'INFO' | 'WARN' | 'ERROR'
 const liveMs = 2_000
 const newest = { from: '0', to: '0' }
+const levels = Object.entries({ INFO: 'All levels', WARN: 'Warnings and errors', ERROR: 'Errors' })
+const orders = Object.entries({ '': 'Grouped by kind', time: 'Newest first' })
 const states: Record<string, State> = { ERROR: 'bad', FATAL: 'bad', WARN: 'warn' }
 
 /**
@@ -29,12 +32,8 @@ export function Logs() {
     () => ask(api.logs.kinds.$get({ query: { ...query, ...(range.value?.bounds() ?? newest) } })),
     range.value?.everyMs ?? liveMs,
   )
-  const servers = new Set([
-    ...(live.value?.servers.map(({ name }) => name) ?? []),
-    ...(live.value?.brokers?.brokers.map(({ id }) => `broker-${id}`) ?? []),
-    // A server may have left since.
-    ...(query.server === '' ? [] : [query.server]),
-  ])
+  // A server may have left since.
+  const servers = new Set(['', ...processNames(), query.server])
   return (
     <>
       <PageHead
@@ -47,33 +46,14 @@ export function Logs() {
       />
       <div class="tools">
         <SearchBox label="Search messages" />
-        <select
-          aria-label="Lowest level"
-          value={level}
-          onChange={event => setParams({ level: event.currentTarget.value })}
-        >
-          <option value="INFO">All levels</option>
-          <option value="WARN">Warnings and errors</option>
-          <option value="ERROR">Errors</option>
-        </select>
-        <select
-          aria-label="Server"
+        <ParamSelect name="level" label="Lowest level" value={level} options={levels} />
+        <ParamSelect
+          name="server"
+          label="Server"
           value={query.server}
-          onChange={event => setParams({ server: event.currentTarget.value })}
-        >
-          <option value="">All servers</option>
-          {[...servers].map(name => (
-            <option key={name}>{name}</option>
-          ))}
-        </select>
-        <select
-          aria-label="Order"
-          value={isByTime ? 'time' : ''}
-          onChange={event => setParams({ order: event.currentTarget.value })}
-        >
-          <option value="">Grouped by kind</option>
-          <option value="time">Newest first</option>
-        </select>
+          options={[...servers].map(name => [name, name || 'All servers'])}
+        />
+        <ParamSelect name="order" label="Order" value={isByTime ? 'time' : ''} options={orders} />
       </div>
       <Problem text={error} />
       {page?.kinds.length === 0 ? (

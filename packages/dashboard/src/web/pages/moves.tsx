@@ -1,11 +1,13 @@
 import { useState } from 'preact/hooks'
-import type { MovePlan, MoveProgress, PlannedMove, RunningMoves } from '../../api/moves.ts'
+import type { BrokerLoad, MovePlan, MoveProgress, PlannedMove, RunningMoves } from '../../api/moves.ts'
 import { type Asked, api, ask, useAnswer } from '../client.ts'
-import { Dialog, Field, openDialog } from '../components/dialog.tsx'
-import { Empty, Problem, Scroll } from '../components/page.tsx'
-import { byteRate, bytes, count, counted, span } from '../format.ts'
+import { Dialog, DialogButton } from '../components/dialog.tsx'
+import { InputField, ParamSelect } from '../components/inputs.tsx'
+import { Empty, Problem } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
+import { byteRate, bytes, count, counted, partitionName, span } from '../format.ts'
 import { live, may } from '../live.ts'
-import { param, setParams } from '../location.ts'
+import { param } from '../location.ts'
 
 const shownMoves = 200
 const planEveryMs = 10_000
@@ -42,51 +44,32 @@ function Progress({ running: { moves, limit } }: { running: RunningMoves }) {
       </p>
       {!may('administer') ? null : (
         <div class="below">
-          <button type="button" onClick={() => openDialog(<ChangeLimit limit={limit} />)}>
-            Change throttle …
-          </button>
-          <button type="button" class="danger" onClick={() => openDialog(<CancelMoves />)}>
-            Cancel …
-          </button>
+          <DialogButton text="Change throttle …" dialog={<ChangeLimit limit={limit} />} />
+          <DialogButton text="Cancel …" class="danger" dialog={<CancelMoves />} />
         </div>
       )}
-      <Scroll label="Reassignments in progress">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th>To</th>
-              <th>Copied</th>
-            </tr>
-          </thead>
-          <tbody>
-            {moves.slice(0, shownMoves).map(move => (
-              <Moving key={`${move.topic}-${move.partition}`} {...move} />
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Reassignments in progress"
+        rows={moves.slice(0, shownMoves)}
+        keyOf={partitionName}
+        columns={[
+          ['Partition', partitionName],
+          ['To', row => row.adding.map(id => `broker-${id}`).join(', ')],
+          ['Copied', progressOf],
+        ]}
+      />
     </>
   )
 }
 
-function Moving({ topic, partition, adding, copiedBytes, totalBytes }: MoveProgress) {
+function progressOf({ topic, partition, copiedBytes, totalBytes }: MoveProgress) {
+  if (copiedBytes === null || totalBytes === null) return 'not known'
   const name = `${topic}-${partition}`
   return (
-    <tr>
-      <th scope="row">{name}</th>
-      <td>{adding.map(id => `broker-${id}`).join(', ')}</td>
-      <td>
-        {copiedBytes === null || totalBytes === null ? (
-          'not known'
-        ) : (
-          <>
-            <progress value={copiedBytes} max={Math.max(1, totalBytes)} aria-label={`Copied of ${name}`} />{' '}
-            {bytes(copiedBytes)} of {bytes(totalBytes)}
-          </>
-        )}
-      </td>
-    </tr>
+    <>
+      <progress value={copiedBytes} max={Math.max(1, totalBytes)} aria-label={`Copied of ${name}`} />{' '}
+      {bytes(copiedBytes)} of {bytes(totalBytes)}
+    </>
   )
 }
 
@@ -95,11 +78,7 @@ function LeftLimit({ limit }: { limit: number }) {
   return (
     <p>
       Replication is still throttled to {byteRate(limit)}.{' '}
-      {!may('administer') ? null : (
-        <button type="button" onClick={() => openDialog(<ChangeLimit limit={limit} />)}>
-          Change throttle …
-        </button>
-      )}
+      <DialogButton needs="administer" text="Change throttle …" dialog={<ChangeLimit limit={limit} />} />
     </p>
   )
 }
@@ -121,28 +100,20 @@ function Planning({ value: plan, error }: Asked<MovePlan | null>) {
   return (
     <>
       <div class="tools">
-        <select
-          aria-label="Goal"
+        <ParamSelect
+          name="goal"
+          label="Goal"
           value={goal}
-          onChange={event => setParams({ goal: event.currentTarget.value })}
-        >
-          <option value="size">Balance the brokers by size</option>
-          <option value="traffic">Balance the brokers by traffic</option>
-          {brokers.map(id => (
-            <option key={id} value={`broker-${id}`}>
-              Drain broker-{id}
-            </option>
-          ))}
-        </select>
+          options={[
+            ['size', 'Balance the brokers by size'],
+            ['traffic', 'Balance the brokers by traffic'],
+            ...brokers.map(id => [`broker-${id}`, `Drain broker-${id}`] as const),
+          ]}
+        />
       </div>
       <Problem text={error} />
-      {plan === null ? (
-        error === null ? (
-          <p class="soft">Planning …</p>
-        ) : null
-      ) : (
-        <Plan plan={plan} emptied={isEmptying ? goal : null} />
-      )}
+      {plan === null && error === null ? <p class="soft">Planning …</p> : null}
+      {plan === null ? null : <Plan plan={plan} emptied={isEmptying ? goal : null} />}
     </>
   )
 }
@@ -177,45 +148,33 @@ function Plan({ plan, emptied }: { plan: MovePlan; emptied: string | null }) {
       ) : null}
       {!may('administer') || moves.length === 0 ? null : (
         <div class="below">
-          <button type="button" class="primary" onClick={() => openDialog(<StartMoves moves={moves} />)}>
-            Reassign {counted(moves.length, 'partition')} …
-          </button>
+          <DialogButton
+            text={`Reassign ${counted(moves.length, 'partition')} …`}
+            class="primary"
+            dialog={<StartMoves moves={moves} />}
+          />
         </div>
       )}
       <h2>Brokers before and after</h2>
-      <Scroll label="Brokers before and after">
-        <table>
-          <thead>
-            <tr>
-              <th>Broker</th>
-              <th class="number">Replicas</th>
-              <th class="number wide">Leaders</th>
-              <th class="number">Size</th>
-              {hasTraffic ? <th class="number wide">Bytes in</th> : null}
-            </tr>
-          </thead>
-          <tbody>
-            {brokers.map(({ id, before, after }) => (
-              <tr key={id}>
-                <th scope="row">broker-{id}</th>
-                <td class="number">{change(before.replicas, after.replicas, count)}</td>
-                <td class="number wide">{change(before.leads, after.leads, count)}</td>
-                <td class="number">{change(before.bytes, after.bytes, bytes)}</td>
-                {hasTraffic ? (
-                  <td class="number wide">{change(before.bytesPerSecond, after.bytesPerSecond, byteRate)}</td>
-                ) : null}
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Brokers before and after"
+        rows={brokers}
+        keyOf={row => row.id}
+        columns={[
+          ['Broker', row => `broker-${row.id}`],
+          ['Replicas', row => change(row, 'replicas', count), 'number'],
+          ['Leaders', row => change(row, 'leads', count), 'number wide'],
+          ['Size', row => change(row, 'bytes', bytes), 'number'],
+          hasTraffic && ['Bytes in', row => change(row, 'bytesPerSecond', byteRate), 'number wide'],
+        ]}
+      />
       {moves.length === 0 ? null : <MoveList moves={moves} />}
     </>
   )
 }
 
-function change<T extends number | null>(before: T, after: T, format: (value: T) => string): string {
-  const [now, then] = [format(before), format(after)]
+function change(broker: MovePlan['brokers'][number], load: keyof BrokerLoad, format: typeof count): string {
+  const [now, then] = [format(broker.before[load]), format(broker.after[load])]
   return now === then ? now : `${now} → ${then}`
 }
 
@@ -223,30 +182,17 @@ function MoveList({ moves }: { moves: readonly PlannedMove[] }) {
   return (
     <>
       <h2>Reassignments</h2>
-      <Scroll label="Reassignments">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th>Current replicas</th>
-              <th>New replicas</th>
-              <th class="number">To copy</th>
-            </tr>
-          </thead>
-          <tbody>
-            {moves.slice(0, shownMoves).map(({ topic, partition, from, to, bytes: size }) => (
-              <tr key={`${topic}-${partition}`}>
-                <th scope="row">
-                  {topic}-{partition}
-                </th>
-                <td>{from.join(', ')}</td>
-                <td>{to.join(', ')}</td>
-                <td class="number">{bytes(size)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Reassignments"
+        rows={moves.slice(0, shownMoves)}
+        keyOf={partitionName}
+        columns={[
+          ['Partition', partitionName],
+          ['Current replicas', row => row.from.join(', ')],
+          ['New replicas', row => row.to.join(', ')],
+          ['To copy', row => bytes(row.bytes), 'number'],
+        ]}
+      />
       {moves.length > shownMoves ? <p class="soft">and {count(moves.length - shownMoves)} more</p> : null}
     </>
   )
@@ -297,12 +243,13 @@ function ChangeLimit({ limit }: { limit: number | null }) {
 
 export function LimitField({ typed, onInput }: { typed: string; onInput(text: string): void }) {
   return (
-    <Field
+    <InputField
       label="Throttle in MB/s"
       hint="Per broker; leave empty for none. It is removed when the reassignment ends."
-    >
-      <input inputMode="decimal" value={typed} onInput={event => onInput(event.currentTarget.value)} />
-    </Field>
+      inputMode="decimal"
+      value={typed}
+      onInput={onInput}
+    />
   )
 }
 

@@ -2,10 +2,9 @@ import type { GroupDetails, GroupPartition } from '../../api/groups.ts'
 import type { RecordEvent, RecordView } from '../../api/records.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { ContentLine } from '../components/content.tsx'
-import { Dialog, openDialog } from '../components/dialog.tsx'
+import { Dialog, DialogButton } from '../components/dialog.tsx'
 import { Problem } from '../components/page.tsx'
 import { counted } from '../format.ts'
-import { may } from '../live.ts'
 import { href } from '../location.ts'
 import { urlOf } from '../records/view.ts'
 
@@ -54,11 +53,11 @@ export function NextRecord({ group, position }: { group: GroupDetails; position:
       <Excerpt record={record} />
       <div class="below">
         <a href={recordHref(position, record.offset)}>Open the record</a>
-        {!may('write') ? null : (
-          <button type="button" onClick={() => openDialog(<SkipRecord group={group} position={position} />)}>
-            Skip this record …
-          </button>
-        )}
+        <DialogButton
+          needs="write"
+          text="Skip this record …"
+          dialog={<SkipRecord group={group} position={position} />}
+        />
       </div>
     </div>
   )

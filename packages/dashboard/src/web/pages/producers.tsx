@@ -1,6 +1,7 @@
 import type { ClientProducer, IdempotentProducer } from '../../api/flow.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { Empty, Problem, Scroll } from '../components/page.tsx'
+import { Empty, Problem } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { byteRate, count, dateTime, rate, span } from '../format.ts'
 import { nowMs } from '../live.ts'
 
@@ -43,39 +44,35 @@ export function Producers({ topic }: { topic: string }) {
 }
 
 function Clients({ clients }: { clients: readonly ClientProducer[] }) {
+  const originOf = ({ principal, host }: ClientProducer) => (
+    <>
+      {principal} <span class="soft">{host}</span>
+    </>
+  )
   return (
-    <Scroll label="Producers">
-      <table class="wrapping">
-        <thead>
-          <tr>
-            <th>Client id</th>
-            <th>Principal and host</th>
-            <th class="number">Records in</th>
-            <th class="number wide">Bytes in</th>
-            <th class="number wide">Records</th>
-            <th class="number wide">Last write</th>
-          </tr>
-        </thead>
-        <tbody>
-          {clients.map(({ clientId, principal, host, records, recordsPerSecond, bytesPerSecond, idleMs }) => (
-            <tr key={`${clientId} ${principal} ${host}`}>
-              <th scope="row">{clientId || <span class="soft">none</span>}</th>
-              <td>
-                {principal} <span class="soft">{host}</span>
-              </td>
-              <td class="number">{rate(recordsPerSecond)}</td>
-              <td class="number wide">{byteRate(bytesPerSecond)}</td>
-              <td class="number wide">{count(records)}</td>
-              <td class="number wide">{span(idleMs)} ago</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label="Producers"
+      class="wrapping"
+      rows={clients}
+      keyOf={row => `${row.clientId} ${row.principal} ${row.host}`}
+      columns={[
+        ['Client id', row => row.clientId || <span class="soft">none</span>],
+        ['Principal and host', originOf],
+        ['Records in', row => rate(row.recordsPerSecond), 'number'],
+        ['Bytes in', row => byteRate(row.bytesPerSecond), 'number wide'],
+        ['Records', row => count(row.records), 'number wide'],
+        ['Last write', row => `${span(row.idleMs)} ago`, 'number wide'],
+      ]}
+    />
   )
 }
 
 function Idempotent({ producers }: { producers: readonly IdempotentProducer[] }) {
+  const transactionOf = ({ transactionalId, hasOpenTransaction }: IdempotentProducer) => (
+    <>
+      {transactionalId ?? '–'} {hasOpenTransaction ? <span class="soft">open transaction</span> : null}
+    </>
+  )
   return (
     <section>
       <h2>Idempotent producers</h2>
@@ -83,27 +80,20 @@ function Idempotent({ producers }: { producers: readonly IdempotentProducer[] })
       {producers.length === 0 ? (
         <Empty>None has written to this topic lately.</Empty>
       ) : (
-        <table class="wrapping">
-          <thead>
-            <tr>
-              <th>Producer id</th>
-              <th>Transactional id</th>
-              <th class="number">Last record</th>
-            </tr>
-          </thead>
-          <tbody>
-            {producers.map(({ producerId, transactionalId, lastTimestampMs, hasOpenTransaction }) => (
-              <tr key={producerId}>
-                <th scope="row">{producerId}</th>
-                <td>
-                  {transactionalId ?? '–'}{' '}
-                  {hasOpenTransaction ? <span class="soft">open transaction</span> : null}
-                </td>
-                <td class="number">{lastTimestampMs < 0 ? '–' : dateTime(lastTimestampMs, nowMs.value)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
+        <Table
+          class="wrapping"
+          rows={producers}
+          keyOf={row => row.producerId}
+          columns={[
+            ['Producer id', row => row.producerId],
+            ['Transactional id', transactionOf],
+            [
+              'Last record',
+              ({ lastTimestampMs: ts }) => (ts < 0 ? '–' : dateTime(ts, nowMs.value)),
+              'number',
+            ],
+          ]}
+        />
       )}
     </section>
   )

@@ -1,6 +1,6 @@
 import type { BrokersView } from '../../api/live.ts'
 import { Marked } from '../components/mark.tsx'
-import { Scroll } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { count, span } from '../format.ts'
 import { isFetching, quorumOf } from '../quorum-health.ts'
 
@@ -8,6 +8,10 @@ import { isFetching, quorumOf } from '../quorum-health.ts'
 export function Quorum({ quorum }: { quorum: NonNullable<BrokersView['quorum']> }) {
   const { state, text, detail } = quorumOf(quorum)
   const { leaderId, voters } = quorum
+  const stateOf = (voter: (typeof voters)[number]) => {
+    if (!isFetching(voter)) return <Marked state="bad">no fetch for {span(voter.silentMs)}</Marked>
+    return <Marked state="good">{voter.id === leaderId ? 'leader' : 'follower'}</Marked>
+  }
   return (
     <section>
       <h2>Controller quorum</h2>
@@ -15,32 +19,16 @@ export function Quorum({ quorum }: { quorum: NonNullable<BrokersView['quorum']> 
         <Marked state={state}>{text}</Marked> <span class="soft">{detail}</span>
       </p>
       {leaderId === null ? null : (
-        <Scroll label="Controllers">
-          <table>
-            <thead>
-              <tr>
-                <th>Controller</th>
-                <th>State</th>
-                <th class="number">Lag, in records</th>
-              </tr>
-            </thead>
-            <tbody>
-              {voters.map(voter => (
-                <tr key={voter.id}>
-                  <th scope="row">{voter.id}</th>
-                  <td>
-                    {isFetching(voter) ? (
-                      <Marked state="good">{voter.id === leaderId ? 'leader' : 'follower'}</Marked>
-                    ) : (
-                      <Marked state="bad">no fetch for {span(voter.silentMs)}</Marked>
-                    )}
-                  </td>
-                  <td class="number">{voter.lag === null ? '–' : count(voter.lag)}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </Scroll>
+        <Table
+          label="Controllers"
+          rows={voters}
+          keyOf={row => row.id}
+          columns={[
+            ['Controller', row => row.id],
+            ['State', stateOf],
+            ['Lag, in records', row => count(row.lag), 'number'],
+          ]}
+        />
       )}
     </section>
   )

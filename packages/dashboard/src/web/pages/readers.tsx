@@ -11,12 +11,7 @@ export function Readers({ topic }: { topic: string }) {
   )
   if (readers === null)
     return error === null ? <p class="soft">Asking the groups …</p> : <Problem text={error} />
-  if (readers.length === 0)
-    return (
-      <Empty>
-        <p>No consumer group reads this topic.</p>
-      </Empty>
-    )
+  if (readers.length === 0) return <Empty text="No consumer group reads this topic." />
   return (
     <>
       <Problem text={error} />

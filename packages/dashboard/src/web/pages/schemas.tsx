@@ -1,6 +1,7 @@
 import { api, ask, useAnswer } from '../client.ts'
-import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
+import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
+import { RowLink, Table } from '../components/table.tsx'
 import { counted } from '../format.ts'
 import { href, param } from '../location.ts'
 
@@ -28,30 +29,15 @@ export function Schemas() {
           <div class="tools">
             <SearchBox label="Search subjects" />
           </div>
-          <Scroll label="Subjects">
-            <table>
-              <thead>
-                <tr>
-                  <th>Subject</th>
-                  <th>Topic</th>
-                </tr>
-              </thead>
-              <tbody>
-                {found.slice(0, maxShown).map(name => (
-                  <tr key={name}>
-                    <th scope="row">
-                      <a href={href(['schemas', name])} data-row>
-                        {name}
-                      </a>
-                    </th>
-                    <td>
-                      <TopicOf subject={name} />
-                    </td>
-                  </tr>
-                ))}
-              </tbody>
-            </table>
-          </Scroll>
+          <Table
+            label="Subjects"
+            rows={found.slice(0, maxShown)}
+            keyOf={name => name}
+            columns={[
+              ['Subject', name => <RowLink to={['schemas', name]}>{name}</RowLink>],
+              ['Topic', name => <TopicOf subject={name} />],
+            ]}
+          />
           {found.length > maxShown ? (
             <p class="soft">Search to see the other {found.length - maxShown}.</p>
           ) : null}

@@ -1,6 +1,7 @@
 import type { StreamsDetails, StreamsPart, StreamsStep, StreamsTask } from '../../api/streams.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { Empty, PageHead, Problem, Scroll } from '../components/page.tsx'
+import { Empty, PageHead, Problem } from '../components/page.tsx'
+import { RowLink, Table } from '../components/table.tsx'
 import { count, counted } from '../format.ts'
 import { href } from '../location.ts'
 
@@ -22,32 +23,17 @@ export function Streams() {
           </p>
         </Empty>
       ) : (
-        <Scroll label="Applications">
-          <table>
-            <thead>
-              <tr>
-                <th>Application</th>
-                <th>State</th>
-                <th class="number">Instances</th>
-                <th class="number">Tasks</th>
-              </tr>
-            </thead>
-            <tbody>
-              {(rows ?? []).map(({ id, state, instances, tasks }) => (
-                <tr key={id}>
-                  <th scope="row">
-                    <a href={href(['streams', id])} data-row>
-                      {id}
-                    </a>
-                  </th>
-                  <td>{state}</td>
-                  <td class="number">{count(instances)}</td>
-                  <td class="number">{count(tasks)}</td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </Scroll>
+        <Table
+          label="Applications"
+          rows={rows ?? []}
+          keyOf={row => row.id}
+          columns={[
+            ['Application', ({ id }) => <RowLink to={['streams', id]}>{id}</RowLink>],
+            ['State', row => row.state],
+            ['Instances', row => count(row.instances), 'number'],
+            ['Tasks', row => count(row.tasks), 'number'],
+          ]}
+        />
       )}
     </>
   )
@@ -111,32 +97,19 @@ function Part({ part }: { part: StreamsPart }) {
         <Steps id={id} steps={steps} />
       )}
       <h3>Tasks</h3>
-      <Scroll label={`Tasks of sub-topology ${id}`}>
-        <table>
-          <thead>
-            <tr>
-              <th>Task</th>
-              <th>Instance</th>
-              <th class="number">Lag</th>
-              <th>Dropped</th>
-              <th class="number">To restore</th>
-              <th class="wide">Standby replicas</th>
-            </tr>
-          </thead>
-          <tbody>
-            {tasks.map(task => (
-              <tr key={task.id}>
-                <th scope="row">{task.id}</th>
-                <td class="mono">{task.instance}</td>
-                <td class="number">{count(task.lag)}</td>
-                <td>{droppedText(task) || <span class="soft">none</span>}</td>
-                <td class="number">{task.restoring === null ? '?' : count(task.restoring)}</td>
-                <td class="mono wide">{task.copies.join(', ') || <span class="soft">none</span>}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label={`Tasks of sub-topology ${id}`}
+        rows={tasks}
+        keyOf={task => task.id}
+        columns={[
+          ['Task', task => task.id],
+          ['Instance', task => task.instance, 'mono'],
+          ['Lag', task => count(task.lag), 'number'],
+          ['Dropped', task => droppedText(task) || <span class="soft">none</span>],
+          ['To restore', task => (task.restoring === null ? '?' : count(task.restoring)), 'number'],
+          ['Standby replicas', task => task.copies.join(', ') || <span class="soft">none</span>, 'mono wide'],
+        ]}
+      />
     </section>
   )
 }
@@ -144,48 +117,27 @@ function Part({ part }: { part: StreamsPart }) {
 /** The steps in processing order, each with its topics and stores, and the steps that follow it. */
 function Steps({ id, steps }: { id: string; steps: readonly StreamsStep[] }) {
   return (
-    <Scroll label={`Steps of sub-topology ${id}`}>
-      <table>
-        <thead>
-          <tr>
-            <th>Step</th>
-            <th>Reads</th>
-            <th>Keeps</th>
-            <th>Writes</th>
-            <th>Forwards to</th>
-          </tr>
-        </thead>
-        <tbody>
-          {steps.map(({ name, type, reads, writes, stores, to }) => (
-            <tr key={name}>
-              <th scope="row" title={type}>
-                {name}
-              </th>
-              <td>
-                <TopicLinks names={reads} />
-              </td>
-              <td>{stores.join(', ')}</td>
-              <td>
-                <TopicLinks names={writes} />
-              </td>
-              <td>{to.join(', ')}</td>
-            </tr>
-          ))}
-        </tbody>
-      </table>
-    </Scroll>
+    <Table
+      label={`Steps of sub-topology ${id}`}
+      rows={steps}
+      keyOf={step => step.name}
+      tooltipOf={step => step.type}
+      columns={[
+        ['Step', step => step.name],
+        ['Reads', step => <TopicLinks names={step.reads} />],
+        ['Keeps', step => step.stores.join(', ')],
+        ['Writes', step => <TopicLinks names={step.writes} />],
+        ['Forwards to', step => step.to.join(', ')],
+      ]}
+    />
   )
 }
 
 function TopicLinks({ names }: { names: readonly string[] }) {
-  return (
-    <>
-      {names.map((name, i) => (
-        <span key={name}>
-          {i === 0 ? '' : ', '}
-          <a href={href(['topics', name])}>{name}</a>
-        </span>
-      ))}
-    </>
-  )
+  return names.map((name, i) => (
+    <span key={name}>
+      {i === 0 ? '' : ', '}
+      <a href={href(['topics', name])}>{name}</a>
+    </span>
+  ))
 }

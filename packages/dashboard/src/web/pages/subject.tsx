@@ -1,7 +1,8 @@
 import { diffLines } from 'diff'
 import type { SchemaVersion } from '../../api/schemas.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
+import { Select } from '../components/inputs.tsx'
 import { PageHead, Problem } from '../components/page.tsx'
 import { counted } from '../format.ts'
 import { may } from '../live.ts'
@@ -32,31 +33,25 @@ export function Subject({ name }: { name: string }) {
         }
       >
         {!may('write') || versions[0] === undefined ? null : (
-          <button
-            type="button"
+          <DialogButton
+            text="Change schema"
             class="primary"
-            onClick={() => openDialog(<ChangeSchema subject={name} newest={versions[0]!} />)}
-          >
-            Change schema
-          </button>
+            dialog={<ChangeSchema subject={name} newest={versions[0]!} />}
+          />
         )}
       </PageHead>
       <Problem text={error} />
       {shown === undefined ? null : (
         <>
           <div class="tools">
+            {/* biome-ignore lint/a11y/noLabelWithoutControl: Select is the control. */}
             <label>
               Version{' '}
-              <select
+              <Select
                 value={String(shown.version)}
-                onChange={event => setParams({ version: event.currentTarget.value }, { isStep: true })}
-              >
-                {versions.map(({ version, id }) => (
-                  <option key={version} value={String(version)}>
-                    {version} (id {id})
-                  </option>
-                ))}
-              </select>
+                options={versions.map(({ version, id }) => [String(version), `${version} (id ${id})`])}
+                onChange={version => setParams({ version }, { isStep: true })}
+              />
             </label>
           </div>
           <Uses schema={shown} />
@@ -86,20 +81,14 @@ function Uses({ schema: { references } }: { schema: SchemaVersion }) {
 
 function Differences({ before, shown }: { before: SchemaVersion | null; shown: SchemaVersion }) {
   const parts = diffLines((before ?? shown).text, shown.text)
-  const keyed = parts.map((part, index) => ({ ...part, key: `${index} ${part.value}` }))
   return (
     <>
       <h2>{before === null ? 'Schema' : `Changes since version ${before.version}`}</h2>
       <pre class="content differences">
-        {keyed.map(({ key, value, added, removed }) =>
-          added ? (
-            <ins key={key}>{value}</ins>
-          ) : removed ? (
-            <del key={key}>{value}</del>
-          ) : (
-            <span key={key}>{value}</span>
-          ),
-        )}
+        {parts.map(({ value, added, removed }, index) => {
+          const Tag = added ? 'ins' : removed ? 'del' : 'span'
+          return <Tag key={`${index} ${value}`}>{value}</Tag>
+        })}
       </pre>
     </>
   )

@@ -1,8 +1,9 @@
 import type { PartitionView, TopicDetails } from '../../api/topics.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
 import { Marked } from '../components/mark.tsx'
-import { Problem, Scroll } from '../components/page.tsx'
+import { Problem } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { bytes, count, counted, percent } from '../format.ts'
 import { may } from '../live.ts'
 import { href, param, setParams } from '../location.ts'
@@ -19,50 +20,36 @@ export function Partitions({ topic }: { topic: TopicDetails }) {
   ).length
   return (
     <>
-      <Scroll label="Partitions">
-        <table>
-          <thead>
-            <tr>
-              <th>Partition</th>
-              <th>State</th>
-              <th>Leader</th>
-              <th class="wide">Replicas</th>
-              <th class="number wide">Log start offset</th>
-              {hasRemote ? <th class="number">On disk from</th> : null}
-              {hasRemote ? <th class="number wide">In remote storage up to</th> : null}
-              <th class="number">End offset</th>
-              <th class="number">Share</th>
-              <th class="number wide">Size</th>
-            </tr>
-          </thead>
-          <tbody>
-            {topic.partitions.map(partition => (
-              <Partition
-                key={partition.partition}
-                topic={topic.name}
-                total={total}
-                hasRemote={hasRemote}
-                {...partition}
-              />
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Partitions"
+        rows={topic.partitions}
+        keyOf={row => row.partition}
+        columns={[
+          ['Partition', row => row.partition],
+          ['State', stateOf],
+          ['Leader', row => <Leader topic={topic.name} {...row} />],
+          ['Replicas', row => row.replicas.join(', '), 'wide'],
+          ['Log start offset', row => count(row.start), 'number wide'],
+          hasRemote && ['On disk from', row => count(row.remote?.localStart), 'number'],
+          hasRemote && ['In remote storage up to', row => lastOffset(row.remote), 'number wide'],
+          ['End offset', row => count(row.end), 'number'],
+          [
+            'Share',
+            row => (total === 0 || row.end === null ? '–' : percent(recordsIn(row) / total)),
+            'number',
+          ],
+          ['Size', row => bytes(row.sizeBytes), 'number wide'],
+        ]}
+      />
       {!may('administer') ? null : (
         <div class="below">
-          <button type="button" onClick={() => openDialog(<AddPartitions topic={topic} />)}>
-            Add partitions …
-          </button>
-          <button type="button" onClick={() => openDialog(<ChangeReplication topic={topic} />)}>
-            Change replication factor …
-          </button>
+          <DialogButton text="Add partitions …" dialog={<AddPartitions topic={topic} />} />
+          <DialogButton text="Change replication factor …" dialog={<ChangeReplication topic={topic} />} />
           {displaced === 0 ? null : (
-            <button
-              type="button"
-              onClick={() => openDialog(<ElectPreferred topic={topic.name} partitions={displaced} />)}
-            >
-              Elect preferred leaders …
-            </button>
+            <DialogButton
+              text="Elect preferred leaders …"
+              dialog={<ElectPreferred topic={topic.name} partitions={displaced} />}
+            />
           )}
         </div>
       )}
@@ -71,40 +58,26 @@ export function Partitions({ topic }: { topic: TopicDetails }) {
   )
 }
 
-function Partition(row: PartitionView & { topic: string; total: number; hasRemote: boolean }) {
-  const { partition, leader, replicas, isr, start, end, sizeBytes, remote, topic, total, hasRemote } = row
+function stateOf({ leader, replicas, isr }: PartitionView) {
+  if (leader < 0) return <Marked state="bad">offline</Marked>
   const missing = replicas.filter(id => !isr.includes(id))
-  const state = leader < 0 ? 'bad' : missing.length > 0 ? 'warn' : 'good'
-  const words = leader < 0 ? 'offline' : missing.length > 0 ? `${missing.join(', ')} out of sync` : 'in sync'
+  if (missing.length === 0) return <span class="soft">in sync</span>
+  return <Marked state="warn">{missing.join(', ')} out of sync</Marked>
+}
+
+function Leader({ topic, partition, leader, replicas }: PartitionView & { topic: string }) {
+  if (leader < 0 && !may('administer')) return 'none'
+  if (leader < 0)
+    return (
+      <DialogButton text="Unclean election …" dialog={<ElectUnclean topic={topic} partition={partition} />} />
+    )
   return (
-    <tr>
-      <th scope="row">{partition}</th>
-      <td>{state === 'good' ? <span class="soft">{words}</span> : <Marked state={state}>{words}</Marked>}</td>
-      <td>
-        {leader >= 0 ? (
-          <a class="nowrap" href={href(['brokers', `broker-${leader}`])}>
-            broker-{leader}
-          </a>
-        ) : may('administer') ? (
-          <button
-            type="button"
-            onClick={() => openDialog(<ElectUnclean topic={topic} partition={partition} />)}
-          >
-            Unclean election …
-          </button>
-        ) : (
-          'none'
-        )}
-        {leader < 0 || leader === replicas[0] ? null : <span class="soft"> not preferred</span>}
-      </td>
-      <td class="wide">{replicas.join(', ')}</td>
-      <td class="number wide">{count(start)}</td>
-      {hasRemote ? <td class="number">{count(remote?.localStart)}</td> : null}
-      {hasRemote ? <td class="number wide">{lastOffset(remote)}</td> : null}
-      <td class="number">{count(end)}</td>
-      <td class="number">{total === 0 || end === null ? '–' : percent(recordsIn(row) / total)}</td>
-      <td class="number wide">{bytes(sizeBytes)}</td>
-    </tr>
+    <>
+      <a class="nowrap" href={href(['brokers', `broker-${leader}`])}>
+        broker-{leader}
+      </a>
+      {leader === replicas[0] ? null : <span class="soft"> not preferred</span>}
+    </>
   )
 }
 

@@ -1,6 +1,7 @@
 import type { Remark } from '../../api/usage.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
+import { RowLink } from '../components/table.tsx'
 import { count, counted, percent } from '../format.ts'
 import { href } from '../location.ts'
 
@@ -53,9 +54,7 @@ export function AllRemarks() {
               {remarks.map(remark => (
                 <tr key={remark.topic}>
                   <th scope="row">
-                    <a href={href(['topics', remark.topic, 'partitions'])} data-row>
-                      {remark.topic}
-                    </a>
+                    <RowLink to={['topics', remark.topic, 'partitions']}>{remark.topic}</RowLink>
                   </th>
                   <td>{findingOf(remark)}</td>
                 </tr>
@@ -78,19 +77,15 @@ export function TopicUsage({ topic }: { topic: string }) {
     () => ask(api.topics[':name'].remarks.$get({ param: { name: topic } })),
     everyMs,
   )
-  return (
-    <>
-      {value?.map(remark => (
-        <p key={remark.kind} class="remark">
-          <strong>{remark.kind === 'skewed' ? 'Skewed:' : 'Unused:'}</strong> {findingOf(remark)}
-          {remark.kind === 'unused' ? ', and no consumer group has committed offsets in it.' : '. '}
-          {remark.kind === 'skewed' ? (
-            <a href={href(['topics', topic, 'partitions'], { keys: 'true' })}>Find hot keys</a>
-          ) : null}
-        </p>
-      ))}
-    </>
-  )
+  return value?.map(remark => (
+    <p key={remark.kind} class="remark">
+      <strong>{remark.kind === 'skewed' ? 'Skewed:' : 'Unused:'}</strong> {findingOf(remark)}
+      {remark.kind === 'unused' ? ', and no consumer group has committed offsets in it.' : '. '}
+      {remark.kind === 'skewed' ? (
+        <a href={href(['topics', topic, 'partitions'], { keys: 'true' })}>Find hot keys</a>
+      ) : null}
+    </p>
+  ))
 }
 
 function findingOf(remark: Remark): string {

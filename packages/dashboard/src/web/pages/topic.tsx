@@ -1,6 +1,6 @@
 import type { TopicDetails, TopicSetting } from '../../api/topics.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
 import { PageHead, Problem, Tabs } from '../components/page.tsx'
 import { SettingsTable } from '../components/settings-table.tsx'
 import { bytes, counted } from '../format.ts'
@@ -41,11 +41,12 @@ export function Topic({ name, view }: { name: string; view: string }) {
         <a class="button" href={href(['flow'], { topic: name })}>
           Show flow
         </a>
-        {!may('write') ? null : (
-          <button type="button" class="primary" onClick={() => openDialog(<ProduceRecord topic={name} />)}>
-            Produce record
-          </button>
-        )}
+        <DialogButton
+          needs="write"
+          text="Produce record"
+          class="primary"
+          dialog={<ProduceRecord topic={name} />}
+        />
       </PageHead>
       <TopicUsage topic={name} />
       <Tabs
@@ -85,29 +86,23 @@ function Settings({ topic }: { topic: TopicDetails }) {
     )
   const own = topic.settings.filter(({ isOwn }) => isOwn)
   const others = topic.settings.filter(({ isOwn }) => !isOwn)
-  const change = (setting: TopicSetting) =>
-    !may('administer') ? null : (
-      <button
-        type="button"
-        class="quiet"
-        aria-label={`Change ${setting.name}`}
-        onClick={() => openDialog(<ChangeSetting topic={topic.name} setting={setting} />)}
-      >
-        Change
-      </button>
-    )
+  const change = (setting: TopicSetting) => (
+    <DialogButton
+      needs="administer"
+      text="Change"
+      class="quiet"
+      aria-label={`Change ${setting.name}`}
+      dialog={<ChangeSetting topic={topic.name} setting={setting} />}
+    />
+  )
   return (
     <>
       <SettingsTable title="Set for this topic" settings={own} action={change} />
       <SettingsTable title="Broker defaults" settings={others} action={change} />
       {!may('administer') ? null : (
         <div class="below">
-          <button type="button" class="danger" onClick={() => openDialog(<EmptyTopic topic={topic} />)}>
-            Delete all records …
-          </button>
-          <button type="button" class="danger" onClick={() => openDialog(<DeleteTopic topic={topic} />)}>
-            Delete topic …
-          </button>
+          <DialogButton text="Delete all records …" class="danger" dialog={<EmptyTopic topic={topic} />} />
+          <DialogButton text="Delete topic …" class="danger" dialog={<DeleteTopic topic={topic} />} />
         </div>
       )}
     </>

@@ -1,14 +1,15 @@
 import { useState } from 'preact/hooks'
 import type { TopicRow } from '../../api/topics.ts'
 import { api, ask } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
+import { ParamCheckbox } from '../components/inputs.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, PageHead, Problem } from '../components/page.tsx'
 import { SearchBox } from '../components/search-box.tsx'
+import { RowLink } from '../components/table.tsx'
 import { VirtualRows } from '../components/virtual-rows.tsx'
-import { bytes, count, counted, rate } from '../format.ts'
-import { may } from '../live.ts'
-import { href, param, setParams } from '../location.ts'
+import { bytes, count, foundOf, rate } from '../format.ts'
+import { param, setParams } from '../location.ts'
 import { CreateTopic } from './topic-dialogs.tsx'
 import { AllRemarks, RemarkCounts } from './topic-usage.tsx'
 
@@ -33,48 +34,22 @@ function TopicList() {
   const sort = param('sort', 'name') as Sort
   const descending = param('descending') === 'true' ? 'true' : 'false'
   const internal = param('internal') === 'true' ? 'true' : 'false'
+  const filter = { search, sort, descending, internal, services: internal } as const
   const load = (from: number, rows: number) =>
-    ask(
-      api.topics.$get({
-        query: {
-          search,
-          sort,
-          descending,
-          internal,
-          services: internal,
-          from: String(from),
-          count: String(rows),
-        },
-      }),
-    )
-  const about =
-    page === null
-      ? undefined
-      : search === ''
-        ? counted(page.total, 'topic')
-        : `${count(page.found)} of ${counted(page.total, 'topic')}`
+    ask(api.topics.$get({ query: { ...filter, from: String(from), count: String(rows) } }))
+  const about = page === null ? undefined : foundOf(page, 'topic', search)
   return (
     <>
       <PageHead title="Topics" about={about}>
-        {!may('administer') ? null : (
-          <button type="button" class="primary" onClick={() => openDialog(<CreateTopic />)}>
-            Create topic
-          </button>
-        )}
+        <DialogButton needs="administer" text="Create topic" class="primary" dialog={<CreateTopic />} />
       </PageHead>
       <div class="tools">
         <SearchBox label="Search topics" />
-        <label
-          class="check"
+        <ParamCheckbox
+          name="internal"
+          label="Show internal topics"
           title="Those in which Kafka, the monitor and the schema registry keep their data"
-        >
-          <input
-            type="checkbox"
-            checked={internal === 'true'}
-            onChange={event => setParams({ internal: event.currentTarget.checked ? 'true' : '' })}
-          />
-          Show internal topics
-        </label>
+        />
         <RemarkCounts />
       </div>
       <Problem text={problem} />
@@ -82,12 +57,7 @@ function TopicList() {
         <thead>
           <tr>
             {columns.map(column => (
-              <Heading
-                key={column.sort}
-                {...column}
-                isSorted={sort === column.sort}
-                descending={descending}
-              />
+              <Heading key={column.sort} {...column} isSorted={sort === column.sort} />
             ))}
           </tr>
         </thead>
@@ -114,15 +84,8 @@ function TopicList() {
   )
 }
 
-function Heading(props: {
-  sort: Sort
-  text: string
-  isNumber: boolean
-  isSorted: boolean
-  descending: 'true' | 'false'
-}) {
-  const { sort, text, isNumber, isSorted, descending } = props
-  const isDown = isSorted && descending === 'true'
+function Heading({ sort, text, isNumber, isSorted }: (typeof columns)[number] & { isSorted: boolean }) {
+  const isDown = isSorted && param('descending') === 'true'
   // A new column starts with its interesting end: names from A, numbers from the largest.
   const next = isSorted ? !isDown : sort !== 'name'
   return (
@@ -145,9 +108,7 @@ function Row({ row }: { row: TopicRow }) {
   return (
     <tr>
       <th scope="row" class="column-name">
-        <a href={href(['topics', name])} data-row>
-          {name}
-        </a>
+        <RowLink to={['topics', name]}>{name}</RowLink>
       </th>
       <td class="column-trouble">
         {state === 'good' ? <span class="soft">{words}</span> : <Marked state={state}>{words}</Marked>}

@@ -1,7 +1,8 @@
 import { useEffect, useState } from 'preact/hooks'
 import type { ImportResult, ZnodeCopy, ZnodeView } from '../../api/znodes.ts'
-import { api, ask } from '../client.ts'
+import { api, ask, useAnswer } from '../client.ts'
 import { Dialog, Field } from '../components/dialog.tsx'
+import { Checkbox, CodeField, TextField } from '../components/inputs.tsx'
 import { counted } from '../format.ts'
 import { go, href } from '../location.ts'
 
@@ -53,24 +54,14 @@ export function CreateZnode({ parent }: { parent: string }) {
         return `${path} is created`
       }}
     >
-      <Field label="Name">
-        <input value={name} onInput={event => setName(event.currentTarget.value)} autocomplete="off" />
-      </Field>
-      <Field label="Data">
-        <textarea class="mono" rows={6} value={data} onInput={event => setData(event.currentTarget.value)} />
-      </Field>
+      <TextField label="Name" value={name} onInput={setName} />
+      <CodeField label="Data" rows={6} value={data} onInput={setData} />
     </Dialog>
   )
 }
 
 export function DeleteZnode({ path }: { path: string }) {
-  const [below, setBelow] = useState<number | null>(null)
-  useEffect(() => {
-    ask(api.znodes.count.$get({ query: { path } })).then(
-      ({ count }) => setBelow(count),
-      () => setBelow(null),
-    )
-  }, [])
+  const below = useAnswer(path, () => ask(api.znodes.count.$get({ query: { path } }))).value?.count ?? null
   const parent = path.slice(0, path.lastIndexOf('/')) || '/'
   return (
     <Dialog
@@ -116,12 +107,13 @@ export function ChangeAcl({ znode }: { znode: ZnodeView }) {
         return `Permissions of ${path} are saved`
       }}
     >
-      <Field
+      <CodeField
         label="One entry a line: scheme:id:permissions"
         hint="Permissions are letters: c create and d delete children, r read, w write, a change this list"
-      >
-        <textarea class="mono" rows={5} value={text} onInput={event => setText(event.currentTarget.value)} />
-      </Field>
+        rows={5}
+        value={text}
+        onInput={setText}
+      />
       <p>This holds for this znode alone, not for those below it. You can shut yourself out.</p>
     </Dialog>
   )
@@ -159,14 +151,7 @@ export function ImportZnodes() {
       <Field label="File" hint="An export of this page, one znode a line">
         <input type="file" accept=".jsonl" onChange={event => void read(event.currentTarget.files?.[0])} />
       </Field>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={replaces}
-          onChange={event => setReplaces(event.currentTarget.checked)}
-        />
-        Replace the data of znodes that exist
-      </label>
+      <Checkbox label="Replace the data of znodes that exist" checked={replaces} onChange={setReplaces} />
       <p aria-live="polite">{preview}</p>
     </Dialog>
   )

@@ -2,8 +2,8 @@ import { useEffect, useState } from 'preact/hooks'
 import type { ZnodeView } from '../../api/znodes.ts'
 import { api, ask, changed, listen, useAnswer, useSearch } from '../client.ts'
 import { ContentBlock } from '../components/content.tsx'
-import { openDialog } from '../components/dialog.tsx'
-import { Problem } from '../components/page.tsx'
+import { DialogButton } from '../components/dialog.tsx'
+import { Fact, Problem } from '../components/page.tsx'
 import { bytes, count, counted, dateTime } from '../format.ts'
 import { may, nowMs } from '../live.ts'
 import { href, param, setParams } from '../location.ts'
@@ -132,52 +132,34 @@ function Details({ znode }: { znode: ZnodeView }) {
       <div class="tools">
         {!may('administer') ? null : (
           <>
-            <button type="button" onClick={() => openDialog(<EditZnode znode={znode} />)}>
-              Edit …
-            </button>
-            <button type="button" onClick={() => openDialog(<CreateZnode parent={path} />)}>
-              Add child …
-            </button>
+            <DialogButton text="Edit …" dialog={<EditZnode znode={znode} />} />
+            <DialogButton text="Add child …" dialog={<CreateZnode parent={path} />} />
             {path === '/' ? null : (
-              <button type="button" class="danger" onClick={() => openDialog(<DeleteZnode path={path} />)}>
-                Delete …
-              </button>
+              <DialogButton text="Delete …" class="danger" dialog={<DeleteZnode path={path} />} />
             )}
           </>
         )}
       </div>
       {stat.sizeBytes === 0 ? <p class="soft">It holds no data.</p> : <ContentBlock content={data} />}
       <dl class="facts">
-        <div>
-          <dt>Size</dt>
-          <dd>{bytes(stat.sizeBytes)}</dd>
-        </div>
-        <div>
-          <dt>Changed</dt>
-          <dd>
-            {dateTime(stat.modifiedMs, nowMs.peek())}, version {stat.version}
-          </dd>
-        </div>
-        <div>
-          <dt>Created</dt>
-          <dd>{dateTime(stat.createdMs, nowMs.peek())}</dd>
-        </div>
+        <Fact name="Size">{bytes(stat.sizeBytes)}</Fact>
+        <Fact name="Changed">
+          {dateTime(stat.modifiedMs, nowMs.peek())}, version {stat.version}
+        </Fact>
+        <Fact name="Created">{dateTime(stat.createdMs, nowMs.peek())}</Fact>
         {stat.owner === null ? null : (
-          <div>
-            <dt>Ends with session</dt>
-            <dd class="mono">{stat.owner}</dd>
-          </div>
+          <Fact name="Ends with session" isCode>
+            {stat.owner}
+          </Fact>
         )}
         {isShown ? (
           <>
-            <div>
-              <dt>Created by</dt>
-              <dd class="mono">{stat.created}</dd>
-            </div>
-            <div>
-              <dt>Changed by</dt>
-              <dd class="mono">{stat.modified}</dd>
-            </div>
+            <Fact name="Created by" isCode>
+              {stat.created}
+            </Fact>
+            <Fact name="Changed by" isCode>
+              {stat.modified}
+            </Fact>
           </>
         ) : null}
       </dl>
@@ -201,9 +183,7 @@ function Details({ znode }: { znode: ZnodeView }) {
       )}
       {!may('administer') || acl === null ? null : (
         <div class="actions">
-          <button type="button" onClick={() => openDialog(<ChangeAcl znode={znode} />)}>
-            Change …
-          </button>
+          <DialogButton text="Change …" dialog={<ChangeAcl znode={znode} />} />
         </div>
       )}
       <ZnodeChanges znode={znode} />
@@ -212,11 +192,7 @@ function Details({ znode }: { znode: ZnodeView }) {
         <a class="button" href={api.znodes.export.$url({ query: { path } }).href} download>
           Export
         </a>
-        {!may('administer') ? null : (
-          <button type="button" onClick={() => openDialog(<ImportZnodes />)}>
-            Import …
-          </button>
-        )}
+        <DialogButton needs="administer" text="Import …" dialog={<ImportZnodes />} />
       </div>
     </section>
   )

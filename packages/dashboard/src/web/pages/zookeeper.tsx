@@ -4,7 +4,8 @@ import { useAlertChanges } from '../components/alert-history.tsx'
 import { ChartsHeading } from '../components/charts.tsx'
 import { Elections } from '../components/elections.tsx'
 import { Marked } from '../components/mark.tsx'
-import { Empty, PageHead, Scroll, Tabs } from '../components/page.tsx'
+import { Empty, PageHead, Tabs } from '../components/page.tsx'
+import { Table } from '../components/table.tsx'
 import { count, dateTime, ms, span } from '../format.ts'
 import { isServing, type State } from '../health.ts'
 import { live, me, nowMs, samples } from '../live.ts'
@@ -58,28 +59,22 @@ function Ensemble() {
   const newest = newestZxid(servers)
   return (
     <>
-      <Scroll label="Servers">
-        <table>
-          <thead>
-            <tr>
-              <th>Server</th>
-              <th>Role</th>
-              <th class="wide">Address</th>
-              <th class="number">Behind</th>
-              <th class="number">Latency</th>
-              <th class="number wide">Connections</th>
-              <th class="number wide">Znodes</th>
-              <th class="number wide">Watches</th>
-              <th class="wide">Version</th>
-            </tr>
-          </thead>
-          <tbody>
-            {servers.map(server => (
-              <Server key={server.name} server={server} newest={newest} />
-            ))}
-          </tbody>
-        </table>
-      </Scroll>
+      <Table
+        label="Servers"
+        rows={servers}
+        keyOf={row => row.name}
+        columns={[
+          ['Server', logLinkOf],
+          ['Role', roleOf],
+          ['Address', row => row.address, 'mono wide'],
+          ['Behind', row => behind(row.metrics?.values ?? {}, newest), 'number'],
+          ['Latency', latencyOf, 'number'],
+          ['Connections', row => count(row.metrics?.values.num_alive_connections), 'number wide'],
+          ['Znodes', row => count(row.metrics?.values.znode_count), 'number wide'],
+          ['Watches', row => count(row.metrics?.values.watch_count), 'number wide'],
+          ['Version', row => row.metrics?.version ?? '–', 'wide'],
+        ]}
+      />
       <ChartsHeading />
       <EnsembleCharts charts={charts} error={error} />
       <h2>{range.value === null ? 'Elections' : `Elections, ${range.value.text.toLowerCase()}`}</h2>
@@ -110,39 +105,32 @@ function Ensemble() {
 
 const states: Record<string, State> = { down: 'bad', looking: 'warn', 'read-only': 'warn' }
 
-function Server({ server, newest }: { server: ServerView; newest: readonly [number, number] }) {
-  const { name, address, metrics } = server
-  const role = metrics?.role
-  const values = metrics?.values ?? {}
-  const forMs = role === 'leader' ? values.leader_uptime : values.uptime
-  const latency = samples.value.findLast(sample => sample.server === name && sample.latencyMs !== null)
+function logLinkOf({ name }: ServerView) {
   return (
-    <tr>
-      <th scope="row">
-        <a href={href(['logs'], { server: name })} data-row title="Its log">
-          {name}
-        </a>
-      </th>
-      <td>
-        {role === undefined ? (
-          'not sampled yet'
-        ) : (
-          <Marked state={states[role] ?? 'good'}>
-            {role === 'leader' ? <strong>leader</strong> : role}
-            {forMs === undefined ? null : <span class="soft wide"> for {span(forMs)}</span>}
-          </Marked>
-        )}
-        {role === 'down' ? <div class="soft">{metrics?.error}</div> : null}
-      </td>
-      <td class="mono wide">{address}</td>
-      <td class="number">{behind(values, newest)}</td>
-      <td class="number">{role === 'down' ? '–' : ms(latency?.latencyMs)}</td>
-      <td class="number wide">{count(values.num_alive_connections)}</td>
-      <td class="number wide">{count(values.znode_count)}</td>
-      <td class="number wide">{count(values.watch_count)}</td>
-      <td class="wide">{metrics?.version ?? '–'}</td>
-    </tr>
+    <a href={href(['logs'], { server: name })} data-row title="Its log">
+      {name}
+    </a>
   )
+}
+
+function roleOf({ metrics }: ServerView) {
+  if (metrics === null) return 'not sampled yet'
+  const { role, values, error } = metrics
+  const forMs = role === 'leader' ? values.leader_uptime : values.uptime
+  return (
+    <>
+      <Marked state={states[role] ?? 'good'}>
+        {role === 'leader' ? <strong>leader</strong> : role}
+        {forMs === undefined ? null : <span class="soft wide"> for {span(forMs)}</span>}
+      </Marked>
+      {role === 'down' ? <div class="soft">{error}</div> : null}
+    </>
+  )
+}
+
+function latencyOf({ name, metrics }: ServerView): string {
+  const latest = samples.value.findLast(sample => sample.server === name && sample.latencyMs !== null)
+  return metrics?.role === 'down' ? '–' : ms(latest?.latencyMs)
 }
 
 /** Epoch and counter of the newest transaction that any server has. */

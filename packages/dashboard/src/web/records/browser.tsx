@@ -1,7 +1,7 @@
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks'
 import { isErrorHeader } from '../../api/dead-letters.ts'
 import { changes } from '../client.ts'
-import { openDialog } from '../components/dialog.tsx'
+import { DialogButton } from '../components/dialog.tsx'
 import { Marked } from '../components/mark.tsx'
 import { Empty, Problem } from '../components/page.tsx'
 import { bytes, count, counted } from '../format.ts'
@@ -20,12 +20,8 @@ import { fieldColumns, isLive, selection, urlOf } from './view.ts'
 const debounceMs = 300
 const maxLimit = 1000
 
-/** The record browser of a topic. */
-export function Records(props: { topic: string; partitions: number }) {
-  return <Browser key={props.topic} {...props} />
-}
-
-function Browser({ topic, partitions }: { topic: string; partitions: number }) {
+/** The record browser of a topic. Mount a new one for another topic. */
+export function Records({ topic, partitions }: { topic: string; partitions: number }) {
   const [stream] = useState(() => new RecordStream(topic))
   const [selected, setSelected] = useState<ReadonlySet<string>>(new Set())
   const where = selection()
@@ -148,9 +144,7 @@ function Actions(props: { topic: string; reading: Reading; selected: ReadonlySet
   const hasSource = selected.size > 0 || (records.length > 0 && !isLive())
   const mayCopy = may('write') && !records.some(record => record.isMasked)
   const action = (text: string, dialog: preact.VNode, isEnabled = true) => (
-    <button type="button" disabled={!isEnabled} onClick={() => openDialog(dialog)}>
-      {text} …
-    </button>
+    <DialogButton text={`${text} …`} disabled={!isEnabled} dialog={dialog} />
   )
   return (
     <div class="actions">

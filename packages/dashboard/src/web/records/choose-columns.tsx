@@ -1,9 +1,9 @@
 import { useState } from 'preact/hooks'
 import type { RecordView } from '../../api/records.ts'
-import { Field, Note } from '../components/dialog.tsx'
+import { Note } from '../components/dialog.tsx'
+import { Checkbox, TextField } from '../components/inputs.tsx'
 import { setParams } from '../location.ts'
 import { pathsIn } from './field-paths.ts'
-import { Checkbox } from './inputs.tsx'
 import { columns, defaultColumns } from './view.ts'
 
 /** Chooses the columns of the list. Changes apply at once. */
@@ -37,12 +37,12 @@ export function ChooseColumns({ records }: { records: readonly RecordView[] }) {
         ))}
       </div>
       <form onSubmit={add}>
-        <Field
+        <TextField
           label="Another field"
           hint="A path such as items.0.sku or headers.trace; press Enter to add it"
-        >
-          <input value={typed} autocomplete="off" onInput={event => setTyped(event.currentTarget.value)} />
-        </Field>
+          value={typed}
+          onInput={setTyped}
+        />
       </form>
     </Note>
   )

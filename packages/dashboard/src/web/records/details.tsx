@@ -1,10 +1,9 @@
-import type { ComponentChildren } from 'preact'
 import { maxIdLength } from '../../api/limits.ts'
 import type { RecordView } from '../../api/records.ts'
 import { api, ask, useAnswer } from '../client.ts'
 import { ContentBlock, ContentLine } from '../components/content.tsx'
-import { Dialog, openDialog, say } from '../components/dialog.tsx'
-import { Problem } from '../components/page.tsx'
+import { Dialog, DialogButton, say } from '../components/dialog.tsx'
+import { Fact, Problem } from '../components/page.tsx'
 import { bytes } from '../format.ts'
 import { may } from '../live.ts'
 import { href, param } from '../location.ts'
@@ -80,18 +79,14 @@ export function RecordDetails({ record: listed, topic }: { record: RecordView; t
           </button>
         )}
         {!mayProduce ? null : (
-          <button type="button" onClick={() => openDialog(<ProduceAgain topic={topic} record={listed} />)}>
-            Produce again …
-          </button>
+          <DialogButton text="Produce again …" dialog={<ProduceAgain topic={topic} record={listed} />} />
         )}
         {!mayProduce || key === null || value === null ? null : (
-          <button
-            type="button"
+          <DialogButton
+            text="Delete key …"
             class="danger"
-            onClick={() => openDialog(<DeleteKey topic={topic} record={record} />)}
-          >
-            Delete key …
-          </button>
+            dialog={<DeleteKey topic={topic} record={record} />}
+          />
         )}
         {!isFindable ? null : (
           <a
@@ -106,23 +101,6 @@ export function RecordDetails({ record: listed, topic }: { record: RecordView; t
           </a>
         )}
       </div>
-    </div>
-  )
-}
-
-function Fact({
-  name,
-  isCode = false,
-  children,
-}: {
-  name: string
-  isCode?: boolean
-  children: ComponentChildren
-}) {
-  return children === undefined ? null : (
-    <div>
-      <dt>{name}</dt>
-      <dd class={isCode ? 'mono' : undefined}>{children}</dd>
     </div>
   )
 }

@@ -1,10 +1,10 @@
 import type { ComponentChildren } from 'preact'
 import { useEffect, useState } from 'preact/hooks'
 import { api, ask, useAnswer } from '../client.ts'
-import { Field, Note, openDialog } from '../components/dialog.tsx'
+import { DialogButton, Note } from '../components/dialog.tsx'
+import { InputField, ParamCheckbox, Select, SelectField, TextField } from '../components/inputs.tsx'
 import { SearchBox } from '../components/search-box.tsx'
 import { param, setParams } from '../location.ts'
-import { Checkbox, Select } from './inputs.tsx'
 import { SavedFilters } from './saved-filters.tsx'
 import { instantOf, localZone, wallTime } from './time-zones.ts'
 import { isLive, optionNames, order, selection, start, zone } from './view.ts'
@@ -76,24 +76,16 @@ function MoreFilters({ topic, isMasked }: { topic: string; isMasked: boolean }) 
   const [zones] = useState(() => [
     ...new Set([localZone, 'UTC', zone(), ...Intl.supportedValuesOf('timeZone')]),
   ])
-  const flag = (label: string, name: string) => (
-    <Checkbox
-      label={label}
-      checked={param(name) === 'true'}
-      onChange={is => setParams({ [name]: is ? 'true' : '' })}
-    />
-  )
   const format = (label: string, part: 'key' | 'value') => (
-    <Field label={label}>
-      <Select
-        value={param(`${part}Format`)}
-        options={[
-          ['', formats?.[part] == null ? 'Automatic' : `Configured: ${formats[part]}`],
-          ...(formats?.names ?? []).map(name => [name, name] as const),
-        ]}
-        onChange={name => setParams({ [`${part}Format`]: name })}
-      />
-    </Field>
+    <SelectField
+      label={label}
+      value={param(`${part}Format`)}
+      options={[
+        ['', formats?.[part] == null ? 'Automatic' : `Configured: ${formats[part]}`],
+        ...(formats?.names ?? []).map(name => [name, name] as const),
+      ]}
+      onChange={name => setParams({ [`${part}Format`]: name })}
+    />
   )
   const setStart = (ms: string) => setParams({ start: ms, from: order() === 'newest' ? '' : order() })
   return (
@@ -102,40 +94,29 @@ function MoreFilters({ topic, isMasked }: { topic: string; isMasked: boolean }) 
       {isLive() ? null : (
         <TimeInput label="End time" ms={param('end')} onChange={end => setParams({ end })} />
       )}
-      <Field label="Time zone">
-        <Select
-          value={zone()}
-          options={zones.map(name => [name, name])}
-          onChange={name => {
-            localStorage.setItem('time zone', name)
-            setParams({ zone: name })
-          }}
-        />
-      </Field>
-      <Field label="Exact ID">
-        <input
-          autocomplete="off"
-          value={param('id')}
-          onInput={event => setParams({ id: event.currentTarget.value })}
-        />
-      </Field>
-      <Field label="More topics">
-        <input
-          placeholder="payments, shop-*"
-          autocomplete="off"
-          value={param('also')}
-          onInput={event => setParams({ also: event.currentTarget.value })}
-        />
-      </Field>
+      <SelectField
+        label="Time zone"
+        value={zone()}
+        options={zones.map(name => [name, name])}
+        onChange={name => {
+          localStorage.setItem('time zone', name)
+          setParams({ zone: name })
+        }}
+      />
+      <TextField label="Exact ID" value={param('id')} onInput={text => setParams({ id: text })} />
+      <TextField
+        label="More topics"
+        placeholder="payments, shop-*"
+        value={param('also')}
+        onInput={text => setParams({ also: text })}
+      />
       {isMasked ? null : format('Key format', 'key')}
       {isMasked ? null : format('Value format', 'value')}
       <div class="actions">
-        {isLive() ? null : flag('Latest value per key', 'latest')}
-        {flag('Committed only', 'committed')}
-        <SavedFilters topic={topic} />
-        <button type="button" onClick={() => openDialog(<Syntax />)}>
-          Filter syntax
-        </button>
+        {isLive() ? null : <ParamCheckbox name="latest" label="Latest value per key" />}
+        <ParamCheckbox name="committed" label="Committed only" />
+        <DialogButton text="Saved filters …" dialog={<SavedFilters topic={topic} />} />
+        <DialogButton text="Filter syntax" dialog={<Syntax />} />
       </div>
     </section>
   )
@@ -147,17 +128,16 @@ function TimeInput({ label, ms, onChange }: { label: string; ms: string; onChang
   const msOf = (text: string) => String(instantOf(text, zone()) ?? '')
   const stored = ms === '' ? '' : wallTime(Number(ms), zone()).replace(' ', 'T')
   return (
-    <Field label={label}>
-      <input
-        type="datetime-local"
-        step={1}
-        value={msOf(typed) === ms ? typed : stored}
-        onInput={({ currentTarget: { value } }) => {
-          setTyped(value)
-          onChange(msOf(value))
-        }}
-      />
-    </Field>
+    <InputField
+      label={label}
+      type="datetime-local"
+      step={1}
+      value={msOf(typed) === ms ? typed : stored}
+      onInput={value => {
+        setTyped(value)
+        onChange(msOf(value))
+      }}
+    />
   )
 }
 

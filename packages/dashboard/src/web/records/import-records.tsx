@@ -2,9 +2,9 @@ import { useEffect, useState } from 'preact/hooks'
 import type { TransferView } from '../../api/records.ts'
 import { ask, changed } from '../client.ts'
 import { Dialog, Field, say } from '../components/dialog.tsx'
+import { Checkbox, SelectField } from '../components/inputs.tsx'
 import { Problem } from '../components/page.tsx'
 import { counted } from '../format.ts'
-import { Checkbox, Select } from './inputs.tsx'
 import { skippedIn } from './transfer-words.ts'
 import { expectTransfer } from './transfers.tsx'
 import { urlOf } from './view.ts'
@@ -56,9 +56,7 @@ export function ImportRecords({ topic }: { topic: string }) {
       <Field label="File">
         <input type="file" onChange={event => choose(event.currentTarget.files?.[0] ?? null)} />
       </Field>
-      <Field label="Read it as">
-        <Select value={as} options={fileFormats} onChange={setAs} />
-      </Field>
+      <SelectField label="Read it as" value={as} options={fileFormats} onChange={setAs} />
       {as === 'lines' ? null : (
         <div>
           <Checkbox label="Keep partitions" checked={keepsPartitions} onChange={setKeepsPartitions} />

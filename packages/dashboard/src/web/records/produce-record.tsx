@@ -1,7 +1,8 @@
 import { useState } from 'preact/hooks'
 import type { Content, RecordView, SchemaView } from '../../api/records.ts'
 import { api, ask, useAnswer } from '../client.ts'
-import { Dialog, Field, Note } from '../components/dialog.tsx'
+import { Dialog, Note } from '../components/dialog.tsx'
+import { Checkbox, CodeField, InputField, TextField } from '../components/inputs.tsx'
 import { Problem } from '../components/page.tsx'
 import { prettyJson } from '../format.ts'
 import { base64Of, isTruncated, loadRecord } from './whole-record.ts'
@@ -85,40 +86,30 @@ export function ProduceRecord({ topic, copy }: { topic: string; copy?: RecordVie
     >
       <Problem text={error} />
       <div class="side">
-        <Field label={label('Key', 'key')} hint={hasEmptyKey ? 'Empty: an empty key' : 'Empty: null'}>
-          <input
-            value={texts.key}
-            onInput={event => setTexts({ ...texts, key: event.currentTarget.value })}
-            autocomplete="off"
-          />
-        </Field>
-        <Field label="Partition" hint="Empty: chosen by key">
-          <input
-            type="number"
-            min="0"
-            value={partition}
-            onInput={event => setPartition(event.currentTarget.value)}
-          />
-        </Field>
+        <TextField
+          label={label('Key', 'key')}
+          hint={hasEmptyKey ? 'Empty: an empty key' : 'Empty: null'}
+          value={texts.key}
+          onInput={text => setTexts({ ...texts, key: text })}
+        />
+        <InputField
+          label="Partition"
+          hint="Empty: chosen by key"
+          type="number"
+          min="0"
+          value={partition}
+          onInput={setPartition}
+        />
       </div>
       {choice('key')}
-      <Field label={label('Value', 'value')}>
-        <textarea
-          disabled={isTombstone}
-          class="mono"
-          rows={8}
-          value={texts.value}
-          onInput={event => setTexts({ ...texts, value: event.currentTarget.value })}
-        />
-      </Field>
-      <label class="check">
-        <input
-          type="checkbox"
-          checked={isTombstone}
-          onChange={event => setTombstone(event.currentTarget.checked)}
-        />
-        Tombstone
-      </label>
+      <CodeField
+        label={label('Value', 'value')}
+        disabled={isTombstone}
+        rows={8}
+        value={texts.value}
+        onInput={text => setTexts({ ...texts, value: text })}
+      />
+      <Checkbox label="Tombstone" checked={isTombstone} onChange={setTombstone} />
       {isTombstone ? null : choice('value')}
       <Headers headers={headers} isBinary={isBinary} onChange={setHeaders} />
       {copy?.transaction === 'aborted' || copy?.transaction === 'open' ? (
@@ -137,8 +128,7 @@ function Headers(props: {
   onChange: (headers: readonly Header[]) => void
 }) {
   const { headers, isBinary, onChange } = props
-  const change = (at: number, header: Header) =>
-    onChange(headers.map((one, index) => (index === at ? header : one)))
+  const change = (at: number, header: Header) => onChange(headers.with(at, header))
   return (
     <fieldset class="headers">
       <legend>{isBinary ? 'Headers, as base64' : 'Headers'}</legend>
@@ -185,11 +175,7 @@ function SchemaChoice(props: {
   const { kind, name, id, text } = schema
   return (
     <div>
-      <label class="check">
-        <input type="checkbox" checked={isUsed} onChange={event => onChange(event.currentTarget.checked)} />
-        Encode as {kind}
-        {name === '' ? '' : `: ${name}`}
-      </label>
+      <Checkbox label={`Encode as ${kind}${name && `: ${name}`}`} checked={isUsed} onChange={onChange} />
       <details>
         <summary class="soft">Schema {id}</summary>
         <pre class="content">{prettyJson(text) ?? text}</pre>

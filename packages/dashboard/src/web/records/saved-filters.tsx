@@ -1,5 +1,6 @@
 import { useState } from 'preact/hooks'
-import { closeDialog, Dialog, Field, openDialog } from '../components/dialog.tsx'
+import { closeDialog, Dialog } from '../components/dialog.tsx'
+import { TextField } from '../components/inputs.tsx'
 import { href, param } from '../location.ts'
 import { savedNames } from './view.ts'
 
@@ -7,16 +8,8 @@ type Saved = [name: string, params: Record<string, string>][]
 
 const storageKey = (topic: string) => `filters of ${topic}`
 
-/** Opens the filters that this browser has saved for a topic. */
+/** The filters that this browser has saved for a topic. */
 export function SavedFilters({ topic }: { topic: string }) {
-  return (
-    <button type="button" onClick={() => openDialog(<SavedFiltersDialog topic={topic} />)}>
-      Saved filters …
-    </button>
-  )
-}
-
-function SavedFiltersDialog({ topic }: { topic: string }) {
   const [saved, setSaved] = useState<Saved>(() => JSON.parse(localStorage.getItem(storageKey(topic)) ?? '[]'))
   const [name, setName] = useState('')
   const without = (unwanted: string) => saved.filter(([one]) => one !== unwanted)
@@ -54,12 +47,12 @@ function SavedFiltersDialog({ topic }: { topic: string }) {
           ))}
         </ul>
       )}
-      <Field
+      <TextField
         label="Save the current filter as"
         hint="With its columns and order, in this browser. To share it, send the URL."
-      >
-        <input value={name} autocomplete="off" onInput={event => setName(event.currentTarget.value)} />
-      </Field>
+        value={name}
+        onInput={setName}
+      />
     </Dialog>
   )
 }

@@ -98,7 +98,7 @@ export function RecordTable(props: {
                     <td class="position">{position}</td>
                     {names.map(name => (
                       <td key={name} class={kindOf(name)}>
-                        <Cell record={record} name={name} field={record.fields?.[fields.indexOf(name)]} />
+                        {cellOf(record, name, record.fields?.[fields.indexOf(name)])}
                       </td>
                     ))}
                   </tr>
@@ -144,17 +144,9 @@ function Heading({ path, title, kind }: { path: string; title: string; kind: str
   )
 }
 
-function Cell({
-  record,
-  name,
-  field,
-}: {
-  record: RecordView
-  name: string
-  field: string | null | undefined
-}) {
+function cellOf(record: RecordView, name: string, field: string | null | undefined) {
   if (name === 'key') return <ContentLine content={record.key} />
-  if (name === 'size') return <>{bytes(record.size)}</>
-  if (name !== 'value') return <>{field ?? <span class="soft">–</span>}</>
+  if (name === 'size') return bytes(record.size)
+  if (name !== 'value') return field ?? <span class="soft">–</span>
   return record.value === null ? <em>tombstone</em> : <ContentLine content={record.value} />
 }

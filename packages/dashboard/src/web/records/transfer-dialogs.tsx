@@ -2,9 +2,9 @@ import { useState } from 'preact/hooks'
 import { originHeaders } from '../../api/dead-letters.ts'
 import type { RecordView } from '../../api/records.ts'
 import { api, ask, refusalOf, useSearch } from '../client.ts'
-import { Dialog, Field } from '../components/dialog.tsx'
+import { Dialog } from '../components/dialog.tsx'
+import { Checkbox, SelectField, TextField } from '../components/inputs.tsx'
 import { counted } from '../format.ts'
-import { Checkbox, Select } from './inputs.tsx'
 import { positionOf } from './table.tsx'
 import { expectTransfer } from './transfers.tsx'
 import { fieldColumns, selection, urlOf } from './view.ts'
@@ -41,21 +41,18 @@ export function ExportRecords({ topic, selected }: { topic: string; selected: Re
         return 'The export has started'
       }}
     >
-      <Field
+      <SelectField
         label="File format"
         hint={
           as === 'csv' ? 'Has a column for each field in the list' : 'Can be imported again byte for byte'
         }
-      >
-        <Select
-          value={as}
-          options={[
-            ['jsonl', 'JSON Lines'],
-            ['csv', 'CSV, for spreadsheets'],
-          ]}
-          onChange={setAs}
-        />
-      </Field>
+        value={as}
+        options={[
+          ['jsonl', 'JSON Lines'],
+          ['csv', 'CSV, for spreadsheets'],
+        ]}
+        onChange={setAs}
+      />
       <p>The records are in offset order within each partition, and are not truncated.</p>
     </Dialog>
   )
@@ -97,19 +94,15 @@ export function ReplayRecords(props: {
         return 'Copying has started'
       }}
     >
-      <Field
+      <TextField
         label="Target topic"
         {...(origins.length > 0 && {
           hint: `Empty: the topic in which each one failed, such as ${origins.join(', ')}`,
         })}
-      >
-        <input
-          value={to}
-          list="topics"
-          autocomplete="off"
-          onInput={event => setTo(event.currentTarget.value)}
-        />
-      </Field>
+        value={to}
+        list="topics"
+        onInput={setTo}
+      />
       <datalist id="topics">
         {topics?.rows.map(({ name }) => (
           <option key={name} value={name} />

@@ -1,0 +1,61 @@
+import type { ComponentChildren } from 'preact'
+import { href } from '../location.ts'
+import { Scroll } from './page.tsx'
+
+type Column<Row> = [title: string, cell: (row: Row) => ComponentChildren, classes?: string]
+
+export function Table<Row>(props: {
+  /** Makes the table scroll sideways, in a region with this name. */
+  label?: string
+  class?: string
+  rows: readonly Row[]
+  keyOf(row: NoInfer<Row>, index: number): string | number
+  /** The first column has the row headers, unless the table `isPlain`. `false` leaves a column out. */
+  columns: (Column<NoInfer<Row>> | false)[]
+  isPlain?: boolean
+  tooltipOf?(row: Row): string
+}) {
+  const { label, rows, keyOf, isPlain, tooltipOf } = props
+  const columns = props.columns.filter(column => column !== false)
+  const table = (
+    <table class={props.class}>
+      <thead>
+        <tr>
+          {/* Headings share the layout of their cells, but not their font. */}
+          {columns.map(([title, , classes]) => (
+            <th key={title} class={classes?.match(/number|wide/g)?.join(' ')}>
+              {title}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {rows.map((row, index) => (
+          <tr key={keyOf(row, index)}>
+            {columns.map(([title, cell, classes], at) =>
+              at === 0 && !isPlain ? (
+                <th key={title} scope="row" title={tooltipOf?.(row)}>
+                  {cell(row)}
+                </th>
+              ) : (
+                <td key={title} class={classes}>
+                  {cell(row)}
+                </td>
+              ),
+            )}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  )
+  return label === undefined ? table : <Scroll label={label}>{table}</Scroll>
+}
+
+/** The link of a row, to which the keys `j` and `k` move. */
+export function RowLink({ to, children }: { to: readonly string[]; children: ComponentChildren }) {
+  return (
+    <a href={href(to)} data-row>
+      {children}
+    </a>
+  )
+}
