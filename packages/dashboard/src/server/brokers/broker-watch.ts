@@ -46,7 +46,7 @@ export class BrokerWatch {
     this.#heardMs.set(id, heardMs)
     // A slow broker is not asked again before it has answered.
     const question = this.#questions.get(id) ?? this.#send(id, nowMs)
-    const isAnswered = await Promise.race([question.isAnswered, this.#timeout()])
+    const isAnswered = await Promise.race([question.isAnswered, sleep(this.#clock, slowMs).then(() => null)])
     const thenMs = this.#clock.monotonicMs()
     if (isAnswered === true) {
       this.#heardMs.set(id, thenMs)
@@ -68,9 +68,5 @@ export class BrokerWatch {
     const question = { sentMs, isAnswered }
     this.#questions.set(id, question)
     return question
-  }
-
-  #timeout(): Promise<null> {
-    return sleep(this.#clock, slowMs).then(() => null)
   }
 }

@@ -1,5 +1,6 @@
 import { type Cluster, KafkaError, type PartitionOffset } from '@vivarium/kafka-client'
 import { partitionsOf } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import { describeApplication } from '@vivarium/streams'
 import type { FlowMap, FlowNode, FlowQuery, TopicProducers } from '../../api/flow.ts'
 import { readable } from '../brokers/broker-pings.ts'
@@ -8,7 +9,7 @@ import type { AllOffsets } from '../groups/group-offsets.ts'
 import { recentRates } from '../history/series.ts'
 import type { LiveState } from '../live/live-state.ts'
 import { serviceTopics } from '../live/monitor-topics.ts'
-import { keyOf, offsetsByKey } from '../topics/partition-offsets.ts'
+import { offsetsByKey } from '../topics/partition-offsets.ts'
 import type { Topics } from '../topics/topics.ts'
 import { chooseTopics, graphOf, groupOf, isInsideApplication, type Read, type Write } from './graph.ts'
 import { producersOf, readClients, readIdempotent } from './producers.ts'
@@ -120,7 +121,7 @@ function withLag(
   ends: ReadonlyMap<string, number>,
 ) {
   const lag = positions.reduce(
-    (sum, one) => sum + Math.max(0, (ends.get(keyOf(one)) ?? Number.NaN) - one.offset),
+    (sum, one) => sum + Math.max(0, (ends.get(partitionKey(one)) ?? Number.NaN) - one.offset),
     0,
   )
   return { ...read, lag: Number.isNaN(lag) ? null : lag }

@@ -1,6 +1,6 @@
 import type { PartitionOffset } from '@vivarium/kafka-client'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { AllOffsets } from '../groups/group-offsets.ts'
-import { keyOf } from '../topics/partition-offsets.ts'
 
 /** Consumers commit every five seconds by default, so a shorter time says little. */
 const minSpanMs = 8_000
@@ -34,12 +34,12 @@ export class ReadRates {
     if (spanMs < minSpanMs) return () => null
     const before = new Map(
       earlier.offsets.groups.flatMap(({ id, committed }) =>
-        committed.map(one => [`${keyOf(one)} ${id}`, one.offset] as const),
+        committed.map(one => [`${partitionKey(one)} ${id}`, one.offset] as const),
       ),
     )
     return (group, positions) => {
       const advances = positions.flatMap(one => {
-        const then = before.get(`${keyOf(one)} ${group}`)
+        const then = before.get(`${partitionKey(one)} ${group}`)
         return then === undefined ? [] : [Math.max(0, one.offset - then)]
       })
       return advances.length === 0 ? null : (advances.reduce((a, b) => a + b) * 1000) / spanMs

@@ -6,7 +6,7 @@ import {
   ServerError,
   type TopicPartition,
 } from '@vivarium/kafka-client'
-import { groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
+import { groupProgress, offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
 import { consumerProtocolAssignment, decodeStored, errorCode } from '@vivarium/kafka-protocol'
 import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { GroupRecord } from '@vivarium/monitor'
@@ -78,8 +78,7 @@ export class Groups {
 
   /** The groups that have committed offsets in a topic. */
   async readersOf(topic: string): Promise<Reader[]> {
-    const { partitions } = await this.#cluster.topic(topic)
-    const places = partitions.map((_, partition) => ({ topic, partition }))
+    const places = partitionsOf([await this.#cluster.topic(topic)])
     const [groups, ends] = await Promise.all([
       this.#allOffsets(),
       readable(this.#cluster, places).then(led => offsetsOf(this.#cluster, led, 'latest')),
@@ -202,10 +201,7 @@ export class Groups {
   async #countRecords(name: string): Promise<number | null> {
     const [topic] = await this.#cluster.refresh([name])
     if (topic === undefined) return null
-    const places = await readable(
-      this.#cluster,
-      topic.partitions.map((_, partition) => ({ topic: name, partition })),
-    )
+    const places = await readable(this.#cluster, partitionsOf([topic]))
     const [starts, ends] = await Promise.all(
       (['earliest', 'latest'] as const).map(end => offsetsOf(this.#cluster, places, end)),
     )

@@ -46,44 +46,12 @@ export class LogKinds {
   kinds(query: LogQuery): LogPage {
     const lastMs = query.to || (this.#entries.at(-1)?.ts ?? 0)
     const barMs = query.to === 0 ? minuteMs : (lastMs - query.from) / bars
-    const kinds = new Map<string, LogKind & { seen: Set<string> }>()
-    for (const entry of this.#entries) {
-      if (!matches(entry, query)) continue
-      const { template, level, class: name, message, server, ts } = entry
-      const key = `${level} ${name} ${template}`
-      let kind = kinds.get(key)
-      if (kind === undefined) {
-        const perMinute = Array<number>(bars).fill(0)
-        kind = {
-          template,
-          level,
-          class: name,
-          message,
-          servers: [],
-          seen: new Set(),
-          count: 0,
-          firstMs: ts,
-          lastMs: ts,
-          perMinute,
-        }
-        kinds.set(key, kind)
-      }
-      kind.count++
-      kind.message = message
-      kind.reason = entry.stack?.split('\n', 1)[0]
-      kind.lastMs = Math.max(kind.lastMs, ts)
-      kind.seen.add(server)
-      const bar = bars - 1 - Math.floor((lastMs - ts) / barMs)
-      if (bar >= 0 && bar < bars) kind.perMinute[bar]!++
-    }
-    const sorted = [...kinds.values()]
+    const matching = this.#entries.filter(entry => matches(entry, query))
+    const byKind = Map.groupBy(matching, entry => `${entry.level} ${entry.class} ${entry.template}`)
+    const kinds = Array.from(byKind.values(), alike => kindOf(alike, lastMs, barMs))
       .sort((a, b) => (ranks[b.level] ?? 5) - (ranks[a.level] ?? 5) || b.lastMs - a.lastMs)
       .slice(0, shownKinds)
-    return {
-      entries: this.#entries.length,
-      sinceMs: this.#entries[0]?.ts ?? null,
-      kinds: sorted.map(({ seen, ...kind }) => ({ ...kind, servers: [...seen].sort() })),
-    }
+    return { entries: this.#entries.length, sinceMs: this.#entries[0]?.ts ?? null, kinds }
   }
 
   /** Single entries, newest first. */
@@ -98,6 +66,21 @@ export class LogKinds {
     }
     return found
   }
+}
+
+/** Summarizes entries of one kind, which come oldest first. The last bar ends at `endMs`. */
+function kindOf(alike: readonly Remembered[], endMs: number, barMs: number): LogKind {
+  const { template, level, class: name, message, stack, ts: lastMs } = alike.at(-1)!
+  const perMinute = Array<number>(bars).fill(0)
+  for (const { ts } of alike) {
+    const bar = bars - 1 - Math.floor((endMs - ts) / barMs)
+    if (bar >= 0 && bar < bars) perMinute[bar]!++
+  }
+  const servers = [...new Set(alike.map(({ server }) => server))].sort()
+  const count = alike.length
+  const firstMs = alike[0]!.ts
+  const reason = stack?.split('\n', 1)[0]
+  return { template, level, class: name, message, servers, count, firstMs, lastMs, perMinute, reason }
 }
 
 function matches(entry: Remembered, { level, search, server }: LogQuery): boolean {

@@ -1,6 +1,7 @@
 import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
-import { offsetsOf, type RecordCursor } from '@vivarium/kafka-client/internal'
+import { offsetsOf, partitionsOf, type RecordCursor } from '@vivarium/kafka-client/internal'
 import type { AlertRecord, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '@vivarium/monitor'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { PastGroup, TimeRange } from '../../api/history.ts'
 import { RequestError } from '../http.ts'
 import { readAt } from '../records/read-at.ts'
@@ -45,13 +46,8 @@ export class StoredHistory {
     const { stepMs, times } = pointsOf(range)
     const points: PastGroup['points'] = []
     let before: GroupRecord | null = null
-    for (const sample of await this.#firstSamples<GroupRecord>(
-      'consumer-lag',
-      times,
-      stepMs,
-      Buffer.from(id),
-      ([first]) => first,
-    )) {
+    const first = ([sample]: Iterable<GroupRecord>) => sample
+    for (const sample of await this.#firstSamples('consumer-lag', times, stepMs, Buffer.from(id), first)) {
       const seconds = before === null ? 0 : (sample.ts - before.ts) / 1000
       const rise = (now: number | undefined, then: number | undefined) =>
         now === undefined || then === undefined || seconds === 0 ? null : Math.max(0, now - then) / seconds
@@ -123,15 +119,7 @@ export class StoredHistory {
     const { stepMs, times } = pointsOf(range)
     // The page groups samples by multiples of the step. With other bounds, some groups would be empty, and look like an outage.
     const aligned = times.map(time => time - (time % stepMs)).concat(range.to - (range.to % stepMs))
-    return {
-      stepMs,
-      samples: await this.#samples<MetricsRecord>(
-        'zookeeper-metrics',
-        aligned,
-        stepMs,
-        ({ server }) => server,
-      ),
-    }
+    return { stepMs, samples: await this.#serverSamples(aligned, stepMs) }
   }
 
   /** The log entries of that time. If there are too many, the newest. */
@@ -165,22 +153,14 @@ export class StoredHistory {
   }
 
   /** For each time, the first sample of every server, in the order of time. */
-  async #samples<T extends { ts: number }>(
-    topic: string,
-    times: readonly number[],
-    stepMs: number,
-    keyOf: (sample: T) => string,
-  ): Promise<T[]> {
-    const found = new Map<string, T>()
-    for (const partition of await this.#partitions(topic)) {
+  async #serverSamples(times: readonly number[], stepMs: number): Promise<MetricsRecord[]> {
+    const found = new Map<string, MetricsRecord>()
+    for (const partition of await this.#partitions('zookeeper-metrics')) {
       await eachOf(await this.#measuredAt(partition, times), async ({ time, offset }) => {
         const seen = new Map<string, number>()
-        for (const sample of valuesIn<T>(
-          await readAt(this.#cluster, { ...partition, offset }, readBytes),
-          time,
-          time + stepMs,
-        )) {
-          const key = keyOf(sample)
+        const records = await readAt(this.#cluster, { ...partition, offset }, readBytes)
+        for (const sample of valuesIn<MetricsRecord>(records, time, time + stepMs)) {
+          const key = sample.server
           const count = (seen.get(key) ?? 0) + 1
           seen.set(key, count)
           if (count === 1) found.set(`${key} ${sample.ts}`, sample)
@@ -225,8 +205,7 @@ export class StoredHistory {
   }
 
   async #partitions(topic: string): Promise<TopicPartition[]> {
-    const { partitions } = await this.#cluster.topic(topic)
-    return partitions.map((_, partition) => ({ topic, partition }))
+    return partitionsOf([await this.#cluster.topic(topic)])
   }
 }
 
@@ -268,12 +247,7 @@ function* valuesIn<T>(
     if (records.timestampMs >= to) return
     const { value } = records
     if (value === null || (key !== null && records.key?.equals(key) !== true)) continue
-    let parsed: T
-    try {
-      parsed = JSON.parse(value.toString())
-    } catch {
-      continue
-    }
-    yield parsed
+    const parsed = tryParseJson(value.toString())
+    if (parsed !== undefined) yield parsed
   }
 }

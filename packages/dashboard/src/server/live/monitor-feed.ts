@@ -1,6 +1,7 @@
 import { type Cluster, type ReceivedRecord, readTopics } from '@vivarium/kafka-client'
 import type { JournalPage } from '@vivarium/monitor/internal'
 import { type Clock, type Log, sleep } from '@vivarium/platform'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { RecentHistory } from '../history/recent-history.ts'
 import type { LiveState } from './live-state.ts'
 import type { MonitorClient } from './monitor-client.ts'
@@ -107,7 +108,8 @@ export class MonitorFeed {
   #takeRecord({ topic, key: keyBytes, value }: ReceivedRecord): void {
     const { state, clock } = this.#options
     const key = keyBytes?.toString() ?? ''
-    const record = parse(value)
+    // null for a tombstone, undefined for a foreign record that is not JSON.
+    const record = value && tryParseJson(value.toString())
     if (record === undefined) return
     const take = (kind: JournalPage['entries'][number]['kind']) =>
       record === null ? undefined : this.#take({ kind, record }, 'topic')
@@ -153,14 +155,5 @@ export class MonitorFeed {
     if (newest !== undefined && newest.source !== source && ts <= newest.ts) return false
     this.#newest.set(key, { ts, source })
     return true
-  }
-}
-
-/** Parses a record of the monitor: null for a tombstone, undefined for a foreign record that is not JSON. */
-function parse(value: Buffer | null) {
-  try {
-    return value === null ? null : JSON.parse(value.toString())
-  } catch {
-    return undefined
   }
 }

@@ -2,11 +2,12 @@ import { isUtf8 } from 'node:buffer'
 import { createHash } from 'node:crypto'
 import type { Cluster } from '@vivarium/kafka-client'
 import { partitionsOf } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { HotKey, HotKeys } from '../../api/usage.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { readAt } from '../records/read-at.ts'
 import { type MaskRule, maskFor, originTopicsIn } from '../users/masks.ts'
-import { keyOf, offsetsByKey } from './partition-offsets.ts'
+import { offsetsByKey } from './partition-offsets.ts'
 
 const sampleSize = 10_000
 const maxPartitions = 64
@@ -31,8 +32,8 @@ export async function findHotKeys(
   const filled = led
     .map(one => ({
       ...one,
-      end: ends.get(keyOf(one))!,
-      size: ends.get(keyOf(one))! - starts.get(keyOf(one))!,
+      end: ends.get(partitionKey(one))!,
+      size: ends.get(partitionKey(one))! - starts.get(partitionKey(one))!,
     }))
     .filter(({ size }) => size > 0)
     .sort((a, b) => b.size - a.size)

@@ -1,16 +1,13 @@
 import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
-export function keyOf({ topic, partition }: TopicPartition): string {
-  return `${topic} ${partition}`
-}
-
-/** The first or last offsets of partitions, or those at a time, by `keyOf`. */
+/** The first or last offsets of partitions, or those at a time, by `partitionKey`. */
 export async function offsetsByKey(
   cluster: Cluster,
   partitions: readonly TopicPartition[],
   at: 'earliest' | 'latest' | number,
 ): Promise<Map<string, number>> {
   const found = partitions.length === 0 ? [] : await offsetsOf(cluster, partitions, at)
-  return new Map(found.map(one => [keyOf(one), one.offset]))
+  return new Map(found.map(one => [partitionKey(one), one.offset]))
 }

@@ -1,11 +1,12 @@
 import type { Cluster, TopicInfo } from '@vivarium/kafka-client'
 import { partitionsOf } from '@vivarium/kafka-client/internal'
+import { partitionKey } from '@vivarium/kafka-protocol/internal'
 import type { Remark, Remarks } from '../../api/usage.ts'
 import { readable } from '../brokers/broker-pings.ts'
 import { Cached } from '../cached.ts'
 import type { AllOffsets } from '../groups/group-offsets.ts'
 import { serviceTopics } from '../live/monitor-topics.ts'
-import { keyOf, offsetsByKey } from './partition-offsets.ts'
+import { offsetsByKey } from './partition-offsets.ts'
 import type { Topics } from './topics.ts'
 
 /** As long as brokers keep the offsets of an empty group by default. */
@@ -53,14 +54,14 @@ export class TopicUsage {
       this.#offsets.get(),
     ])
     const consumed = new Set(groups.flatMap(({ committed }) => committed.map(({ topic }) => topic)))
-    const written = led.filter(one => ends.get(keyOf(one))! > 0)
+    const written = led.filter(one => ends.get(partitionKey(one))! > 0)
     const unconsumed = written.filter(({ topic }) => !consumed.has(topic))
     const [starts, firstRecent] = await Promise.all([
       offsetsByKey(cluster, written, 'earliest'),
       offsetsByKey(cluster, unconsumed, cluster.clock.wallMs() - unusedAfterMs),
     ])
     return topics.flatMap(({ name: topic, partitions }): Remark[] => {
-      const keys = partitions.map((_, partition) => keyOf({ topic, partition }))
+      const keys = partitions.map((_, partition) => partitionKey({ topic, partition }))
       if (!keys.every(key => ends.has(key))) return []
       const counts = keys.map(key => Math.max(0, ends.get(key)! - (starts.get(key) ?? 0)))
       const isIdle = keys.every(key => (firstRecent.get(key) ?? 0) >= ends.get(key)!)

@@ -1,10 +1,9 @@
-import { createHash } from 'node:crypto'
 import type { Context, MiddlewareHandler } from 'hono'
 import { deleteCookie, getCookie, setCookie } from 'hono/cookie'
 import type { AuditEntry } from '../../api/users.ts'
 import { answerError } from '../http.ts'
 import { isFromElsewhere } from '../web-server/guard.ts'
-import { namePage, refusedPage, withRetry } from '../web-server/login-page.ts'
+import { cookieOf, namePage, refusedPage, withRetry } from '../web-server/login-page.ts'
 import { basePathOf, publicUrlHint } from '../web-server/public-url.ts'
 import { isInNetworks } from './networks.ts'
 import { PasswordCheck } from './password-check.ts'
@@ -32,14 +31,7 @@ export function usersLogin(options: UsersLoginOptions): MiddlewareHandler {
   const basePath = basePathOf(publicUrl)
   const sessions = new Sessions(secret)
   const passwords = new PasswordCheck()
-  // Cookies are shared by all ports of a machine, so each dashboard needs its own name.
-  const cookie = `vivarium-${createHash('sha256').update(secret).digest('hex').slice(0, 8)}`
-  const cookieOptions = {
-    httpOnly: true,
-    sameSite: 'Strict',
-    path: basePath || '/',
-    secure: isSecure,
-  } as const
+  const { cookie, cookieOptions } = cookieOf(secret, isSecure, basePath)
 
   const logIn = async (c: Context, settings: UsersSettings, name: string, password: string) => {
     const user = await passwords.userWith(name, password, settings)

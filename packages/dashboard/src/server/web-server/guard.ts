@@ -37,7 +37,6 @@ export function guard({
     if (isLocal && !isLoopback(asked) && asked.toLowerCase() !== publicHost)
       return refuse(
         c,
-        403,
         `This address is for this machine only. Open http://localhost instead. ${publicUrlHint}`,
       )
     const { path } = c.req
@@ -45,9 +44,9 @@ export function guard({
       return c.json({ error: `This cluster has no ${lacks}` }, 404)
     if (!safeMethods.includes(c.req.method)) {
       if (isReadOnly && !(allowsSilences && silencing.test(path)))
-        return refuse(c, 403, 'The dashboard is read-only (--read-only).')
+        return refuse(c, 'The dashboard is read-only (--read-only).')
       if (isFromElsewhere(c, publicUrl))
-        return refuse(c, 403, `Another site sent this request. Nothing was changed. ${publicUrlHint}`)
+        return refuse(c, `Another site sent this request. Nothing was changed. ${publicUrlHint}`)
     }
     return next()
   }
@@ -63,6 +62,6 @@ export function isFromElsewhere(c: Context, publicUrl: string | undefined): bool
   return !URL.canParse(origin) || new URL(origin).host !== c.req.header('host')
 }
 
-function refuse(c: Context, status: 403, error: string): Response {
-  return c.req.path.startsWith('/api/') ? c.json({ error }, status) : c.text(error, status)
+function refuse(c: Context, error: string): Response {
+  return c.req.path.startsWith('/api/') ? c.json({ error }, 403) : c.text(error, 403)
 }

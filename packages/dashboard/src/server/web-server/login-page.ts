@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import type { Context } from 'hono'
 
 const style = `
@@ -9,6 +10,14 @@ input, button { font: inherit; padding: 0.5rem 0.75rem; border: 1px solid light-
 input { box-sizing: border-box; width: 100%; margin: 0.25rem 0 1rem; }
 button { border-color: transparent; background: light-dark(#0b6e63, #5cc9b8); color: light-dark(#ffffff, #08201d); font-weight: 600; }
 `
+
+/** Cookies are shared by all ports of a machine, so each dashboard needs its own name. */
+export function cookieOf(secret: string, isSecure: boolean, basePath: string) {
+  return {
+    cookie: `vivarium-${createHash('sha256').update(secret).digest('hex').slice(0, 8)}`,
+    cookieOptions: { httpOnly: true, sameSite: 'Strict', path: basePath || '/', secure: isSecure } as const,
+  }
+}
 
 /**
  * A link on another site, such as one in a notification, arrives without the cookie, which is `SameSite=Strict`. The page then loads

@@ -1,7 +1,7 @@
-import { createHash, timingSafeEqual } from 'node:crypto'
+import { timingSafeEqual } from 'node:crypto'
 import type { Context, MiddlewareHandler } from 'hono'
 import { getCookie, setCookie } from 'hono/cookie'
-import { loginPage, withRetry } from './login-page.ts'
+import { cookieOf, loginPage, withRetry } from './login-page.ts'
 
 /**
  * Accepts requests with the token: in the address, in the header `Authorization`, or typed into the login page. Browsers keep
@@ -11,15 +11,9 @@ export function login(
   token: string,
   { isSecure, basePath = '' }: { isSecure: boolean; basePath?: string },
 ): MiddlewareHandler {
-  // Cookies are shared by all ports of a machine, so each dashboard needs its own name.
-  const cookie = `vivarium-${createHash('sha256').update(token).digest('hex').slice(0, 8)}`
+  const { cookie, cookieOptions } = cookieOf(token, isSecure, basePath)
   const remember = (c: Context) => {
-    setCookie(c, cookie, token, {
-      httpOnly: true,
-      sameSite: 'Strict',
-      path: basePath || '/',
-      secure: isSecure,
-    })
+    setCookie(c, cookie, token, cookieOptions)
     // An address that begins with two slashes would lead to another machine.
     return c.redirect(basePath + new URL(c.req.url).pathname.replace(/^[/\\]+/, '/'), 303)
   }

@@ -1,6 +1,7 @@
 import { type Cluster, type ReadFrom, readTopics } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import type { AuditRecord } from '@vivarium/monitor'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import type { ZnodeChange, ZnodeChanges } from '../../api/znodes.ts'
 
 const topic = 'zookeeper-audit'
@@ -54,12 +55,7 @@ export class ZnodeAudit {
 
 /** Null for a record that the monitor has not written. */
 function changeIn(value: Buffer, path: string): ZnodeChange | null {
-  try {
-    const { znode, znodeType, source, cluster, ...change }: AuditRecord = JSON.parse(value.toString())
-    return znode === path && typeof change.ts === 'number' && typeof change.operation === 'string'
-      ? change
-      : null
-  } catch {
-    return null
-  }
+  const { znode, znodeType, source, cluster, ...change }: AuditRecord = tryParseJson(value.toString()) ?? {}
+  const isWhole = typeof change.ts === 'number' && typeof change.operation === 'string'
+  return znode === path && isWhole ? change : null
 }

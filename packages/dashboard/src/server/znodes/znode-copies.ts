@@ -9,16 +9,12 @@ function bytesOf({ text, base64 }: ZnodeCopy): Buffer | null {
 
 /** Copies a znode, so that it can be written again. Returns null if it is gone or ephemeral. */
 export async function copyOf(client: ZooKeeper, path: string): Promise<ZnodeCopy | null> {
-  try {
-    const { data, stat } = await client.getData(path)
-    if (stat.ephemeralOwner !== 0n) return null
-    if (data === null) return { path }
-    const text = data.toString('utf8')
-    return Buffer.from(text).equals(data) ? { path, text } : { path, base64: data.toString('base64') }
-  } catch (error) {
-    if (isCode(error, errorCode.NONODE)) return null
-    throw error
-  }
+  const znode = await client.getData(path).catch(nullOn(errorCode.NONODE))
+  if (znode?.stat.ephemeralOwner !== 0n) return null
+  const { data } = znode
+  if (data === null) return { path }
+  const text = data.toString('utf8')
+  return Buffer.from(text).equals(data) ? { path, text } : { path, base64: data.toString('base64') }
 }
 
 /** Writes copies, parents first. Existing znodes are kept, unless `replaces` is set. */
@@ -46,6 +42,10 @@ function depthOf(path: string): number {
   return path.split('/').length
 }
 
-function isCode(error: unknown, code: number): boolean {
-  return error instanceof ZooKeeperError && error.code === code
+/** Returns a rejection handler that turns errors with these codes into null. */
+export function nullOn(...codes: number[]): (error: unknown) => null {
+  return error => {
+    if (error instanceof ZooKeeperError && codes.includes(error.code)) return null
+    throw error
+  }
 }

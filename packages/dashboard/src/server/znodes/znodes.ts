@@ -1,8 +1,8 @@
 import type { Log } from '@vivarium/platform'
-import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
+import { errorCode, type ZooKeeper } from '@vivarium/zookeeper-client'
 import type { ImportResult, ZnodeAcl, ZnodeChild, ZnodeCopy, ZnodeStat, ZnodeView } from '../../api/znodes.ts'
 import { contentOf } from '../records/content.ts'
-import { copyOf, writeCopies } from './znode-copies.ts'
+import { copyOf, nullOn, writeCopies } from './znode-copies.ts'
 
 const shownChildren = 1_000
 /** Most children whose own children are counted, which takes one request each. */
@@ -14,6 +14,10 @@ const foundAtMost = 200
 const deletedTogether = 200
 const connectTimeoutMs = 5_000
 
+const notAllowed = nullOn(errorCode.NOAUTH)
+const ignoreMissing = nullOn(errorCode.NONODE)
+/** A znode that is gone, or that the session may not read, counts as one without children. */
+const skipped = nullOn(errorCode.NONODE, errorCode.NOAUTH)
 const letters = [
   ['c', 4],
   ['d', 8],
@@ -165,8 +169,8 @@ export class Znodes {
       for (let from = 0; from < level.length; from += countedChildren) {
         const some = level.slice(from, from + countedChildren)
         const answers = await Promise.all(some.map(one => client.getChildren(one).catch(skipped)))
-        for (const [index, { children }] of answers.entries())
-          for (const name of children) next.push(join(some[index]!, name))
+        for (const [index, answer] of answers.entries())
+          for (const name of answer?.children ?? []) next.push(join(some[index]!, name))
       }
       level = next
     }
@@ -205,20 +209,4 @@ function statOf(stat: Stat): ZnodeStat {
 function aclOf({ perms, id }: Acl): ZnodeAcl {
   const permissions = letters.flatMap(([letter, bit]) => ((perms & bit) === 0 ? [] : letter)).join('')
   return { scheme: id.scheme ?? '', id: id.id ?? '', permissions }
-}
-
-function notAllowed(error: unknown): null {
-  if (error instanceof ZooKeeperError && error.code === errorCode.NOAUTH) return null
-  throw error
-}
-
-function ignoreMissing(error: unknown): void {
-  if (!(error instanceof ZooKeeperError && error.code === errorCode.NONODE)) throw error
-}
-
-/** Treats a znode that is gone, or that the session may not read, as one without children. */
-function skipped(error: unknown): { children: string[] } {
-  const codes: readonly number[] = [errorCode.NONODE, errorCode.NOAUTH]
-  if (error instanceof ZooKeeperError && codes.includes(error.code)) return { children: [] }
-  throw error
 }
