@@ -2,7 +2,6 @@ import { Admin, type Cluster, Producer } from '@vivarium/kafka-client'
 import { PartitionReader } from '@vivarium/kafka-client/internal'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { connectTo } from '../kafka-tools/cluster.ts'
-import type { Latencies } from '../load/latencies.ts'
 import { produceLoad } from '../load/producer-load.ts'
 import type { Output } from '../tool/output.ts'
 import { tool } from '../tool/tool.ts'
@@ -47,13 +46,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     ...security,
   })
   const topic = `vivarium-bench-${process.pid}`
-  await new Admin(cluster).createTopics([
-    {
-      name: topic,
-      partitions,
-      replicationFactor: options.integer('replication-factor', { min: 1, max: 99 }) ?? -1,
-    },
-  ])
+  const replicationFactor = options.integer('replication-factor', { min: 1, max: 99 }) ?? -1
+  await new Admin(cluster).createTopics([{ name: topic, partitions, replicationFactor }])
   try {
     const replicas = (await cluster.topic(topic)).partitions[0]!.replicas.length
     out.text(
@@ -69,7 +63,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
         ),
       )
   }
-  return 0
 })
 
 async function measure(
@@ -83,36 +76,20 @@ async function measure(
   const value = Buffer.from(Array.from({ length: size }, () => Math.floor(Math.random() * 256)))
   const producer = new Producer(cluster, { acks: 'all' })
   const common = { topic, value: () => value, maxPendingBytes: 8 * 1024 * 1024 }
+  const produce = (count: number, recordsPerSecond: number, endMs = Infinity) =>
+    produceLoad(cluster, producer, { ...common, count, recordsPerSecond, endMs })
   // The first records wait for connections, which would distort the latency.
-  await produceLoad(cluster, producer, { ...common, count: 20, recordsPerSecond: 100 })
-  const calm = await produceLoad(cluster, producer, {
-    ...common,
-    count: 100 * seconds,
-    recordsPerSecond: 100,
-  })
-  printLatency('write latency at 100/s', calm.latencies, print)
-  const endMs = performance.now() + seconds * 1000
-  const full = await produceLoad(cluster, producer, {
-    ...common,
-    count: Infinity,
-    recordsPerSecond: Infinity,
-    endMs,
-  })
+  await produce(20, 100)
+  const calm = await produce(100 * seconds, 100)
+  print('write latency at 100/s, median', calm.latencies.percentile(0.5), 'ms')
+  print('write latency at 100/s, p99', calm.latencies.percentile(0.99), 'ms')
+  const full = await produce(Infinity, Infinity, performance.now() + seconds * 1000)
   await producer.close()
   print('write throughput', full.records / (full.elapsedMs / 1000), 'records/s')
   print('write bandwidth', full.bytes / 1e6 / (full.elapsedMs / 1000), 'MB/s')
   const read = await readAll(cluster, topic)
   print('read throughput', read.records / read.seconds, 'records/s')
   print('read bandwidth', read.bytes / 1e6 / read.seconds, 'MB/s')
-}
-
-function printLatency(
-  name: string,
-  latencies: Latencies,
-  print: (name: string, value: number, unit: string) => void,
-): void {
-  print(`${name}, median`, latencies.percentile(0.5), 'ms')
-  print(`${name}, p99`, latencies.percentile(0.99), 'ms')
 }
 
 function figure(value: number): string {

@@ -2,7 +2,7 @@ import { resolve } from 'node:path'
 import { clusterOptions, zooKeeperOptions } from '../kafka-tools/client-properties.ts'
 import { peopleTable } from '../people-table.ts'
 import { UsageError } from '../tool/options.ts'
-import { localCluster, type Profile, profilesFile, readProfiles, writeProfiles } from '../tool/profiles.ts'
+import { localCluster, profilesFile, readProfiles, writeProfiles } from '../tool/profiles.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -32,7 +32,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   // The path must be valid from any working directory.
   const file = (option: 'command-config' | 'zk-tls-config-file') => {
     const path = options.value(option)
-    return path === null ? null : resolve(path)
+    return path === null ? undefined : resolve(path)
   }
   if (action === undefined) {
     const rows = Object.entries(profiles)
@@ -47,7 +47,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     out.text(
       rows.length === 0 ? hint : peopleTable(['name', 'brokers', 'zookeeper', 'properties'], cells, io),
     )
-    return 0
+    return
   }
   if ((action !== 'add' && action !== 'remove') || name === undefined || more.length > 0)
     throw new UsageError('Use: vivarium clusters, or add <name>, or remove <name>')
@@ -56,27 +56,12 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       throw new UsageError(`There is no cluster ${name} in ${profilesFile()}`)
     delete profiles[name]
   } else
-    profiles[name] = profileOf(
-      options.required('bootstrap-server'),
-      options.value('zookeeper'),
-      file('command-config'),
-      file('zk-tls-config-file'),
-    )
+    profiles[name] = {
+      bootstrapServers: options.required('bootstrap-server'),
+      zookeeper: options.value('zookeeper') ?? undefined,
+      commandConfig: file('command-config'),
+      zkTlsConfigFile: file('zk-tls-config-file'),
+    }
   writeProfiles(profiles)
   out.result({ [action]: name }, `${action === 'add' ? 'Saved' : 'Removed'} ${name} in ${profilesFile()}.\n`)
-  return 0
 })
-
-function profileOf(
-  bootstrapServers: string,
-  zookeeper: string | null,
-  commandConfig: string | null,
-  zkTlsConfigFile: string | null,
-): Profile {
-  return {
-    bootstrapServers,
-    ...(zookeeper !== null && { zookeeper }),
-    ...(commandConfig !== null && { commandConfig }),
-    ...(zkTlsConfigFile !== null && { zkTlsConfigFile }),
-  }
-}

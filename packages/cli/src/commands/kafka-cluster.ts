@@ -1,6 +1,5 @@
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
-import { UsageError } from '../tool/options.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -23,18 +22,12 @@ const spec = {
 
 /** Apache's kafka-cluster. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const [action, ...more] = options.words
-  if ((action !== 'cluster-id' && action !== 'unregister') || more.length > 0)
-    throw new UsageError('Command must include exactly one action: cluster-id, unregister')
-  if (action === 'unregister' && options.integer('id', { min: 0 }) === null)
-    throw new UsageError('Missing required argument "[id]"')
+  const action = options.actionWord(['cluster-id', 'unregister'])
+  if (action === 'unregister') options.requiredInteger('id', { min: 0 })
   return withCluster(options, io, async cluster => {
-    if (action === 'unregister') {
-      out.text('The target cluster does not support the broker unregistration API.\n')
-      return 0
-    }
+    if (action === 'unregister')
+      return out.text('The target cluster does not support the broker unregistration API.\n')
     const { clusterId } = await metadataOf(cluster, [])
     out.result({ clusterId }, `Cluster ID: ${clusterId}\n`)
-    return 0
   })
 })

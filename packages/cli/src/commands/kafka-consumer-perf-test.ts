@@ -1,7 +1,5 @@
 import { GroupConsumer } from '@vivarium/kafka-client'
-import { clientProperties, milliseconds, warnOfUnused } from '../kafka-tools/client-properties.ts'
-import { clientSecurity } from '../kafka-tools/client-security.ts'
-import { connectTo } from '../kafka-tools/cluster.ts'
+import { clientProperties, connectWith, warnOfUnused } from '../kafka-tools/client-properties.ts'
 import { tool } from '../tool/tool.ts'
 
 const spec = {
@@ -36,21 +34,14 @@ const consumerKeys = ['bootstrap.servers', 'client.id', 'request.timeout.ms', 's
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const topic = options.required('topic')
   const bootstrapServers = options.required('bootstrap-server')
-  options.required('messages')
-  const wanted = options.integer('messages', { min: 1, max: Number.MAX_SAFE_INTEGER })!
+  const wanted = options.requiredInteger('messages', { min: 1, max: Number.MAX_SAFE_INTEGER })
   const timeoutMs = options.integer('timeout', { min: 1 }) ?? 10_000
   const intervalMs = options.integer('reporting-interval', { min: 1 }) ?? 5_000
   const isDetailed = options.has('show-detailed-stats')
   const properties = await clientProperties(options.value('consumer.config'))
   warnOfUnused(properties, consumerKeys, io)
-  const security = await clientSecurity(properties)
-  await using cluster = await connectTo({
-    bootstrapServers,
-    clientId: properties.get('client.id') ?? 'perf-consumer-client',
-    requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
-    retryForMs: 10_000,
-    ...security,
-  })
+  const clientId = 'perf-consumer-client'
+  await using cluster = await connectWith(properties, { bootstrapServers, clientId, retryForMs: 10_000 })
   if (!options.has('hide-header')) out.text(`${(isDetailed ? detailedColumns : columns).join(', ')}\n`)
   const reading = new Reading()
   let reported = reading.snapshot()
@@ -70,7 +61,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       for (const { key, value } of records) reading.add((key?.length ?? 0) + (value?.length ?? 0))
       if (!isDetailed || Date.now() - reported.endMs < intervalMs) continue
       const now = reading.snapshot()
-      out.event(now, `${detailedRow(now, reported)}\n`)
+      out.event(now, `${dateTime(now.endMs)}, 0, ${figures(now, reported)}\n`)
       reported = now
     }
   } finally {
@@ -80,8 +71,9 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     io.stderr.write(
       `WARNING: Exiting before consuming the expected number of messages: timeout (${timeoutMs} ms) exceeded. You can use the --timeout option to increase the timeout.\n`,
     )
-  if (!isDetailed) out.result(reading.snapshot(), `${totalRow(reading.snapshot())}\n`)
-  return 0
+  const total = reading.snapshot()
+  if (!isDetailed)
+    out.result(total, `${dateTime(total.startMs)}, ${dateTime(total.endMs)}, ${figures(total)}\n`)
 })
 
 const fetchColumns = ['rebalance.time.ms', 'fetch.time.ms', 'fetch.MB.sec', 'fetch.nMsg.sec']
@@ -131,45 +123,14 @@ function perSecond(amount: number, ms: number): number {
   return (amount * 1000) / Math.max(1, ms)
 }
 
-function totalRow(now: Snapshot): string {
-  const ms = now.endMs - now.startMs
-  return [
-    dateTime(now.startMs),
-    dateTime(now.endMs),
-    now.megabytes.toFixed(4),
-    perSecond(now.megabytes, ms).toFixed(4),
-    now.records,
-    now.perSecond.toFixed(4),
-    ...fetchCells(now, ms),
-  ].join(', ')
-}
-
-/** Formats the figures since the last report. */
-function detailedRow(now: Snapshot, last: Snapshot): string {
+/** Formats the totals, and the rates since `last`. */
+function figures(now: Snapshot, last = { endMs: now.startMs, megabytes: 0, records: 0, rebalanceMs: 0 }) {
   const ms = now.endMs - last.endMs
-  const since = { megabytes: now.megabytes - last.megabytes, records: now.records - last.records }
-  return [
-    dateTime(now.endMs),
-    0,
-    now.megabytes.toFixed(4),
-    perSecond(since.megabytes, ms).toFixed(4),
-    now.records,
-    perSecond(since.records, ms).toFixed(4),
-    ...fetchCells({ ...since, rebalanceMs: now.rebalanceMs - last.rebalanceMs }, ms),
-  ].join(', ')
-}
-
-function fetchCells(
-  { megabytes, records, rebalanceMs }: Pick<Snapshot, 'megabytes' | 'records' | 'rebalanceMs'>,
-  ms: number,
-): (string | number)[] {
+  const rebalanceMs = now.rebalanceMs - last.rebalanceMs
   const fetchMs = ms - rebalanceMs
-  return [
-    rebalanceMs,
-    fetchMs,
-    perSecond(megabytes, fetchMs).toFixed(4),
-    perSecond(records, fetchMs).toFixed(4),
-  ]
+  const rate = (of: 'megabytes' | 'records', inMs: number) => perSecond(now[of] - last[of], inMs).toFixed(4)
+  const overall = [now.megabytes.toFixed(4), rate('megabytes', ms), now.records, rate('records', ms)]
+  return [...overall, rebalanceMs, fetchMs, rate('megabytes', fetchMs), rate('records', fetchMs)].join(', ')
 }
 
 /** Formats a local time as `2026-12-17 09:30:00:123`. */

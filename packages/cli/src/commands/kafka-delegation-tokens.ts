@@ -46,14 +46,12 @@ type Given = Options<keyof typeof spec.options>
 
 /** Apache's kafka-delegation-tokens. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const actions = options.among(['create', 'renew', 'expire', 'describe'])
-  if (actions.length !== 1)
-    throw new UsageError('Command must include exactly one action: --create, --renew, --expire or --describe')
+  const actions = ['create', 'renew', 'expire', 'describe'] as const
+  const action = options.action(actions, '--create, --renew, --expire or --describe')
   return withCluster(options, io, async cluster => {
-    if (actions[0] === 'create') await create(cluster, options, out)
-    else if (actions[0] === 'describe') await list(cluster, options, out)
-    else await prolong(cluster, options, out, actions[0] === 'renew')
-    return 0
+    if (action === 'create') await create(cluster, options, out)
+    else if (action === 'describe') await list(cluster, options, out)
+    else await prolong(cluster, options, out, action === 'renew')
   })
 })
 
@@ -97,8 +95,7 @@ async function prolong(cluster: Cluster, options: Given, out: Output, isRenewal:
 }
 
 function period(options: Given, name: keyof typeof spec.options): number {
-  options.required(name)
-  return options.integer(name, { min: -1, max: Number.MAX_SAFE_INTEGER })!
+  return options.requiredInteger(name, { min: -1, max: Number.MAX_SAFE_INTEGER })
 }
 
 function principals(options: Given, name: keyof typeof spec.options): string[] {

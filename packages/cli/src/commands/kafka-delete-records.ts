@@ -33,10 +33,6 @@ const spec = {
   notes: 'The offset -1 stands for the end of the partition: all records are deleted.',
 } as const
 
-interface Target extends TopicPartition {
-  offset: number
-}
-
 /** Apache's kafka-delete-records. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const targets = await targetsIn(options.required('offset-json-file'))
@@ -48,11 +44,10 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       const outcome = code === errorCode.NONE ? `low_watermark: ${lowWatermark}` : `error: ${javaError(code)}`
       out.result({ ...tp, lowWatermark, error: code }, `partition: ${partitionName(tp)}\t${outcome}\n`)
     }
-    return 0
   })
 })
 
-async function targetsIn(file: string): Promise<Target[]> {
+async function targetsIn(file: string): Promise<PartitionOffset[]> {
   const partitions = await partitionsIn(file, example)
   const again = repeated(partitions)
   if (again.length > 0)
@@ -67,7 +62,7 @@ async function targetsIn(file: string): Promise<Target[]> {
 
 type Result = TopicPartition & { lowWatermark: number | null; code: number }
 
-async function deleteBefore(cluster: Cluster, targets: readonly Target[]): Promise<Result[]> {
+async function deleteBefore(cluster: Cluster, targets: readonly PartitionOffset[]): Promise<Result[]> {
   const codes = new Map<string, number>()
   let starts: readonly PartitionOffset[]
   try {

@@ -58,5 +58,4 @@ export const run = tool(spec, async (options, io, out) => {
     figures,
     `Avg latency: ${figures.averageMs.toFixed(4)} ms\nPercentiles: 50th = ${figures.p50}, 99th = ${figures.p99}, 99.9th = ${figures.p999}\n`,
   )
-  return 0
 })

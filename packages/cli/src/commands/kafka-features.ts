@@ -1,6 +1,5 @@
 import { Admin } from '@vivarium/kafka-client'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
-import { UsageError } from '../tool/options.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 
 const spec = {
@@ -25,9 +24,7 @@ const spec = {
 
 /** Apache's kafka-features. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const [action, ...more] = options.words
-  if (!/^(describe|upgrade|downgrade|disable)$/.test(action ?? '') || more.length > 0)
-    throw new UsageError('Command must include exactly one action: describe, upgrade, downgrade, disable')
+  const action = options.actionWord(['describe', 'upgrade', 'downgrade', 'disable'])
   return withCluster(options, io, async cluster => {
     if (action !== 'describe')
       throw new ToolError(
@@ -38,6 +35,5 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
         { name, minVersion: min, maxVersion: max, level, epoch },
         `Feature: ${name}\tSupportedMinVersion: ${min}\tSupportedMaxVersion: ${max}\tFinalizedVersionLevel: ${level}\tEpoch: ${epoch}\n`,
       )
-    return 0
   })
 })

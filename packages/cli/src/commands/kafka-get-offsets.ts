@@ -48,15 +48,10 @@ type Name = keyof typeof spec.options
 
 const namedTimes: ReadonlyMap<string, number> = new Map([
   ['latest', latest],
-  ['-1', latest],
   ['earliest', earliest],
-  ['-2', earliest],
   ['max-timestamp', maxTimestamp],
-  ['-3', maxTimestamp],
   ['earliest-local', earliestLocal],
-  ['-4', earliestLocal],
   ['latest-tiered', latestTiered],
-  ['-5', latestTiered],
 ])
 
 /** Apache's kafka-get-offsets. Prints `topic:partition:offset` lines. The offset is empty if all records are older. */
@@ -83,14 +78,13 @@ export const run = tool<Name>(spec, async (options, io, out) => {
         `${tp.topic}:${tp.partition}:${offset < 0 ? '' : offset}\n`,
       )
     }
-    return 0
   })
 })
 
 function timeOf(text: string): number {
   const named = namedTimes.get(text)
   if (named !== undefined) return named
-  if (!/^\d{1,15}$/.test(text))
+  if (!/^(\d{1,15}|-[1-5])$/.test(text))
     throw new UsageError(
       `Malformed time argument ${text}: it takes a time in milliseconds, latest, earliest, max-timestamp, earliest-local or latest-tiered`,
     )

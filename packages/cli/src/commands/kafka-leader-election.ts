@@ -65,7 +65,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
         `Error completing leader election (${type}) for partition: ${partitionName(tp)}: ${javaError(error.code, error.detail)}\n`,
       )
     if (failed.length > 0) throw new ToolError(`${failed.length} replica(s) could not be elected`)
-    return 0
   })
 })
 

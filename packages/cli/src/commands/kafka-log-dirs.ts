@@ -1,4 +1,5 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { splitList } from '@vivarium/platform/internal/base'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
 import { partitionName } from '../kafka-tools/offsets.ts'
@@ -25,9 +26,9 @@ const spec = {
 /** Apache's kafka-log-dirs. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   options.required('describe')
-  const ids = wordsOf(options.value('broker-list')).map(Number)
+  const ids = splitList(options.value('broker-list')).map(Number)
   if (!ids.every(Number.isInteger)) throw new UsageError('--broker-list takes ids such as 0,1,2')
-  const topics = new Set(wordsOf(options.value('topic-list')))
+  const topics = new Set(splitList(options.value('topic-list')))
   return withCluster(options, io, async cluster => {
     const { brokers: live } = await metadataOf(cluster, [])
     const liveIds = live.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
@@ -43,16 +44,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     out.text(`Received log directory information from brokers ${wanted.join(',')}\n`)
     for (const broker of brokers) out.result(broker, '')
     out.text(`${JSON.stringify({ brokers, version: 1 })}\n`)
-    return 0
   })
 })
-
-function wordsOf(list: string | null): string[] {
-  return (list ?? '')
-    .split(',')
-    .map(word => word.trim())
-    .filter(word => word !== '')
-}
 
 async function directoriesOf(cluster: Cluster, broker: number, topics: ReadonlySet<string>) {
   const directories = await cluster.retry(() => new Admin(cluster).describeLogDirs(broker))

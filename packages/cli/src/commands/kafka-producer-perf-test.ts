@@ -1,16 +1,19 @@
-import { readFile } from 'node:fs/promises'
 import { type Cluster, Producer, type ProducerOptions, TransactionalProducer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import { decodeText } from '@vivarium/platform'
-import { clientProperties, milliseconds, warnOfUnused } from '../kafka-tools/client-properties.ts'
-import { clientSecurity } from '../kafka-tools/client-security.ts'
-import { connectTo } from '../kafka-tools/cluster.ts'
+import {
+  clientProperties,
+  connectWith,
+  milliseconds,
+  warnOfUnused,
+} from '../kafka-tools/client-properties.ts'
 import { countPartitions } from '../kafka-tools/record-sender.ts'
 import { Latencies } from '../load/latencies.ts'
 import { type LoadResult, type ProducerLoad, produceLoad } from '../load/producer-load.ts'
 import { UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'
+import { readNamedFile } from '../tool/tool-error.ts'
 
 const spec = {
   name: 'kafka-producer-perf-test',
@@ -69,8 +72,8 @@ const windowMs = 5_000
 /** Apache's kafka-producer-perf-test. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
   const topic = options.required('topic')
-  const count = needed(options, 'num-records', { min: 1, max: Number.MAX_SAFE_INTEGER })
-  const throughput = needed(options, 'throughput', { min: -1 })
+  const count = options.requiredInteger('num-records', { min: 1, max: Number.MAX_SAFE_INTEGER })
+  const throughput = options.requiredInteger('throughput', { min: -1 })
   const value = await valuesOf(options)
   const properties = await clientProperties(
     options.value('producer.config'),
@@ -80,14 +83,8 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   const bootstrapServers = properties.get('bootstrap.servers')
   if (bootstrapServers === undefined)
     throw new UsageError('No broker is specified: add bootstrap.servers=host:port to --producer-props')
-  const security = await clientSecurity(properties)
-  await using cluster = await connectTo({
-    bootstrapServers,
-    clientId: properties.get('client.id') ?? 'perf-producer-client',
-    requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
-    retryForMs: 10_000,
-    ...security,
-  })
+  const clientId = 'perf-producer-client'
+  await using cluster = await connectWith(properties, { bootstrapServers, clientId, retryForMs: 10_000 })
   const load = {
     topic,
     count,
@@ -105,7 +102,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       ? await produceLoad(cluster, new Producer(cluster, settings), load)
       : await inTransactions(cluster, { ...settings, transactionalId }, transactionMs, load)
   out.event(figures(result, result.elapsedMs), totalLine(result))
-  return 0
 })
 
 async function inTransactions(
@@ -127,15 +123,6 @@ async function inTransactions(
   return result
 }
 
-function needed(
-  options: Options,
-  name: 'num-records' | 'throughput',
-  bounds: { min: number; max?: number },
-): number {
-  options.required(name)
-  return options.integer(name, bounds)!
-}
-
 async function valuesOf(options: Options): Promise<(index: number) => Uint8Array> {
   const sources = options.among(['record-size', 'payload-file', 'payload-monotonic'])
   if (sources.length !== 1)
@@ -152,13 +139,7 @@ async function valuesOf(options: Options): Promise<(index: number) => Uint8Array
 }
 
 async function linesOf(file: string, delimiter: string): Promise<Buffer[]> {
-  let text: string
-  try {
-    text = decodeText(await readFile(file))
-  } catch (error) {
-    throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)
-  }
-  const lines = text
+  const lines = decodeText(await readNamedFile(file))
     .split(delimiter.replaceAll('\\n', '\n').replaceAll('\\t', '\t'))
     .filter(line => line !== '')
   if (lines.length === 0) throw new ToolError('Payload file does not exist or empty file provided.')
@@ -169,9 +150,10 @@ function producerOptions(properties: ReadonlyMap<string, string>): ProducerOptio
   const acks = properties.get('acks') ?? 'all'
   const wanted = { all: 'all', '-1': 'all', 1: 1, 0: 0 }[acks] as ProducerOptions['acks'] | undefined
   if (wanted === undefined) throw new UsageError(`acks takes all, 1 or 0, not ${acks}`)
-  const compression = properties.get('compression.type') ?? 'none'
-  if (!isCompression(compression))
-    throw new UsageError(`compression.type takes ${compressionTypes.join(', ')}, not ${compression}`)
+  const codec = properties.get('compression.type') ?? 'none'
+  const compression = compressionTypes.find(type => type === codec)
+  if (compression === undefined)
+    throw new UsageError(`compression.type takes ${compressionTypes.join(', ')}, not ${codec}`)
   return {
     acks: wanted,
     compression,
@@ -180,15 +162,7 @@ function producerOptions(properties: ReadonlyMap<string, string>): ProducerOptio
   }
 }
 
-function isCompression(name: string): name is (typeof compressionTypes)[number] {
-  return (compressionTypes as readonly string[]).includes(name)
-}
-
-interface Measured {
-  records: number
-  bytes: number
-  latencies: Latencies
-}
+type Measured = Omit<LoadResult, 'elapsedMs'>
 
 /** Returns a listener that prints a line of figures every five seconds. */
 function reportWindows(out: Output): NonNullable<ProducerLoad['onProgress']> {

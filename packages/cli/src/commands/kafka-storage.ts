@@ -55,7 +55,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
       directories.map(one => `${one.path} is ${one.isFormatted ? '' : 'not '}formatted.\n`).join(''),
     )
   } else throw new UsageError('Command must include exactly one action: random-uuid, format, info')
-  return 0
 })
 
 /** Like Kafka's, it never begins with a dash, which would read as an option. */

@@ -100,7 +100,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
   committed()
   if (owned.length > 0) say('partitions_revoked', { partitions: owned })
   say('shutdown_complete')
-  return 0
 })
 
 function summariesOf(records: readonly ReceivedRecord[]) {

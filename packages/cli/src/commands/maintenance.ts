@@ -48,5 +48,4 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     ? `Alerts about ${name} are no longer silenced.`
     : `Alerts that ${name} is down are silenced until ${end}.`
   out.result({ name, until: isDone ? null : until }, `${text}\n`)
-  return 0
 })

@@ -58,7 +58,7 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     ])
     const hint = `The dashboard has no users yet. Example:\n  ${spec.examples[0]}\n`
     out.text(rows.length === 0 ? hint : peopleTable(['name', 'role', 'topics', 'groups'], cells, io))
-    return 0
+    return
   }
   if ((action !== 'add' && action !== 'remove') || name === undefined || more.length > 0)
     throw new UsageError('Use: vivarium users, or add <name>, or remove <name>')
@@ -86,7 +86,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   await nodeDisk.makeDirectory(dirname(path))
   await nodeDisk.replaceFile(path, `${JSON.stringify(content, null, 2)}\n`, { isSecret: true })
   out.result({ [action]: name }, `${action === 'add' ? 'Saved' : 'Removed'} ${name} in ${path}.\n`)
-  return 0
 })
 
 async function read(path: string): Promise<People> {

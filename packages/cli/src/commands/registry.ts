@@ -52,7 +52,6 @@ export const run = tool(spec, async (options, io, out) => {
     )
     await stopped
     await registry.stop()
-    return 0
   } catch (error) {
     if (error instanceof ConfigError) throw new ToolError(error.message)
     throw error

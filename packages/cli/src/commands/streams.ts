@@ -1,9 +1,9 @@
-import { Admin, Cluster, KafkaError } from '@vivarium/kafka-client'
+import { Admin, Cluster } from '@vivarium/kafka-client'
 import { type ApplicationDetails, type ApplicationTask, inspectApplication } from '@vivarium/streams'
 import type { CommandIo } from '../io.ts'
 import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
 import { peopleTable } from '../people-table.ts'
-import { ToolError, tool } from '../tool/tool.ts'
+import { tool } from '../tool/tool.ts'
 
 const spec = {
   name: 'vivarium streams',
@@ -24,22 +24,16 @@ const spec = {
 export const run = tool(spec, async (options, io, out) => {
   const bootstrapServers = options.required('bootstrap-server')
   const security = await securityIn(options.value('command-config'), io)
-  try {
-    await using cluster = new Cluster({ bootstrapServers, retryForMs: 5_000, ...security })
-    const ids =
-      options.words.length > 0
-        ? options.words
-        : (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
-    const found = (await Promise.all(ids.map(id => inspectApplication(cluster, id)))).filter(
-      one => one !== null,
-    )
-    for (const application of found) out.result(application, '')
-    out.text(found.length === 0 ? 'No stream application is running.\n' : asTable(found, io))
-    return 0
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    throw new ToolError(error.message)
-  }
+  await using cluster = new Cluster({ bootstrapServers, retryForMs: 5_000, ...security })
+  const ids =
+    options.words.length > 0
+      ? options.words
+      : (await new Admin(cluster).listGroups()).map(({ groupId }) => groupId)
+  const found = (await Promise.all(ids.map(id => inspectApplication(cluster, id)))).filter(
+    one => one !== null,
+  )
+  for (const application of found) out.result(application, '')
+  out.text(found.length === 0 ? 'No stream application is running.\n' : asTable(found, io))
 })
 
 function asTable(applications: readonly ApplicationDetails[], io: CommandIo): string {

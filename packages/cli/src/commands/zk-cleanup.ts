@@ -37,7 +37,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, _, out)
     await rm(path)
     out.result({ removed: path }, `Removing file: ${mtime.toLocaleString('en-US')}\t${path}\n`)
   }
-  return 0
 })
 
 async function directoriesOf(words: readonly string[], config: string | null): Promise<readonly string[]> {

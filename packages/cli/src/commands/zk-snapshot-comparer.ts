@@ -56,7 +56,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   }
   lines?.close()
   out.text('All layers compared.\n')
-  return 0
 })
 
 async function load(file: string, out: Output): Promise<Subtree> {

@@ -27,7 +27,6 @@ export const run = tool(spec, async (options, _, out) => {
   const root = subtreeOf(nodes, start)
   if (root === null) throw new ToolError(`There is no znode ${start} in ${file}`)
   print(root, 0, Number(depth) || Infinity, out)
-  return 0
 })
 
 function print(

@@ -32,7 +32,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
   // With --json, Apache's tool writes the format of ncdu, unlike our other commands.
   if (options.has('json')) io.stdout.write(asDiskUsage(snapshot))
   else printDetails(snapshot, file, options.has('data'), out)
-  return 0
 })
 
 function printDetails({ nodes, sessions }: Snapshot, file: string, showsData: boolean, out: Output): void {

@@ -1,9 +1,9 @@
-import { readFile } from 'node:fs/promises'
 import { type Cluster, ServerError } from '@vivarium/kafka-client'
 import { parseProperties } from '@vivarium/platform'
 import type { CommandIo } from '../io.ts'
 import { configOptions, type Options, UsageError } from '../tool/options.ts'
 import { ToolError } from '../tool/tool.ts'
+import { readNamedFile } from '../tool/tool-error.ts'
 import { type ClientSecurity, clientSecurity, securityKeys } from './client-security.ts'
 import { connectTo } from './cluster.ts'
 import { failureText } from './server-error.ts'
@@ -15,12 +15,7 @@ export async function clientProperties(
 ): Promise<Map<string, string>> {
   const properties = new Map<string, string>()
   if (file !== null) {
-    let content: Buffer
-    try {
-      content = await readFile(file)
-    } catch (error) {
-      throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)
-    }
+    const content = await readNamedFile(file)
     // Apache's clients trim values, and editors do not show spaces at the end of a line.
     for (const [key, { value }] of parseProperties(content, file)) properties.set(key, value.trim())
   }
@@ -96,12 +91,20 @@ export async function connect(
 ): Promise<Cluster> {
   const properties = await clientProperties(commandConfig)
   warnOfUnused(properties, adminKeys, io)
+  retryForMs ??= milliseconds(properties, 'default.api.timeout.ms', 60_000)
+  return connectWith(properties, { bootstrapServers, clientId: 'vivarium-admin', retryForMs })
+}
+
+/** Connects with the client id, request timeout and security settings of client properties. */
+export async function connectWith(
+  properties: ReadonlyMap<string, string>,
+  defaults: { bootstrapServers: string; clientId: string; retryForMs?: number },
+): Promise<Cluster> {
   return connectTo({
-    bootstrapServers,
-    clientId: properties.get('client.id') ?? 'vivarium-admin',
+    ...defaults,
+    clientId: properties.get('client.id') ?? defaults.clientId,
     requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
     ...(await clientSecurity(properties)),
-    retryForMs: retryForMs ?? milliseconds(properties, 'default.api.timeout.ms', 60_000),
   })
 }
 

@@ -60,9 +60,13 @@ export async function clientSecurity(properties: ReadonlyMap<string, string>): P
     throw new ToolError(
       `security.protocol=${protocol} is unknown: use PLAINTEXT, SSL, SASL_PLAINTEXT or SASL_SSL`,
     )
-  return {
-    ...(protocol.endsWith('SSL') && { tls: await tlsOptions(properties) }),
-    ...(protocol.startsWith('SASL') && { sasl: await login(properties) }),
+  try {
+    return {
+      ...(protocol.endsWith('SSL') && { tls: await tlsOptions(properties) }),
+      ...(protocol.startsWith('SASL') && { sasl: await login(properties) }),
+    }
+  } catch (error) {
+    throw error instanceof ConfigError ? new ToolError(error.message) : error
   }
 }
 
@@ -72,12 +76,8 @@ async function tlsOptions(properties: ReadonlyMap<string, string>): Promise<Clie
     explain: (name: string) => ({ key: `ssl.${name}` }),
   }
   const checksHost = properties.get('ssl.endpoint.identification.algorithm') !== ''
-  try {
-    const identity = await readTlsIdentity(values, path => readFile(path))
-    return { ...contextOptions(identity), ...(!checksHost && { checkServerIdentity: () => undefined }) }
-  } catch (error) {
-    throw error instanceof ConfigError ? new ToolError(error.message) : error
-  }
+  const identity = await readTlsIdentity(values, path => readFile(path))
+  return { ...contextOptions(identity), ...(!checksHost && { checkServerIdentity: () => undefined }) }
 }
 
 async function login(properties: ReadonlyMap<string, string>): Promise<ClientSecurity['sasl']> {
@@ -124,13 +124,9 @@ function kerberosLogin(entry: JaasEntry, properties: ReadonlyMap<string, string>
     throw new ToolError(
       `sasl.mechanism is GSSAPI, the default, but the JAAS entry names ${entry.module}: set sasl.mechanism, or use ${kerberosModule}`,
     )
-  try {
-    const source = { key: properties.has('sasl.jaas.config') ? 'sasl.jaas.config' : 'section KafkaClient' }
-    const credentials = readKerberosOptions(entry, jvmFlags(), source)
-    return { mechanism: 'GSSAPI', ...credentials, ...readKafkaKerberos(key => properties.get(key)) }
-  } catch (error) {
-    throw error instanceof ConfigError ? new ToolError(error.message) : error
-  }
+  const source = { key: properties.has('sasl.jaas.config') ? 'sasl.jaas.config' : 'section KafkaClient' }
+  const credentials = readKerberosOptions(entry, jvmFlags(), source)
+  return { mechanism: 'GSSAPI', ...credentials, ...readKafkaKerberos(key => properties.get(key)) }
 }
 
 function jvmFlags() {
@@ -148,14 +144,10 @@ function loginOf(properties: ReadonlyMap<string, string>): JaasEntry | null {
 
 /** Finds the credentials in the JAAS file that KAFKA_OPTS names, as Apache's tools do. */
 async function loginInEnvironment(mechanism: string): Promise<JaasEntry> {
-  try {
-    const entries = (await readLoginFile(jvmFlags(), path => readFile(path))).get('KafkaClient') ?? []
-    const entry =
-      entries.find(({ module }) => (module === kerberosModule) === (mechanism === 'GSSAPI')) ?? entries[0]
-    if (entry !== undefined) return entry
-  } catch (error) {
-    throw error instanceof ConfigError ? new ToolError(error.message) : error
-  }
+  const entries = (await readLoginFile(jvmFlags(), path => readFile(path))).get('KafkaClient') ?? []
+  const entry =
+    entries.find(({ module }) => (module === kerberosModule) === (mechanism === 'GSSAPI')) ?? entries[0]
+  if (entry !== undefined) return entry
   throw new ToolError(
     'no credentials: set sasl.jaas.config, or pass a JAAS file with a KafkaClient section in KAFKA_OPTS=-Djava.security.auth.login.config=…',
   )

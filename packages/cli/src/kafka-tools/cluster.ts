@@ -1,6 +1,7 @@
 import { Cluster, type ClusterOptions, ConnectionError } from '@vivarium/kafka-client'
 import { type MetadataResponse, metadata } from '@vivarium/kafka-protocol'
 import { type Address, formatAddress } from '@vivarium/platform'
+import { splitList } from '@vivarium/platform/internal/base'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { speaksTls } from '../speaks-tls.ts'
 import { ToolError } from '../tool/tool.ts'
@@ -53,10 +54,7 @@ async function isZooKeeper(address: Address): Promise<boolean> {
 
 /** Parses `host:port,…`, with IPv6 addresses in brackets. Semicolons are accepted, too. Throws a ToolError. */
 export function parseAddresses(text: string): Address[] {
-  const entries = text
-    .split(/[,;]/)
-    .map(entry => entry.trim())
-    .filter(entry => entry !== '')
+  const entries = splitList(text, /[,;]/)
   if (entries.length === 0) throw new ToolError('--bootstrap-server names no broker')
   if (entries.length > maxBootstrapServers)
     throw new ToolError(`--bootstrap-server names more than ${maxBootstrapServers} brokers`)

@@ -1,5 +1,6 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
 import { splitLines } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { UsageError } from '../tool/options.ts'
 import { earliest, latest, offsetsAt, partitionName } from './offsets.ts'
 
@@ -24,66 +25,44 @@ export async function resetOffsets(
 ): Promise<PartitionOffset[]> {
   const first = await offsetsAt(cluster, partitions, earliest)
   const last = await offsetsAt(cluster, partitions, latest)
-  const current = new Map(committed.map(entry => [partitionName(entry), entry.offset]))
+  const committedAt = new Map(committed.map(entry => [partitionName(entry), entry.offset]))
   const given = target.to === 'given' ? new Map(target.offsets.map(e => [partitionName(e), e.offset])) : null
   const inTime = target.to === 'time' ? await offsetsAt(cluster, partitions, target.timestampMs) : null
-  return partitions.map(partition => {
-    const name = partitionName(partition)
-    const offset = newOffset(target, name, {
-      start: first.get(name)!,
-      end: last.get(name)!,
-      current: current.get(name) ?? null,
-      given: given?.get(name) ?? null,
-      inTime: inTime?.get(name) ?? null,
-      warn,
-    })
-    return { ...partition, offset }
-  })
-}
-
-interface Known {
-  start: number
-  end: number
-  /** Null if the group has not committed one. */
-  current: number | null
-  given: number | null
-  inTime: number | null
-  warn: (message: string) => void
-}
-
-function newOffset(target: ResetTarget, name: string, known: Known): number {
-  const { start, end, current, given, inTime, warn } = known
-  const bounded = (wanted: number) => {
-    const nearest = Math.min(Math.max(wanted, start), end)
-    const problem = wanted > end ? 'higher than latest' : 'lower than earliest'
-    if (nearest !== wanted)
-      warn(
-        `New offset (${wanted}) is ${problem} offset for topic partition ${name}. Value will be set to ${nearest}`,
-      )
-    return nearest
-  }
-  switch (target.to) {
-    case 'earliest':
-      return start
-    case 'latest':
-      return end
-    case 'current':
-      return bounded(current ?? end)
-    case 'offset':
-      return bounded(target.offset)
-    case 'given':
-      return bounded(given!)
-    case 'time':
-      if (inTime! < 0)
-        warn(`No offset was found for topic partition ${name} at that time. Value will be set to ${end}`)
-      return inTime! < 0 ? end : inTime!
-    case 'shift':
-      if (current === null)
-        throw new UsageError(
-          `Cannot shift offset for partition ${name} since there is no current committed offset`,
+  const newOffset = (name: string): number => {
+    const [start, end, current] = [first.get(name)!, last.get(name)!, committedAt.get(name)]
+    const bounded = (wanted: number) => {
+      const nearest = Math.min(Math.max(wanted, start), end)
+      const problem = wanted > end ? 'higher than latest' : 'lower than earliest'
+      if (nearest !== wanted)
+        warn(
+          `New offset (${wanted}) is ${problem} offset for topic partition ${name}. Value will be set to ${nearest}`,
         )
-      return bounded(current + target.by)
+      return nearest
+    }
+    switch (target.to) {
+      case 'earliest':
+        return start
+      case 'latest':
+        return end
+      case 'current':
+        return bounded(current ?? end)
+      case 'offset':
+        return bounded(target.offset)
+      case 'given':
+        return bounded(given!.get(name)!)
+      case 'time':
+        if (inTime!.get(name)! >= 0) return inTime!.get(name)!
+        warn(`No offset was found for topic partition ${name} at that time. Value will be set to ${end}`)
+        return end
+      case 'shift':
+        if (current === undefined)
+          throw new UsageError(
+            `Cannot shift offset for partition ${name} since there is no current committed offset`,
+          )
+        return bounded(current + target.by)
+    }
   }
+  return partitions.map(partition => ({ ...partition, offset: newOffset(partitionName(partition)) }))
 }
 
 /** Parses `YYYY-MM-DDTHH:mm:SS.sss`, optionally with a time zone. Throws a UsageError. */
@@ -122,9 +101,7 @@ export function parseCsv(text: string, groups: readonly string[]): Map<string, P
       throw new UsageError(`line ${index + 1} of the CSV is not of the form topic,partition,offset: ${line}`)
     if (cells.length === 3 && groups.length !== 1)
       throw new UsageError('the CSV names no groups, but several were given')
-    const list = result.get(group!) ?? []
-    result.set(group!, list)
-    list.push({ topic: topic!, partition: Number(partition), offset: Number(offset) })
+    pushTo(result, group!, { topic: topic!, partition: Number(partition), offset: Number(offset) })
   }
   return result
 }

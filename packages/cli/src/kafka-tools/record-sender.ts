@@ -1,4 +1,4 @@
-import { type Cluster, Producer, type ProducerOptions } from '@vivarium/kafka-client'
+import type { Cluster, Producer } from '@vivarium/kafka-client'
 import { errorCode, metadata } from '@vivarium/kafka-protocol'
 import { ToolError } from '../tool/tool.ts'
 
@@ -8,30 +8,16 @@ export interface RecordToSend {
   headers: readonly (readonly [string, Buffer | null])[]
 }
 
-/** Sends records to one topic. */
-export class RecordSender {
-  readonly #cluster: Cluster
-  readonly #producer: Producer
-  readonly #topic: string
+/**
+ * Resolves when all records have been acknowledged. Rejects if one was not. Keys decide the partition. Records without a key go to a
+ * random one per call.
+ */
+export type RecordSender = (records: readonly RecordToSend[]) => Promise<void>
 
-  constructor(cluster: Cluster, topic: string, options: ProducerOptions) {
-    this.#cluster = cluster
-    this.#producer = new Producer(cluster, options)
-    this.#topic = topic
-  }
-
-  /**
-   * Resolves when all records have been acknowledged. Rejects if one was not. Keys decide the partition. Records
-   * without a key go to a random one per call.
-   */
-  async send(records: readonly RecordToSend[]): Promise<void> {
-    const topic = this.#topic
-    const partition = Math.floor(Math.random() * (await countPartitions(this.#cluster, topic)))
-    await this.#producer.send(records.map(one => ({ ...one, topic, ...(one.key === null && { partition }) })))
-  }
-
-  stop(): void {
-    this.#producer.stop()
+export function senderTo(topic: string, cluster: Cluster, producer: Producer): RecordSender {
+  return async records => {
+    const partition = Math.floor(Math.random() * (await countPartitions(cluster, topic)))
+    await producer.send(records.map(one => ({ ...one, topic, ...(one.key === null && { partition }) })))
   }
 }
 

@@ -59,26 +59,14 @@ export function partitionLine(
 }
 
 /** Conditions for partitions that `--describe` shows. */
-export type PartitionFilter = 'under-replicated' | 'unavailable' | 'under-min-isr' | 'at-min-isr'
-
-export function passes(
-  filter: PartitionFilter,
-  partition: PartitionDescription,
-  liveBrokers: ReadonlySet<number>,
-  minIsr: number,
-): boolean {
-  const { leader, isr, replicas, adding } = partition
-  switch (filter) {
-    case 'under-replicated':
-      return isr.length < replicas.length - adding.length
-    case 'unavailable':
-      return leader === null || !liveBrokers.has(leader)
-    case 'under-min-isr':
-      return isr.length < minIsr
-    case 'at-min-isr':
-      return isr.length === minIsr
-  }
-}
+const conditions = {
+  'under-replicated': ({ isr, replicas, adding }) => isr.length < replicas.length - adding.length,
+  unavailable: ({ leader }, _, liveBrokers) => leader === null || !liveBrokers.has(leader),
+  'under-min-isr': ({ isr }, minIsr) => isr.length < minIsr,
+  'at-min-isr': ({ isr }, minIsr) => isr.length === minIsr,
+} satisfies Record<string, (one: PartitionDescription, minIsr: number, live: ReadonlySet<number>) => boolean>
+export type PartitionFilter = keyof typeof conditions
+export const partitionFilters = Object.keys(conditions) as PartitionFilter[]
 
 /** The choice of topics and partitions that `--describe` shows. */
 export interface DescribeOptions {
@@ -98,7 +86,7 @@ export function describe(topics: readonly TopicDescription[], options: DescribeO
     const partitions = topic.partitions.filter(
       partition =>
         filters.length === 0 ||
-        filters.some(filter => passes(filter, partition, liveBrokers, minIsrOf(topic))),
+        filters.some(filter => conditions[filter](partition, minIsrOf(topic), liveBrokers)),
     )
     if (filters.length > 0 && partitions.length === 0) continue
     const lines = onlyOverridden ? [] : partitions.map(partition => partitionLine(topic, partition, withElr))

@@ -20,10 +20,4 @@ export async function namedPartitions(cluster: Cluster, words: readonly string[]
   return partitions.sort(byTopicAndPartition)
 }
 
-/** Splits a list at its commas. */
-export function splitList(text: string | null): string[] {
-  return (text ?? '')
-    .split(',')
-    .map(word => word.trim())
-    .filter(word => word !== '')
-}
+export { splitList } from '@vivarium/platform/internal/base'

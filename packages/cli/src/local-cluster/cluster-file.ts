@@ -1,5 +1,6 @@
 import { readFileSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import { writeWhole } from '../write-whole.ts'
 import { exists, isServerOf, isSupervisor } from './processes.ts'
 
@@ -92,12 +93,8 @@ function lastCluster(dataDirectory: string): ClusterFile | null {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
     throw error
   }
-  try {
-    return clusterIn(JSON.parse(text))
-  } catch {
-    // Versions before this one could leave an incomplete entry on a full disk.
-    return null
-  }
+  // Versions before this one could leave an incomplete entry on a full disk.
+  return clusterIn(tryParseJson(text))
 }
 
 /**

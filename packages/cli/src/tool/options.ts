@@ -116,6 +116,25 @@ export class Options<Name extends string = string> {
     return value
   }
 
+  requiredInteger(name: Name, bounds: { min?: number; max?: number }): number {
+    this.required(name)
+    return this.integer(name, bounds)!
+  }
+
+  /** Returns the one of `names` that was given. `listed` replaces them in the error, where Apache's tool has other words. */
+  action<N extends Name>(names: readonly N[], listed = names.map(name => `--${name}`).join(', ')): N {
+    const [action, ...more] = this.among(names)
+    if (action !== undefined && more.length === 0) return action
+    throw new UsageError(`Command must include exactly one action: ${listed}`)
+  }
+
+  /** The same for a tool whose only positional argument is its action. */
+  actionWord<Word extends string>(words: readonly Word[]): Word {
+    const action = words.find(word => word === this.words.join(' '))
+    if (action !== undefined) return action
+    throw new UsageError(`Command must include exactly one action: ${words.join(', ')}`)
+  }
+
   /** Returns the option's value, or null. Throws a UsageError unless it is an HTTP or HTTPS URL. */
   url(name: Name): string | null {
     const text = this.value(name)

@@ -2,6 +2,7 @@ import { readFileSync } from 'node:fs'
 import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { decodeText } from '@vivarium/platform'
+import { isJsonObject, tryParseJson } from '@vivarium/platform/internal/base'
 import { defaultDataDirectory, typed } from '../installation.ts'
 import { writeWhole } from '../write-whole.ts'
 import { type CommonOption, configOptions, type Options, type ToolSpec, UsageError } from './options.ts'
@@ -12,11 +13,11 @@ export interface Profile {
   /** Brokers as `host:port,…`. */
   bootstrapServers?: string
   /** Servers of the ensemble as `host:port,…[/chroot]`. */
-  zookeeper?: string
+  zookeeper?: string | undefined
   /** Path of a file with the properties of clients. */
-  commandConfig?: string
+  commandConfig?: string | undefined
   /** Path of a file with the TLS settings for its ensemble. */
-  zkTlsConfigFile?: string
+  zkTlsConfigFile?: string | undefined
 }
 
 /** Name of the cluster that `vivarium up` runs on this machine. It needs no entry in the file. */
@@ -38,13 +39,8 @@ export function readProfiles(): Record<string, Profile> {
     if ((error as NodeJS.ErrnoException).code === 'ENOENT') return Object.create(null)
     throw new UsageError(`Cannot read the list of clusters: ${(error as Error).message}`)
   }
-  try {
-    const profiles: unknown = JSON.parse(text)
-    if (typeof profiles === 'object' && profiles !== null && !Array.isArray(profiles))
-      return Object.setPrototypeOf(profiles, null)
-  } catch {
-    // The message below contains the remedy.
-  }
+  const profiles = tryParseJson(text)
+  if (isJsonObject(profiles)) return Object.setPrototypeOf(profiles, null)
   throw new UsageError(
     `${file} is not a JSON object. Fix: correct it, or remove it and add the clusters again`,
   )

@@ -1,3 +1,5 @@
+import { readFile } from 'node:fs/promises'
+
 /** A tool failed. The message is for its user. */
 export class ToolError extends Error {
   override name = 'ToolError'
@@ -7,4 +9,11 @@ export class ToolError extends Error {
     super(message)
     this.exitCode = exitCode
   }
+}
+
+/** Reads a file that the user has named. */
+export function readNamedFile(file: string): Promise<Buffer> {
+  return readFile(file).catch((error: Error) => {
+    throw new ToolError(`Cannot read ${file}: ${error.message}`)
+  })
 }

@@ -17,16 +17,19 @@ export { ToolError } from './tool-error.ts'
 /** The command of a tool, with the declaration from which shells complete its options. */
 export type Tool = Command & { readonly spec: ToolSpec }
 
+// biome-ignore lint/suspicious/noConfusingVoidType: a tool that returns nothing has succeeded.
+type ExitCode = number | void
+
 /** The options that the user of a tool has given. */
 export type Given<Spec extends ToolSpec> = Options<(keyof Spec['options'] & string) | CommonOption>
 
 /**
- * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` returns the exit code. If it throws
+ * Creates the command for a tool, and handles `--help`, `--version` and invalid options. `run` may return an exit code. If it throws
  * a UsageError, ToolError or KafkaError, the command prints the message and exits with 1, as Apache's tools do.
  */
 export function tool<Name extends string>(
   spec: ToolSpec<Name>,
-  run: (options: Options<Name | CommonOption>, io: CommandIo, out: Output) => Promise<number>,
+  run: (options: Options<Name | CommonOption>, io: CommandIo, out: Output) => Promise<ExitCode>,
   report: (message: string, io: CommandIo) => void = (message, io) => io.stderr.write(`${message}\n`),
 ): Tool {
   const command: Command = async (argv, io) => {
@@ -48,7 +51,7 @@ export function tool<Name extends string>(
       out = new Output(io.stdout, given.has('json') && !Object.hasOwn(spec.options, 'json'))
       const exitCode = await run(await addProfile(spec, given, io.isShortName), io, out)
       out.end()
-      return exitCode
+      return exitCode ?? 0
     } catch (error) {
       if (error instanceof UsageError) {
         io.stderr.write(`${error.message}\nRun ${spec.name} --help for the options.\n`)

@@ -1,5 +1,5 @@
-import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { ShellCommand } from './command.ts'
+import { unlessMissing } from './errors.ts'
 import { aclLines, statLines } from './format.ts'
 import { versionOf } from './options.ts'
 import { aclOf, subtree } from './znodes.ts'
@@ -9,8 +9,6 @@ const getAcl: ShellCommand = {
   usage: '[-s] path',
   about: 'print the ACL (-s with stat)',
   switches: ['s'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk, print, found }) {
     const { acl, stat } = await zk.getAcl(words[0]!)
     found({ acl, stat })
@@ -26,14 +24,15 @@ const setAcl: ShellCommand = {
   switches: ['s', 'R'],
   values: ['v'],
   minWords: 2,
-  takesPath: true,
   async run(args, { zk, print, found }) {
     const path = args.words[0]!
     const acl = aclOf(args.words[1]!)
     const version = versionOf(args)
     if (args.switches.has('R')) {
-      for (const below of await subtree(zk, path))
-        await setUnlessGone(zk.setAcl(below, acl, version), below === path)
+      for (const below of await subtree(zk, path)) {
+        const request = zk.setAcl(below, acl, version)
+        await (below === path ? request : unlessMissing(request))
+      }
       return
     }
     const stat = await zk.setAcl(path, acl, version)
@@ -42,19 +41,10 @@ const setAcl: ShellCommand = {
   },
 }
 
-async function setUnlessGone(set: Promise<unknown>, mustExist: boolean): Promise<void> {
-  try {
-    await set
-  } catch (error) {
-    if (mustExist || !(error instanceof ZooKeeperError) || error.code !== errorCode.NONODE) throw error
-  }
-}
-
 const addauth: ShellCommand = {
   name: 'addauth',
   usage: 'scheme auth',
   about: 'add an identity, such as: addauth digest user:password',
-  minWords: 1,
   takesPath: false,
   run: ({ words }, { zk }) => zk.addAuth(words[0]!, words[1] ?? ''),
 }

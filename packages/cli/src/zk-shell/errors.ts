@@ -13,26 +13,27 @@ export class UsageError extends Error {
 /** Returns the text that Apache's zkCli prints for an error, because scripts look for it. */
 export function messageOf(error: unknown): string {
   if (!(error instanceof ZooKeeperError) || error instanceof MultiError) return (error as Error).message
-  const path = error.path ?? ''
-  switch (error.code) {
-    case errorCode.NONODE:
-      return `Node does not exist: ${path}`
-    case errorCode.NODEEXISTS:
-      return `Node already exists: ${path}`
-    case errorCode.NOTEMPTY:
-      return `Node not empty: ${path}`
-    case errorCode.NOCHILDRENFOREPHEMERALS:
-      return `Ephemerals cannot have children: ${path}`
-    case errorCode.NOAUTH:
-      return `Insufficient permission : ${path}`
-    case errorCode.BADVERSION:
-      return `version No is not valid : ${path}`
-    default: {
-      const about = error.path === null ? '' : ` for ${error.path}`
-      const why = error.cause instanceof Error ? ` (${error.cause.message})` : ''
-      return `KeeperErrorCode = ${names[error.code] ?? `Unknown error ${error.code}`}${about}${why}`
-    }
-  }
+  if (error.code in aboutPaths) return `${aboutPaths[error.code]} ${error.path ?? ''}`
+  const about = error.path === null ? '' : ` for ${error.path}`
+  const why = error.cause instanceof Error ? ` (${error.cause.message})` : ''
+  return `KeeperErrorCode = ${names[error.code] ?? `Unknown error ${error.code}`}${about}${why}`
+}
+
+/** Resolves to null if the znode of a request does not exist. */
+export function unlessMissing<T>(request: Promise<T>): Promise<T | null> {
+  return request.catch(error => {
+    if (error instanceof ZooKeeperError && error.code === errorCode.NONODE) return null
+    throw error
+  })
+}
+
+const aboutPaths: Readonly<Record<number, string>> = {
+  [errorCode.NONODE]: 'Node does not exist:',
+  [errorCode.NODEEXISTS]: 'Node already exists:',
+  [errorCode.NOTEMPTY]: 'Node not empty:',
+  [errorCode.NOCHILDRENFOREPHEMERALS]: 'Ephemerals cannot have children:',
+  [errorCode.NOAUTH]: 'Insufficient permission :',
+  [errorCode.BADVERSION]: 'version No is not valid :',
 }
 
 /** The names in Apache's KeeperException. */

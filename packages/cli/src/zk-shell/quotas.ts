@@ -1,6 +1,6 @@
-import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
+import type { ZooKeeper } from '@vivarium/zookeeper-client'
 import type { ShellCommand } from './command.ts'
-import { ShellError, UsageError } from './errors.ts'
+import { ShellError, UsageError, unlessMissing } from './errors.ts'
 import { numberOf } from './options.ts'
 
 const root = '/zookeeper/quota'
@@ -32,12 +32,8 @@ function parseQuota(text: string): Quota {
 }
 
 async function readOrNull(zk: ZooKeeper, path: string): Promise<string | null> {
-  try {
-    return (await zk.getData(path)).data?.toString() ?? ''
-  } catch (error) {
-    if (error instanceof ZooKeeperError && error.code === errorCode.NONODE) return null
-    throw error
-  }
+  const znode = await unlessMissing(zk.getData(path))
+  return znode && (znode.data?.toString() ?? '')
 }
 
 const setQuota: ShellCommand = {
@@ -45,8 +41,6 @@ const setQuota: ShellCommand = {
   usage: '-n|-b|-N|-B val path',
   about: 'limit the number of znodes (-n soft, -N hard) or bytes (-b soft, -B hard) below a path',
   values: ['n', 'b', 'N', 'B'],
-  minWords: 1,
-  takesPath: true,
   async run({ values, words }, { zk }) {
     const path = words[0]!
     if (values.size === 0) {
@@ -90,8 +84,6 @@ const listQuota: ShellCommand = {
   name: 'listquota',
   usage: 'path',
   about: 'print the limits of a path and its current usage',
-  minWords: 1,
-  takesPath: true,
   async run({ words }, { zk, print, found, say }) {
     const path = words[0]!
     say(`absolute path is ${limitsOf(path)}`)
@@ -109,8 +101,6 @@ const delQuota: ShellCommand = {
   usage: '[-n|-b|-N|-B] path',
   about: 'delete the limits of a path, or only some of them',
   switches: ['n', 'b', 'N', 'B'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk, print }) {
     const path = words[0]!
     const limits = await readOrNull(zk, limitsOf(path))
@@ -124,7 +114,7 @@ const delQuota: ShellCommand = {
       await zk.setData(limitsOf(path), quotaText(quota))
       return
     }
-    await zk.delete(statsOf(path)).catch(ignoreMissing)
+    await unlessMissing(zk.delete(statsOf(path)))
     await zk.delete(limitsOf(path))
     await trim(zk, path)
   },
@@ -136,10 +126,6 @@ async function trim(zk: ZooKeeper, path: string): Promise<void> {
     if ((await zk.getChildren(root + at)).children.length > 0) return
     await zk.delete(root + at)
   }
-}
-
-function ignoreMissing(error: unknown): void {
-  if (!(error instanceof ZooKeeperError) || error.code !== errorCode.NONODE) throw error
 }
 
 export const quotaCommands: readonly ShellCommand[] = [setQuota, listQuota, delQuota]

@@ -1,4 +1,3 @@
-import { nodeClock, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import {
   type ClientAccess,
   type State,
@@ -93,15 +92,7 @@ export class Shell {
   /** Starts a session without waiting for the connection. */
   connect(): void {
     const { server, sessionTimeoutMs, readOnly, access } = this.#options
-    const zk = new ZooKeeper({
-      connect: server,
-      sessionTimeoutMs,
-      readOnly,
-      ...access,
-      network: nodeNetwork,
-      clock: nodeClock,
-      random: nodeRandom,
-    })
+    const zk = new ZooKeeper({ connect: server, sessionTimeoutMs, readOnly, ...access })
     zk.onState(state => {
       if (this.isOver) return
       const isReadOnly = state === 'connected' && zk.isReadOnly
@@ -170,7 +161,7 @@ export class Shell {
     }
     try {
       const args = parseArguments(rest, command)
-      if (args.words.length < command.minWords) throw new UsageError('')
+      if (args.words.length < (command.minWords ?? 1)) throw new UsageError('')
       this.#found = {}
       await command.run(args, this.#context)
       if (this.#options.isJson) this.#io.stdout.write(`${JSON.stringify(this.#found, withoutBigints, 2)}\n`)
@@ -202,18 +193,14 @@ export class Shell {
       const names = [...(command.switches ?? []), ...(command.values ?? [])].map(name => `-${name}`)
       return [names.filter(name => name.startsWith(last)), last]
     }
-    if (!command.takesPath || !last.startsWith('/') || this.#zk?.state !== 'connected') return [[], last]
+    if (command.takesPath === false || !last.startsWith('/') || this.#zk?.state !== 'connected')
+      return [[], last]
     const parent = last.slice(0, last.lastIndexOf('/')) || '/'
     const prefix = parent === '/' ? '/' : `${parent}/`
     try {
       const { children } = await this.#zk.getChildren(parent)
-      return [
-        children
-          .map(child => prefix + child)
-          .filter(path => path.startsWith(last))
-          .sort(),
-        last,
-      ]
+      const paths = children.map(child => prefix + child)
+      return [paths.filter(path => path.startsWith(last)).sort(), last]
     } catch {
       // The znode does not exist or is not readable, so there are no completions.
       return [[], last]

@@ -10,8 +10,6 @@ const addWatch: ShellCommand = {
     '[-m mode] path # optional mode is one of [PERSISTENT, PERSISTENT_RECURSIVE] - default is PERSISTENT_RECURSIVE',
   about: 'watch a path until the watch is removed',
   values: ['m'],
-  minWords: 1,
-  takesPath: true,
   async run({ values, words }, { zk, watcher }) {
     const mode = modes[(values.get('m') ?? 'PERSISTENT_RECURSIVE').toUpperCase() as keyof typeof modes]
     if (mode === undefined) throw new UsageError(`Unknown mode ${values.get('m')}`)
@@ -26,8 +24,6 @@ const removeWatches: ShellCommand = {
   usage: 'path [-c|-d|-a] [-l]',
   about: 'remove watches (-c of children, -d of data, -a all, -l even without a connection)',
   switches: ['c', 'd', 'a', 'l'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk }) {
     const kind = kinds[['c', 'd', 'a'].find(letter => switches.has(letter)) ?? 'a']!
     await zk.removeWatches(words[0]!, kind, null, { isLocal: switches.has('l') })

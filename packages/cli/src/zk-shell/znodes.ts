@@ -1,6 +1,6 @@
 import { errorCode, type ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { ShellCommand } from './command.ts'
-import { ShellError, UsageError } from './errors.ts'
+import { ShellError, UsageError, unlessMissing } from './errors.ts'
 import { hexDump, listText, parseAcl, statLines } from './format.ts'
 import { numberOf, versionOf } from './options.ts'
 
@@ -14,8 +14,6 @@ const create: ShellCommand = {
     'create a znode (-s sequential, -e ephemeral, -c container, -t deleted after this many ms without change)',
   switches: ['s', 'e', 'c'],
   values: ['t'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, values, words }, { zk, found, say }) {
     const [path, data, acl] = words
     const [isSequential, isEphemeral, isContainer] = [switches.has('s'), switches.has('e'), switches.has('c')]
@@ -51,8 +49,6 @@ const get: ShellCommand = {
   usage: '[-s] [-w] [-b] [-x] path',
   about: 'print the data (-s with stat, -w watch, -b in base64, -x in hexadecimal)',
   switches: ['s', 'w', 'b', 'x'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk, print, found, watcher }) {
     const { data, stat } = await zk.getData(words[0]!, { watch: switches.has('w') ? watcher : undefined })
     found({ data: data?.toString(switches.has('b') ? 'base64' : 'utf8') ?? null, stat })
@@ -70,7 +66,6 @@ const set: ShellCommand = {
   switches: ['s', 'b'],
   values: ['v'],
   minWords: 2,
-  takesPath: true,
   async run(args, { zk, print, found }) {
     const [path, text] = args.words
     const data = Buffer.from(text!, args.switches.has('b') ? 'base64' : 'utf8')
@@ -85,8 +80,6 @@ const ls: ShellCommand = {
   usage: '[-s] [-w] [-R] path',
   about: 'print the names of the children (-R all paths below, -s with stat, -w watch)',
   switches: ['s', 'w', 'R'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk, print, found, watcher }) {
     const path = words[0]!
     if (switches.has('R')) {
@@ -109,8 +102,6 @@ const stat: ShellCommand = {
   usage: '[-w] path',
   about: 'print the stat (-w watch)',
   switches: ['w'],
-  minWords: 1,
-  takesPath: true,
   async run({ switches, words }, { zk, print, found, watcher }) {
     const path = words[0]!
     const stat = await zk.exists(path, { watch: switches.has('w') ? watcher : undefined })
@@ -125,8 +116,6 @@ const remove: ShellCommand = {
   usage: '[-v version] path',
   about: 'delete a znode without children (-v only if it has this version)',
   values: ['v'],
-  minWords: 1,
-  takesPath: true,
   run: (args, { zk }) => zk.delete(args.words[0]!, versionOf(args)),
 }
 
@@ -135,8 +124,6 @@ const removeAll: ShellCommand = {
   usage: 'path [-b batch size]',
   about: 'delete a znode and everything below it (-b number of parallel deletes)',
   values: ['b'],
-  minWords: 1,
-  takesPath: true,
   async run({ values, words }, { zk }) {
     const concurrency = numberOf(values.get('b') ?? String(batchSize), '-b')
     if (concurrency < 1) throw new UsageError('-b takes a positive number')
@@ -145,9 +132,9 @@ const removeAll: ShellCommand = {
     let failedCount = 0
     for (let at = 0; at < paths.length; at += concurrency) {
       const outcomes = await Promise.allSettled(
-        paths.slice(at, at + concurrency).map(path => zk.delete(path)),
+        paths.slice(at, at + concurrency).map(path => unlessMissing(zk.delete(path))),
       )
-      failedCount += outcomes.filter(o => o.status === 'rejected' && !isMissing(o.reason)).length
+      failedCount += outcomes.filter(o => o.status === 'rejected').length
     }
     if (failedCount > 0) throw new ShellError('Failed to delete some node(s) in the subtree!')
   },
@@ -169,24 +156,14 @@ export async function subtree(zk: ZooKeeper, root: string): Promise<string[]> {
 }
 
 async function childrenOf(zk: ZooKeeper, path: string, mayBeMissing: boolean): Promise<string[]> {
-  try {
-    return (await zk.getChildren(path)).children
-  } catch (error) {
-    if (mayBeMissing && isMissing(error)) return []
-    throw error
-  }
-}
-
-function isMissing(error: unknown): boolean {
-  return error instanceof ZooKeeperError && error.code === errorCode.NONODE
+  const request = zk.getChildren(path)
+  return (await (mayBeMissing ? unlessMissing(request) : request))?.children ?? []
 }
 
 const sync: ShellCommand = {
   name: 'sync',
   usage: 'path',
   about: 'wait until the server has caught up with the leader',
-  minWords: 1,
-  takesPath: true,
   async run({ words }, { zk, print }) {
     await zk.sync(words[0]!)
     print('Sync is OK')
@@ -198,7 +175,6 @@ const getEphemerals: ShellCommand = {
   usage: 'path',
   about: 'print the ephemeral znodes of this session, or only those below a path',
   minWords: 0,
-  takesPath: true,
   async run({ words }, { zk, print, found }) {
     const paths = (await zk.getEphemerals(words[0] ?? '/')).sort()
     found({ paths })
@@ -210,8 +186,6 @@ const getAllChildrenNumber: ShellCommand = {
   name: 'getAllChildrenNumber',
   usage: 'path',
   about: 'print the number of znodes below a path',
-  minWords: 1,
-  takesPath: true,
   async run({ words }, { zk, print, found }) {
     const count = await zk.getAllChildrenNumber(words[0]!)
     found({ count })

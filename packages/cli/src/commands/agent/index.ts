@@ -75,7 +75,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io) => 
     log.info(servingNotice(listener.address, secrets))
     await stopped
     await listener.close()
-    return 0
   } finally {
     stopping.abort()
   }

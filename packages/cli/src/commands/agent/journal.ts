@@ -76,7 +76,8 @@ export class Journal {
   }
 
   #copy(json: string): void {
-    const entry = json.startsWith('{') ? objectIn(json) : null
+    // The last line is cut off if journalctl is killed. The next one resumes before it.
+    const entry = tryParseJson(json)
     if (typeof entry?.__CURSOR !== 'string') return
     const { __CURSOR: cursor, __REALTIME_TIMESTAMP: microseconds, MESSAGE: message = '' } = entry
     this.#cursor = cursor
@@ -108,9 +109,4 @@ async function lastCursorIn(path: string): Promise<string | null> {
     if (cursor !== undefined) return cursor
   }
   return null
-}
-
-function objectIn(json: string): Record<string, unknown> | null {
-  // The last line is cut off if journalctl is killed. The next one resumes before it.
-  return tryParseJson(json) ?? null
 }

@@ -25,5 +25,4 @@ export const completion = (commands: readonly string[]) =>
     const apache = commands.filter(name => /^(kafka-|zk[A-Z])/.test(name)).map(name => `${name}.sh`)
     const script = scripts[shell]!(commandWords.map(quoted).join(' '), ['vivarium', ...apache, 'zkCli.sh'])
     out.result({ shell, script }, script)
-    return 0
   })

@@ -97,12 +97,8 @@ export function aclsIn(options: AclOptions): Acl[] {
   const chosen: readonly Operation[] = asked.length === 0 ? ['ALL'] : asked
   return resources.flatMap(resource => {
     const operations = needs === null ? chosen : needs(resource.resourceType)
-    return (
-      [
-        ['allow', 'ALLOW'],
-        ['deny', 'DENY'],
-      ] as const
-    ).flatMap(([word, permissionType]) => {
+    return (['ALLOW', 'DENY'] as const).flatMap(permissionType => {
+      const word = permissionType.toLowerCase()
       const hosts = options.values(`${word}-host`)
       return options
         .values(`${word}-principal`)

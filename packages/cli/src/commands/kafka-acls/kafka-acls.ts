@@ -63,14 +63,11 @@ const spec = {
 
 /** Apache's kafka-acls. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const actions = options.among(['add', 'remove', 'list'])
-  if (actions.length !== 1)
-    throw new UsageError('Command must include exactly one action: --list, --add, --remove.')
+  const action = options.action(['list', 'add', 'remove'], '--list, --add, --remove.')
   return withCluster(options, io, async cluster => {
-    if (actions[0] === 'add') await add(cluster, options, out)
-    else if (actions[0] === 'list') await list(cluster, options, out)
+    if (action === 'add') await add(cluster, options, out)
+    else if (action === 'list') await list(cluster, options, out)
     else if (options.has('force') || (await isConfirmed(options, io))) await remove(cluster, options)
-    return 0
   })
 })
 

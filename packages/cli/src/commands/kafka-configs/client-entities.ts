@@ -9,6 +9,11 @@ export interface ClientEntity {
   readonly name: string | null | undefined
 }
 
+export interface Changes {
+  added: ReadonlyMap<string, string>
+  deleted: readonly string[]
+}
+
 const mechanismIds: Readonly<Record<string, number>> = { 'SCRAM-SHA-256': 1, 'SCRAM-SHA-512': 2 }
 const titles = { user: 'user-principal', 'client-id': 'client-id', ip: 'ip' } as const
 
@@ -56,15 +61,15 @@ function printQuota(entity: QuotaEntity, limits: Readonly<Record<string, number>
 export async function alterClients(
   cluster: Cluster,
   entities: readonly ClientEntity[],
-  { added, deleted }: { added: ReadonlyMap<string, string>; deleted: readonly string[] },
+  changes: Changes,
   out: Output,
 ): Promise<void> {
-  const keys = [...added.keys(), ...deleted]
+  const keys = [...changes.added.keys(), ...changes.deleted]
   const scram = keys.filter(key => key in mechanismIds)
   if (scram.length > 0 && scram.length < keys.length)
     throw new UsageError('Passwords and quotas cannot be changed in one command')
-  if (scram.length > 0) await alterPasswords(cluster, entities, added, deleted)
-  else await alterQuotas(cluster, entities, added, deleted)
+  if (scram.length > 0) await alterPasswords(cluster, entities, changes)
+  else await alterQuotas(cluster, entities, changes)
   for (const { type, name } of entities) {
     const kind = type === 'client-id' ? 'client' : type
     const what = name === null ? `default config for ${kind}s in the cluster` : `config for ${kind} ${name}`
@@ -75,13 +80,10 @@ export async function alterClients(
 async function alterQuotas(
   cluster: Cluster,
   entities: readonly ClientEntity[],
-  added: ReadonlyMap<string, string>,
-  deleted: readonly string[],
+  { added, deleted }: Changes,
 ): Promise<void> {
-  const limits: Record<string, number | null> = Object.setPrototypeOf(
-    Object.fromEntries(deleted.map(key => [key, null])),
-    null,
-  )
+  const limits: Record<string, number | null> = Object.create(null)
+  for (const key of deleted) limits[key] = null
   for (const [key, text] of added) {
     if (!(Number(text) > 0))
       throw new UsageError(`Cannot parse quota configuration value for ${key}: ${text}`)
@@ -94,8 +96,7 @@ async function alterQuotas(
 async function alterPasswords(
   cluster: Cluster,
   [user, ...others]: readonly ClientEntity[],
-  added: ReadonlyMap<string, string>,
-  deleted: readonly string[],
+  { added, deleted }: Changes,
 ): Promise<void> {
   if (user?.type !== 'user' || !user.name || others.length > 0)
     throw new UsageError('Only a named user can have a password')

@@ -8,12 +8,13 @@ import {
 } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
 import { parseProperties } from '@vivarium/platform'
-import { withCluster } from '../../kafka-tools/client-properties.ts'
+import { splitList } from '@vivarium/platform/internal/base'
+import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { ToolError, tool } from '../../tool/tool.ts'
-import { alterClients, type ClientEntity, describeClients } from './client-entities.ts'
+import { alterClients, type Changes, type ClientEntity, describeClients } from './client-entities.ts'
 import { parseConfigList } from './config-list.ts'
 
 const spec = {
@@ -22,8 +23,7 @@ const spec = {
     'Describe and alter the configuration of topics, brokers and groups, client quotas, and SCRAM credentials.',
   plainWords: { actions: ['describe', 'alter'] },
   options: {
-    'bootstrap-server': { argument: '<host:port,…>', about: 'Brokers to connect to.' },
-    'command-config': { argument: '<file>', about: 'Client properties file.' },
+    ...clusterOptions,
     describe: { about: 'Print the configuration.' },
     alter: { about: 'Change the configuration.' },
     'entity-type': {
@@ -88,9 +88,7 @@ const ownerTypes = {
 export const run = tool<Name>(
   spec,
   async (options, io, out) => {
-    const [action, ...more] = options.among(['describe', 'alter'])
-    if (action === undefined || more.length > 0)
-      throw new UsageError('Command must include exactly one action: --describe, --alter')
+    const action = options.action(['describe', 'alter'])
     const clients = clientsOf(options)
     const entity = clients === null ? entityOf(options) : null
     const changes = action === 'alter' ? await changesOf(options) : null
@@ -101,7 +99,6 @@ export const run = tool<Name>(
       } else if (changes === null) await describeClients(cluster, clients!, out)
       else await alterClients(cluster, clients!, changes, out)
     })
-    return 0
   },
   // Unlike Apache's tool, do not repeat the arguments: they may contain secrets.
   (message, io) => io.stderr.write(`Error while executing config command: ${message}\n`),
@@ -116,11 +113,8 @@ const clientTypes: Readonly<Record<string, ClientEntity['type']>> = {
 /** Users, client ids and addresses that the options name; null if they name something else. */
 function clientsOf(options: Given): ClientEntity[] | null {
   const found: ClientEntity[] = []
-  for (const [option, type] of [
-    ['user', 'user'],
-    ['client', 'client-id'],
-    ['ip', 'ip'],
-  ] as const) {
+  for (const option of ['user', 'client', 'ip'] as const) {
+    const type = clientTypes[`${option}s`]!
     if (options.has(option)) found.push({ type, name: options.value(option) })
     if (options.has(`${option}-defaults`)) found.push({ type, name: null })
   }
@@ -189,20 +183,12 @@ function entityByType(options: Given): Entity {
   return { type: type as Entity['type'], name }
 }
 
-interface Changes {
-  added: ReadonlyMap<string, string>
-  deleted: readonly string[]
-}
-
 async function changesOf(options: Given): Promise<Changes> {
   const file = options.value('add-config-file')
   if (file !== null && options.has('add-config'))
     throw new UsageError('Only one of --add-config and --add-config-file can be given')
   const added = file === null ? parseConfigList(options.value('add-config') ?? '') : await configFile(file)
-  const deleted = (options.value('delete-config') ?? '')
-    .split(',')
-    .map(key => key.trim())
-    .filter(key => key !== '')
+  const deleted = splitList(options.value('delete-config'))
   if (added.size + deleted.length === 0)
     throw new UsageError(
       'At least one of --add-config, --add-config-file, or --delete-config must be specified with --alter',
@@ -236,13 +222,8 @@ async function namesOf(cluster: Cluster, { type, name }: Entity): Promise<string
   if (type === 'groups') return new Admin(cluster).listConfigResources('group')
   const { topics, brokers } = await metadataOf(cluster, type === 'topics' ? null : [])
   if (type === 'topics') return topics.map(topic => topic.name!).sort()
-  return [
-    ...brokers
-      .map(({ nodeId }) => nodeId)
-      .sort((a, b) => a - b)
-      .map(String),
-    '',
-  ]
+  const ids = brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
+  return [...ids.map(String), '']
 }
 
 function headingOf(type: Entity['type'], name: string, isAll: boolean): string {

@@ -37,14 +37,13 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   const printing = new Printing(settings, io)
   try {
     const topics = await topicsOf(cluster, settings, printing, io)
-    if (topics.length === 0) return 0
+    if (topics.length === 0) return
     if (settings.groupId !== null && settings.partition === null)
       await readAsMember(cluster, settings, settings.groupId, topics, printing, io)
     else await readAlone(cluster, settings, topics, printing, io)
   } finally {
     await printing.finish()
   }
-  return 0
 })
 
 /** Returns the topics to read. Waits for a missing one, because a broker that is asked for it might create a misspelt topic. */

@@ -1,14 +1,15 @@
+import { Producer } from '@vivarium/kafka-client'
 import { compressionTypes } from '@vivarium/kafka-protocol'
 import type { CommandIo } from '../../io.ts'
 import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
 import { clientSecurity } from '../../kafka-tools/client-security.ts'
 import { connectTo } from '../../kafka-tools/cluster.ts'
-import { RecordSender, type RecordToSend } from '../../kafka-tools/record-sender.ts'
+import { type RecordSender, type RecordToSend, senderTo } from '../../kafka-tools/record-sender.ts'
 import { isFailure } from '../../kafka-tools/server-error.ts'
 import { Lines } from '../../lines.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
-import { lineLayout, lineProperties, parseLine } from './line-reader.ts'
+import { type LineLayout, lineLayout, lineProperties, parseLine } from './line-reader.ts'
 
 const spec = {
   name: 'kafka-console-producer',
@@ -101,18 +102,11 @@ export const run = tool<Name>(spec, async (options, io) => {
   // Fails immediately if no broker is reachable, instead of after the first line.
   const { clientId, requestTimeoutMs, tls, sasl, ...producerOptions } = settings
   await using cluster = await connectTo({ bootstrapServers: servers, clientId, requestTimeoutMs, tls, sasl })
-  const sender = new RecordSender(cluster, topic, producerOptions)
+  const producer = new Producer(cluster, producerOptions)
   try {
-    return await sendLines(sender, io, {
-      layout: lineLayout(properties),
-      isTyped: (io.stdin as NodeJS.ReadStream).isTTY === true,
-      maxBatchBytes: options.has('sync') ? 1 : (options.integer('batch-size', { min: 1 }) ?? 16_384),
-      lingerMs: options.has('sync') ? 0 : (options.integer('timeout', { min: 0 }) ?? 1000),
-      maxHeldBytes: options.integer('max-memory-bytes', { min: 1 }) ?? 33_554_432,
-      topic,
-    })
+    return await sendLines(senderTo(topic, cluster, producer), lineLayout(properties), options, io)
   } finally {
-    sender.stop()
+    producer.stop()
   }
 })
 
@@ -163,19 +157,12 @@ async function senderSettings(options: Given, io: CommandIo) {
   }
 }
 
-async function sendLines(
-  sender: RecordSender,
-  io: CommandIo,
-  options: {
-    topic: string
-    layout: ReturnType<typeof lineLayout>
-    isTyped: boolean
-    maxBatchBytes: number
-    lingerMs: number
-    maxHeldBytes: number
-  },
-): Promise<number> {
-  const { topic, layout, isTyped, maxBatchBytes, lingerMs, maxHeldBytes } = options
+async function sendLines(sender: RecordSender, layout: LineLayout, options: Given, io: CommandIo) {
+  const topic = options.required('topic')
+  const isTyped = (io.stdin as NodeJS.ReadStream).isTTY === true
+  const maxBatchBytes = options.has('sync') ? 1 : (options.integer('batch-size', { min: 1 }) ?? 16_384)
+  const lingerMs = options.has('sync') ? 0 : (options.integer('timeout', { min: 0 }) ?? 1000)
+  const maxHeldBytes = options.integer('max-memory-bytes', { min: 1 }) ?? 33_554_432
   const outbox = new Outbox(sender, maxBatchBytes, isTyped ? 0 : lingerMs, error => {
     io.stderr.write(`ERROR Error when sending message to topic ${topic}: ${error.message}\n`)
   })
@@ -261,7 +248,7 @@ class Outbox {
       const batch = this.#records.splice(0, count)
       this.#sizes.splice(0, count)
       try {
-        await this.#sender.send(batch)
+        await this.#sender(batch)
       } catch (error) {
         if (!isFailure(error)) throw error
         this.hasFailed = true

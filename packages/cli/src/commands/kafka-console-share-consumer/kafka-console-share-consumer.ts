@@ -1,8 +1,6 @@
 import { type Job, JobQueue } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
-import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/client-properties.ts'
-import { clientSecurity } from '../../kafka-tools/client-security.ts'
-import { connectTo } from '../../kafka-tools/cluster.ts'
+import { clientProperties, connectWith, warnOfUnused } from '../../kafka-tools/client-properties.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import { tool } from '../../tool/tool.ts'
 import { Printing } from '../kafka-console-consumer/printing.ts'
@@ -69,13 +67,10 @@ export const run = tool<Name>(spec, async (options, io, out) => {
     [...options.values('command-property'), ...options.values('consumer-property')],
   )
   warnOfUnused(properties, consumerProperties, io)
-  const security = await clientSecurity(properties)
   const printer = await printerOf(options, io)
-  await using cluster = await connectTo({
+  await using cluster = await connectWith(properties, {
     bootstrapServers,
-    clientId: properties.get('client.id') ?? 'console-share-consumer',
-    requestTimeoutMs: milliseconds(properties, 'request.timeout.ms', 30_000),
-    ...security,
+    clientId: 'console-share-consumer',
   })
   const queue = new JobQueue(cluster, { groupId: groupOf(options, properties), topics: [topic] })
   const printing = new Printing(
@@ -90,27 +85,18 @@ export const run = tool<Name>(spec, async (options, io, out) => {
   void printing.ended.then(() => queue.close())
   const verdict = options.has('reject') ? 'reject' : options.has('release') ? 'release' : 'accept'
   try {
-    await print(queue, printing, verdict)
+    for await (const job of queue) {
+      if (printing.isOver) break
+      const isPrinted = await printing.print(printable(job))
+      // A record is acknowledged only after it has been written to the output.
+      await printing.flush()
+      if (isPrinted) job[verdict]()
+      else job.reject()
+    }
   } finally {
     await printing.finish()
   }
-  return 0
 })
-
-async function print(
-  queue: JobQueue,
-  printing: Printing,
-  verdict: 'accept' | 'release' | 'reject',
-): Promise<void> {
-  for await (const job of queue) {
-    if (printing.isOver) break
-    const isPrinted = await printing.print(printable(job))
-    // A record is acknowledged only after it has been written to the output.
-    await printing.flush()
-    if (isPrinted) job[verdict]()
-    else job.reject()
-  }
-}
 
 function printable(job: Job) {
   const { topic, partition, offset, key, value, headers, deliveries, timestampType, timestampMs } = job

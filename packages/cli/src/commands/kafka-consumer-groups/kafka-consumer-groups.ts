@@ -1,4 +1,3 @@
-import { readFile } from 'node:fs/promises'
 import { Admin, type Cluster, type PartitionOffset, type TopicPartition } from '@vivarium/kafka-client'
 import { decodeText } from '@vivarium/platform'
 import type { CommandIo } from '../../io.ts'
@@ -26,7 +25,8 @@ import { row } from '../../kafka-tools/table.ts'
 import { namedPartitions, splitList } from '../../kafka-tools/words.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
-import { ToolError, tool } from '../../tool/tool.ts'
+import { tool } from '../../tool/tool.ts'
+import { readNamedFile } from '../../tool/tool-error.ts'
 import { printMembers, printOffsets, printStates } from './group-tables.ts'
 
 const spec = {
@@ -69,11 +69,7 @@ export const run = tool<Name>(
 )
 
 function checkedAction(options: Given): (typeof actions)[number] {
-  const [action, ...more] = options.among(actions)
-  if (action === undefined || more.length > 0)
-    throw new UsageError(
-      'Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets',
-    )
+  const action = options.action(actions)
   const hasGroup = options.has('group') || options.has('all-groups')
   if (options.has('group') && options.has('all-groups'))
     throw new UsageError(`Option [${action}] takes only one of these options: [all-groups], [group]`)
@@ -168,7 +164,7 @@ const handlers: Record<
       io.stderr.write('WARN: No action will be performed as the --execute option is missing.\n')
     const groups = await groupIds(cluster, options)
     const file = options.value('from-file')
-    const fromFile = file === null ? null : parseCsv(await textOf(file), groups)
+    const fromFile = file === null ? null : parseCsv(decodeText(await readNamedFile(file)), groups)
     // Fails for a topic or partition that does not exist, before any group is changed.
     const byTopic = Map.groupBy([...(fromFile?.values() ?? [])].flat(), ({ topic }) => topic)
     await namedPartitions(
@@ -246,14 +242,6 @@ async function scopeOf(
 ): Promise<TopicPartition[]> {
   if (options.has('topic')) return namedPartitions(cluster, options.values('topic'))
   return partitionsOf(cluster, [...new Set(committed.map(({ topic }) => topic))])
-}
-
-async function textOf(file: string): Promise<string> {
-  try {
-    return decodeText(await readFile(file))
-  } catch (error) {
-    throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)
-  }
 }
 
 const states = [

@@ -3,6 +3,7 @@ import { basename } from 'node:path'
 import { BatchCursor, decodeRecords } from '@vivarium/kafka-protocol'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
+import { words } from './dump-log.ts'
 
 const offsetEntryBytes = 8
 const timeEntryBytes = 12
@@ -15,11 +16,6 @@ export interface Mismatch {
   log: number
 }
 
-/** Reads an index file. The base offset is in its name. */
-async function readIndex(file: string): Promise<{ bytes: Buffer; baseOffset: number }> {
-  return { bytes: await readFile(file), baseOffset: baseOffsetOf(file) }
-}
-
 /** The first offset of a segment, which is the name of all its files. */
 export function baseOffsetOf(file: string): number {
   const name = basename(file).split('.')[0]!
@@ -30,9 +26,12 @@ export function baseOffsetOf(file: string): number {
 
 /** Prints an offset index. Returns the entries that do not point to their batch. */
 export async function dumpOffsetIndex(file: string, check: Check, out: Output): Promise<Mismatch[]> {
-  const { bytes, baseOffset } = await readIndex(file)
+  const [bytes, baseOffset] = [await readFile(file), baseOffsetOf(file)]
   const mismatches: Mismatch[] = []
-  if (isEmpty(bytes, file, out)) return mismatches
+  if (bytes.length === 0) {
+    out.text(`${file} is empty.\n`)
+    return mismatches
+  }
   if (check === 'index-sanity-check') {
     checkSize(bytes, offsetEntryBytes, file)
     out.text(`${file} passed sanity check.\n`)
@@ -64,7 +63,7 @@ export interface TimeIndexProblems {
 
 /** Prints a time index, and checks it against the log. */
 export async function dumpTimeIndex(file: string, check: Check, out: Output): Promise<TimeIndexProblems> {
-  const { bytes, baseOffset } = await readIndex(file)
+  const [bytes, baseOffset] = [await readFile(file), baseOffsetOf(file)]
   const problems: TimeIndexProblems = { mismatches: [], outOfOrder: [], missing: [] }
   if (check === 'index-sanity-check') {
     checkSize(bytes, timeEntryBytes, file)
@@ -107,12 +106,6 @@ function logOf(file: string): string {
   return file.replace(/\.[a-z]+$/, '.log')
 }
 
-function isEmpty(bytes: Buffer, file: string, out: Output): boolean {
-  if (bytes.length > 0) return false
-  out.text(`${file} is empty.\n`)
-  return true
-}
-
 function checkSize(bytes: Buffer, entryBytes: number, file: string): void {
   if (bytes.length % entryBytes !== 0)
     throw new ToolError(
@@ -128,7 +121,7 @@ export async function dumpTransactionIndex(file: string, out: Output): Promise<v
       Number(bytes.readBigInt64BE(at + field)),
     )
     const entry = { version: bytes.readInt16BE(at), producerId, firstOffset, lastOffset, lastStableOffset }
-    out.event(entry, `${wordsOf(entry)}\n`)
+    out.event(entry, `${words(entry)}\n`)
   }
 }
 
@@ -157,12 +150,6 @@ export async function dumpProducerSnapshot(file: string, out: Output): Promise<v
       offsetDelta,
       timestamp: lastTimestamp,
     }
-    out.event(producer, `${wordsOf(producer)}\n`)
+    out.event(producer, `${words(producer)}\n`)
   }
-}
-
-function wordsOf(facts: Readonly<Record<string, unknown>>): string {
-  return Object.entries(facts)
-    .map(([name, value]) => `${name}: ${value}`)
-    .join(' ')
 }

@@ -9,6 +9,8 @@ import {
 import type { Output } from '../../tool/output.ts'
 import { batchesIn } from './batches.ts'
 
+export type RecordText = { key: string | null; payload: string | null }
+
 export interface DumpOptions {
   /** Whether to print the records of each batch. */
   printsRecords: boolean
@@ -16,7 +18,7 @@ export interface DumpOptions {
   skipsMetadata: boolean
   maxBytes: number
   /** Formats key and value of a record; null to leave them out. */
-  decode: ((record: DecodedRecord) => { key: string | null; payload: string | null }) | null
+  decode: ((record: DecodedRecord) => RecordText) | null
 }
 
 /** Prints the batches of a log segment as Apache's kafka-dump-log does. Returns pairs of non-consecutive offsets. */
@@ -85,7 +87,7 @@ function isValid(batch: BatchCursor): boolean {
   }
 }
 
-function words(facts: Readonly<Record<string, unknown>>): string {
+export function words(facts: Readonly<Record<string, unknown>>): string {
   return Object.entries(facts)
     .map(([name, value]) => `${name}: ${value}`)
     .join(' ')

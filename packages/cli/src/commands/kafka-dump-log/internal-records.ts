@@ -12,9 +12,10 @@ import {
   transactionLogKey,
   transactionLogValue,
 } from '@vivarium/kafka-protocol'
+import type { RecordText } from './dump-log.ts'
 
 /** Formats records of `__consumer_offsets`: offsets that groups have committed, and the groups themselves. */
-export function decodeOffsets({ key, value }: DecodedRecord): { key: string | null; payload: string | null } {
+export function decodeOffsets({ key, value }: DecodedRecord): RecordText {
   if (key === null) return { key: null, payload: null }
   const isGroup = key.readInt16BE(0) >= groupMetadataKey.versions[0]
   const [keySchema, valueSchema] = isGroup
@@ -81,10 +82,7 @@ const transactionStates = [
 ]
 
 /** Formats records of `__transaction_state`. */
-export function decodeTransactions({ key, value }: DecodedRecord): {
-  key: string | null
-  payload: string | null
-} {
+export function decodeTransactions({ key, value }: DecodedRecord): RecordText {
   if (key === null) return { key: null, payload: null }
   const { transactionalId } = decodeStored(transactionLogKey, key).value
   const heading = `transaction_metadata::transactionalId=${transactionalId}`

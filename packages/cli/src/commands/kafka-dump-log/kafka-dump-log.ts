@@ -46,14 +46,15 @@ type Options = Given<typeof spec>
 export const run = tool<keyof typeof spec.options>(spec, async (options, _, out) => {
   const dumpOptions = dumpOptionsOf(options)
   const check: Check = options.among(['index-sanity-check', 'verify-index-only'])[0] ?? 'none'
-  const problems = new Problems()
+  // The problems of all files are printed after the last of them.
+  const problems: { problem: string; details: string[] }[] = []
   for (const file of options.required('files').split(',')) {
     out.text(`Dumping ${file}\n`)
     if (!existsSync(file)) throw new ToolError(`There is no file ${file}`)
-    await dump(file, dumpOptions, check, problems, out)
+    for (const [heading, details] of Object.entries(await dump(file, dumpOptions, check, out)))
+      if (details.length > 0) problems.push({ problem: `${heading}${file}`, details })
   }
-  problems.print(out)
-  return 0
+  for (const one of problems) out.event(one, `${[one.problem, ...one.details].join('\n')}\n`)
 })
 
 function dumpOptionsOf(options: Options): DumpOptions {
@@ -78,35 +79,32 @@ function asText({ key, value }: DecodedRecord): { key: string | null; payload: s
   return { key: key === null ? null : String(key), payload: value === null ? null : String(value) }
 }
 
-async function dump(
-  file: string,
-  options: DumpOptions,
-  check: Check,
-  problems: Problems,
-  out: Output,
-): Promise<void> {
-  const ending = /\.([a-z]+)$/.exec(file)?.[1]
-  switch (ending) {
-    case 'log':
+/** The lines that describe problems, by their heading. */
+type Problems = Record<string, string[]>
+
+async function dump(file: string, options: DumpOptions, check: Check, out: Output): Promise<Problems> {
+  switch (/\.([a-z]+)$/.exec(file)?.[1]) {
+    case 'log': {
       out.text(`Log starting offset: ${baseOffsetOf(file)}\n`)
-      problems.add('Non-consecutive offsets in ', file, await dumpLog(file, options, out))
-      break
+      const gaps = await dumpLog(file, options, out)
+      return { 'Non-consecutive offsets in ': gaps.map(([last, next]) => `  ${last} is followed by ${next}`) }
+    }
     case 'index':
-      problems.add('Mismatches in :', file, (await dumpOffsetIndex(file, check, out)).map(offsets))
-      break
+      return { 'Mismatches in :': (await dumpOffsetIndex(file, check, out)).map(offsets) }
     case 'timeindex': {
       const { mismatches, outOfOrder, missing } = await dumpTimeIndex(file, check, out)
-      problems.add('Found timestamp mismatch in :', file, mismatches.map(timestamps))
-      problems.add('Found out of order timestamp in :', file, outOfOrder.map(timestamps))
-      problems.add('Found indexed offsets without a batch in the log :', file, missing.map(offsets))
-      break
+      return {
+        'Found timestamp mismatch in :': mismatches.map(timestamps),
+        'Found out of order timestamp in :': outOfOrder.map(timestamps),
+        'Found indexed offsets without a batch in the log :': missing.map(offsets),
+      }
     }
     case 'txnindex':
       await dumpTransactionIndex(file, out)
-      break
+      return {}
     case 'snapshot':
       await dumpProducerSnapshot(file, out)
-      break
+      return {}
     default:
       throw new ToolError(
         `${file} is not a partition file: expected .log, .index, .timeindex, .txnindex or .snapshot`,
@@ -120,22 +118,4 @@ function offsets({ index, log }: Mismatch): string {
 
 function timestamps({ index, log }: Mismatch): string {
   return `  Index timestamp: ${index}, log timestamp: ${log}`
-}
-
-/** Problems of all files, which are printed after the last of them. */
-class Problems {
-  readonly #lines: { subject: string; details: readonly string[] }[] = []
-
-  add(heading: string, file: string, details: readonly (string | readonly [number, number])[]): void {
-    if (details.length === 0) return
-    const texts = details.map(detail =>
-      typeof detail === 'string' ? detail : `  ${detail[0]} is followed by ${detail[1]}`,
-    )
-    this.#lines.push({ subject: `${heading}${file}`, details: texts })
-  }
-
-  print(out: Output): void {
-    for (const { subject, details } of this.#lines)
-      out.event({ problem: subject, details }, `${subject}\n${details.map(line => `${line}\n`).join('')}`)
-  }
 }

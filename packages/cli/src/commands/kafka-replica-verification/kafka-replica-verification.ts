@@ -62,7 +62,6 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
       `${now()}: max lag is ${lag} for partition ${partitionName(slowest)} at offset ${offset} among ${partitions.length} partitions\n`,
     )
   }
-  return 0
 })
 
 async function partitionsToCompare(

@@ -50,23 +50,14 @@ const states = ['Empty', 'Stable', 'Dead']
 export const run = tool<Name>(
   spec,
   async (options, io, out) => {
-    const action = checkedAction(options)
+    const action = options.action(actions, '--list, --describe, --delete, --reset-offsets, --delete-offsets.')
+    const problem = problemOf(action, options)
+    if (problem !== null) throw new UsageError(`Option [${action}] ${problem}`)
     const retryForMs = options.integer('timeout', { min: 1 }) ?? 30_000
     return withCluster(options, io, cluster => handlers[action](cluster, options, io, out), { retryForMs })
   },
   (message, io) => io.stdout.write(`\nError: ${message}\n`),
 )
-
-function checkedAction(options: Given): Action {
-  const [action, ...more] = options.among(actions)
-  if (action === undefined || more.length > 0)
-    throw new UsageError(
-      'Command must include exactly one action: --list, --describe, --delete, --reset-offsets, --delete-offsets.',
-    )
-  const problem = problemOf(action, options)
-  if (problem !== null) throw new UsageError(`Option [${action}] ${problem}`)
-  return action
-}
 
 /** Says which options an action lacks, or has too many of. */
 function problemOf(action: Action, options: Given): string | null {

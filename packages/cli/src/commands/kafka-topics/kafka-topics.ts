@@ -6,7 +6,7 @@ import { metadataOf } from '../../kafka-tools/cluster.ts'
 import {
   type DescribeOptions,
   describe,
-  type PartitionFilter,
+  partitionFilters,
   type TopicDescription,
 } from '../../kafka-tools/topic-description.ts'
 import { checkTopicName, collisionWarning, mayCollide, topicFilter } from '../../kafka-tools/topic-names.ts'
@@ -85,12 +85,7 @@ type Given = Options<Name | CommonOption>
 type Action = 'create' | 'list' | 'describe' | 'alter' | 'delete'
 
 const actions = ['list', 'describe', 'create', 'alter', 'delete'] as const
-const filterOptions: readonly (readonly [Name, PartitionFilter])[] = [
-  ['under-replicated-partitions', 'under-replicated'],
-  ['unavailable-partitions', 'unavailable'],
-  ['under-min-isr-partitions', 'under-min-isr'],
-  ['at-min-isr-partitions', 'at-min-isr'],
-]
+const filterOptions = partitionFilters.map(filter => `${filter}-partitions` as const)
 
 /** Apache's kafka-topics, also with the option --zookeeper that Kafka 3.0 removed. Like Apache's, it prints errors to stdout. */
 export const run = tool<Name>(
@@ -110,11 +105,7 @@ export const run = tool<Name>(
 )
 
 function checkedAction(options: Given): Action {
-  const [action, ...more] = options.among(actions)
-  if (action === undefined || more.length > 0)
-    throw new UsageError(
-      'Command must include exactly one action: --list, --describe, --create, --alter or --delete',
-    )
+  const action = options.action(actions, '--list, --describe, --create, --alter or --delete')
   const has = (name: Name) => options.has(name)
   if (has('zookeeper') === has('bootstrap-server'))
     throw new UsageError(
@@ -124,7 +115,7 @@ function checkedAction(options: Given): Action {
     )
   if (action !== 'list' && action !== 'describe' && !has('topic'))
     throw new UsageError('Missing required argument "[topic]"')
-  refuse(options, action, [
+  const allowedWith: [Name, Action[]][] = [
     ['partitions', ['create', 'alter']],
     ['replication-factor', ['create']],
     ['replica-assignment', ['create', 'alter']],
@@ -136,8 +127,11 @@ function checkedAction(options: Given): Action {
     ['exclude-internal', ['list', 'describe']],
     ['internal', ['list', 'describe']],
     ['topics-with-overrides', ['describe']],
-    ...filterOptions.map(([name]) => [name, ['describe']] as [Name, Action[]]),
-  ])
+    ...filterOptions.map(name => [name, ['describe']] as [Name, Action[]]),
+  ]
+  for (const [name, allowed] of allowedWith)
+    if (has(name) && !allowed.includes(action))
+      throw new UsageError(`Option "[${name}]" can't be used with option "[${action}]"`)
   if (action === 'create' && has('replica-assignment'))
     for (const name of options.among(['partitions', 'replication-factor']))
       throw new UsageError(`Option "[replica-assignment]" can't be used with option "[${name}]"`)
@@ -153,20 +147,10 @@ function checkedAction(options: Given): Action {
     for (const name of options.among(['topic-id', 'under-min-isr-partitions', 'at-min-isr-partitions']))
       throw new UsageError(`Option "[zookeeper]" can't be used with option "[${name}]"`)
   }
-  const narrowing = options.among([...filterOptions.map(([name]) => name), 'topics-with-overrides'])
+  const narrowing = options.among([...filterOptions, 'topics-with-overrides'])
   if (narrowing.length > 1)
     throw new UsageError(`Option "[${narrowing[0]}]" can't be used with option "[${narrowing[1]}]"`)
   return action
-}
-
-function refuse(
-  options: Given,
-  action: Action,
-  rules: readonly (readonly [Name, readonly Action[]])[],
-): void {
-  for (const [name, allowed] of rules)
-    if (options.has(name) && !allowed.includes(action))
-      throw new UsageError(`Option "[${name}]" can't be used with option "[${action}]"`)
 }
 
 /** Reads and checks the options for partitions and replicas. */
@@ -197,7 +181,7 @@ async function checkExists(
   throw new ToolError(`Topic '${pattern}' does not exist as expected${hint}`)
 }
 
-const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) => Promise<number>> = {
+const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) => Promise<void>> = {
   async create(cluster, options, out) {
     const name = options.required('topic')
     const { assignment, ...counts } = shape(options)
@@ -207,17 +191,15 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     if (mayCollide(name)) out.text(collisionWarning)
     if (options.has('if-not-exists')) {
       const { topics } = await metadataOf(cluster, [name])
-      if (topics[0]?.errorCode === 0) return 0
+      if (topics[0]?.errorCode === 0) return
     }
     await createTopic(cluster, topic)
     out.result({ created: name }, `Created topic ${name}.\n`)
-    return 0
   },
 
   async list(cluster, options, out) {
     const topics = await listTopics(cluster, filterOf(options))
     for (const { name } of topics) out.result({ name }, `${name}\n`)
-    return 0
   },
 
   async describe(cluster, options, out) {
@@ -231,7 +213,6 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     await checkExists(topics, options, () => topicNames(cluster))
     const choice = { ...choiceOf(options), liveBrokers, minIsrOf, withElr: true }
     describe(topics, choice, out)
-    return 0
   },
 
   async alter(cluster, options, out) {
@@ -240,7 +221,6 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     await checkExists(topics, options, () => topicNames(cluster))
     if (topics.length > 0) await addPartitions(cluster, topics, partitions, assignment)
     for (const { name } of topics) out.result({ updated: name, partitions }, '')
-    return 0
   },
 
   async delete(cluster, options, out) {
@@ -248,7 +228,6 @@ const byBroker: Record<Action, (cluster: Cluster, options: Given, out: Output) =
     await checkExists(topics, options, () => topicNames(cluster))
     if (topics.length > 0) await new Admin(cluster).deleteTopics(topics.map(({ name }) => name!))
     for (const { name } of topics) out.result({ deleted: name }, '')
-    return 0
   },
 }
 
@@ -257,7 +236,7 @@ async function withZooKeeper(
   action: Action,
   options: Given,
   out: Output,
-): Promise<number> {
+): Promise<void> {
   // Loaded only here, because most calls do not use ZooKeeper and then start faster.
   const [{ ZooKeeperTopics }, { ZooKeeperError }] = await Promise.all([
     import('./topics-by-zookeeper.ts'),
@@ -274,100 +253,94 @@ async function withZooKeeper(
   }
 }
 
-const byZooKeeper: Record<Action, (topics: ZooKeeperTopics, options: Given, out: Output) => Promise<number>> =
-  {
-    async create(topics, options, out) {
-      const name = options.required('topic')
-      if (!options.has('replica-assignment')) {
-        options.required('partitions')
-        options.required('replication-factor')
-      }
-      const configs = configsOf(options)
-      // Brokers do not check the settings that tools write to ZooKeeper, so check them here.
-      const { checkConfigs } = await settings()
-      checkConfigs(configs)
-      checkTopicName(name)
-      if (mayCollide(name)) out.text(collisionWarning)
-      if (options.has('if-not-exists') && (await topics.names()).includes(name)) return 0
-      const isRackAware = !options.has('disable-rack-aware')
-      await topics.create({ name, ...shape(options), configs, isRackAware })
-      out.result({ created: name }, `Created topic ${name}.\n`)
-      return 0
-    },
+const byZooKeeper: Record<Action, (topics: ZooKeeperTopics, options: Given, out: Output) => Promise<void>> = {
+  async create(topics, options, out) {
+    const name = options.required('topic')
+    if (!options.has('replica-assignment')) {
+      options.required('partitions')
+      options.required('replication-factor')
+    }
+    const configs = configsOf(options)
+    // Brokers do not check the settings that tools write to ZooKeeper, so check them here.
+    const { checkConfigs } = await settings()
+    checkConfigs(configs)
+    checkTopicName(name)
+    if (mayCollide(name)) out.text(collisionWarning)
+    if (options.has('if-not-exists') && (await topics.names()).includes(name)) return
+    const isRackAware = !options.has('disable-rack-aware')
+    await topics.create({ name, ...shape(options), configs, isRackAware })
+    out.result({ created: name }, `Created topic ${name}.\n`)
+  },
 
-    async list(topics, options, out) {
-      const marked = await topics.markedForDeletion()
-      const isWanted = filterOf(options)
-      for (const name of (await topics.names()).filter(isWanted))
-        out.result(
-          { name, isMarkedForDeletion: marked.has(name) },
-          `${name}${marked.has(name) ? ' - marked for deletion' : ''}\n`,
-        )
-      return 0
-    },
+  async list(topics, options, out) {
+    const marked = await topics.markedForDeletion()
+    const isWanted = filterOf(options)
+    for (const name of (await topics.names()).filter(isWanted))
+      out.result(
+        { name, isMarkedForDeletion: marked.has(name) },
+        `${name}${marked.has(name) ? ' - marked for deletion' : ''}\n`,
+      )
+  },
 
-    async describe(topics, options, out) {
-      const names = (await topics.names()).filter(filterOf(options))
-      await checkExists(names, options, () => topics.names())
-      const marked = await topics.markedForDeletion()
-      const found = []
-      for (const name of names) {
-        const topic = await topics.describe(name, marked.has(name))
-        if (topic !== null) found.push(topic)
-      }
-      const choice = {
-        ...choiceOf(options),
-        liveBrokers: new Set((await topics.liveBrokers()).map(({ id }) => id)),
-        minIsrOf: ({ configs }: TopicDescription) => Number(configs.get('min.insync.replicas') ?? 1),
-        withElr: false,
-      }
-      describe(found, choice, out)
-      return 0
-    },
+  async describe(topics, options, out) {
+    const names = (await topics.names()).filter(filterOf(options))
+    await checkExists(names, options, () => topics.names())
+    const marked = await topics.markedForDeletion()
+    const found = []
+    for (const name of names) {
+      const topic = await topics.describe(name, marked.has(name))
+      if (topic !== null) found.push(topic)
+    }
+    const choice = {
+      ...choiceOf(options),
+      liveBrokers: new Set((await topics.liveBrokers()).map(({ id }) => id)),
+      minIsrOf: ({ configs }: TopicDescription) => Number(configs.get('min.insync.replicas') ?? 1),
+      withElr: false,
+    }
+    describe(found, choice, out)
+  },
 
-    async alter(topics, options, out) {
-      const names = (await topics.names()).filter(filterOf(options))
-      await checkExists(names, options, () => topics.names())
-      const added = configsOf(options)
-      const removed = options.values('delete-config')
-      const { checkConfigs } = await settings()
-      checkConfigs(added, removed)
-      const { partitions, assignment } = shape(options)
-      for (const name of names) {
-        if (added.size + removed.length > 0) {
-          await topics.alterConfig(name, added, removed)
-          out.result({ updated: name }, `Updated config for topic ${name}.\n`)
-        }
-        if (partitions < 0) continue
-        out.text(
-          'WARNING: If partitions are increased for a topic that has a key, the partition logic or ordering of the messages will be affected\n',
-        )
-        await topics.addPartitions(name, partitions, assignment, !options.has('disable-rack-aware'))
-        out.result({ updated: name, partitions }, 'Adding partitions succeeded!\n')
+  async alter(topics, options, out) {
+    const names = (await topics.names()).filter(filterOf(options))
+    await checkExists(names, options, () => topics.names())
+    const added = configsOf(options)
+    const removed = options.values('delete-config')
+    const { checkConfigs } = await settings()
+    checkConfigs(added, removed)
+    const { partitions, assignment } = shape(options)
+    for (const name of names) {
+      if (added.size + removed.length > 0) {
+        await topics.alterConfig(name, added, removed)
+        out.result({ updated: name }, `Updated config for topic ${name}.\n`)
       }
-      return 0
-    },
+      if (partitions < 0) continue
+      out.text(
+        'WARNING: If partitions are increased for a topic that has a key, the partition logic or ordering of the messages will be affected\n',
+      )
+      await topics.addPartitions(name, partitions, assignment, !options.has('disable-rack-aware'))
+      out.result({ updated: name, partitions }, 'Adding partitions succeeded!\n')
+    }
+  },
 
-    async delete(topics, options, out) {
-      const names = (await topics.names()).filter(filterOf(options))
-      await checkExists(names, options, () => topics.names())
-      const internal = names.find(name => internalTopics.has(name))
-      if (internal !== undefined)
-        throw new ToolError(
-          `Topic ${internal} is a kafka internal topic and is not allowed to be marked for deletion.`,
-        )
-      for (const name of names) {
-        const outcome = await topics.delete(name)
-        out.result(
-          { name, outcome },
-          outcome === 'marked'
-            ? `Topic ${name} is marked for deletion.\nNote: This will have no impact if delete.topic.enable is not set to true.\n`
-            : `Topic ${name} is already marked for deletion.\n`,
-        )
-      }
-      return 0
-    },
-  }
+  async delete(topics, options, out) {
+    const names = (await topics.names()).filter(filterOf(options))
+    await checkExists(names, options, () => topics.names())
+    const internal = names.find(name => internalTopics.has(name))
+    if (internal !== undefined)
+      throw new ToolError(
+        `Topic ${internal} is a kafka internal topic and is not allowed to be marked for deletion.`,
+      )
+    for (const name of names) {
+      const outcome = await topics.delete(name)
+      out.result(
+        { name, outcome },
+        outcome === 'marked'
+          ? `Topic ${name} is marked for deletion.\nNote: This will have no impact if delete.topic.enable is not set to true.\n`
+          : `Topic ${name} is already marked for deletion.\n`,
+      )
+    }
+  },
+}
 
 /** The values of `--config key=value`. */
 function configsOf(options: Given): Map<string, string> {
@@ -384,7 +357,7 @@ function filterOf(options: Given): (name: string) => boolean {
 
 function choiceOf(options: Given): Pick<DescribeOptions, 'filters' | 'onlyOverridden'> {
   return {
-    filters: filterOptions.filter(([name]) => options.has(name)).map(([, filter]) => filter),
+    filters: partitionFilters.filter(filter => options.has(`${filter}-partitions`)),
     onlyOverridden: options.has('topics-with-overrides'),
   }
 }

@@ -20,6 +20,7 @@ import { nodeRandom } from '@vivarium/platform/node'
 import { errorCode, MultiError, type Operation, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'
 import type { TopicDescription } from '../../kafka-tools/topic-description.ts'
 import { ToolError } from '../../tool/tool.ts'
+import { unlessMissing } from '../../zk-shell/errors.ts'
 import { zooKeeperAccess } from '../../zookeeper-access.ts'
 
 const sessionTimeoutMs = 30_000
@@ -234,26 +235,15 @@ export class ZooKeeperTopics {
   }
 
   async #children(path: string): Promise<string[]> {
-    try {
-      const { children } = await this.#zk.getChildren(path)
-      return [...children]
-    } catch (error) {
-      if (error instanceof ZooKeeperError && error.code === errorCode.NONODE) return []
-      throw error
-    }
+    return (await unlessMissing(this.#zk.getChildren(path)))?.children ?? []
   }
 
   /** Returns null if the znode is missing. Rejects with a ToolError if it has no valid content. */
   async #read<T>(path: string, parse: (data: Buffer | null) => T): Promise<T | null> {
-    let data: Buffer | null
+    const znode = await unlessMissing(this.#zk.getData(path))
+    if (znode === null) return null
     try {
-      data = (await this.#zk.getData(path)).data
-    } catch (error) {
-      if (error instanceof ZooKeeperError && error.code === errorCode.NONODE) return null
-      throw error
-    }
-    try {
-      return parse(data)
+      return parse(znode.data)
     } catch (error) {
       throw new ToolError((error as Error).message)
     }

@@ -64,15 +64,9 @@ const largest = { min: 0, max: Number.MAX_SAFE_INTEGER }
 
 /** Apache's kafka-transactions. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const [name = '', ...more] = options.words
-  const action = Object.hasOwn(actions, name) && more.length === 0 ? actions[name] : undefined
-  if (action === undefined)
-    throw new UsageError(`Command must include exactly one action: ${Object.keys(actions).join(', ')}`)
-  checkOptions(name, options)
-  return withCluster(options, io, async cluster => {
-    await action(cluster, options, out)
-    return 0
-  })
+  const action = options.actionWord(Object.keys(actions))
+  checkOptions(action, options)
+  return withCluster(options, io, cluster => actions[action]!(cluster, options, out))
 })
 
 function checkOptions(action: string, options: Options): void {
@@ -105,64 +99,45 @@ async function list(cluster: Cluster, options: Options, out: Output): Promise<vo
   const olderThanMs = options.integer('duration-filter', largest)
   const filter = olderThanMs === null ? {} : { olderThanMs }
   const found = await new Admin(cluster).listTransactions(filter)
-  tabTable(
-    out,
-    ['TransactionalId', 'Coordinator', 'ProducerId', 'TransactionState'],
-    found.map(one => ({
-      data: one,
-      cells: [one.transactionalId, one.coordinator, one.producerId, one.state],
-    })),
-  )
+  printRows(out, found, one => one, {
+    TransactionalId: one => one.transactionalId,
+    Coordinator: one => one.coordinator,
+    ProducerId: one => one.producerId,
+    TransactionState: one => one.state,
+  })
 }
 
 async function describe(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const transaction = await transactionOf(cluster, options.required('transactional-id'))
   const { transactionalId, coordinator, producerId, producerEpoch, state, timeoutMs, startedMs } = transaction
   const topics = Map.groupBy(transaction.partitions, ({ topic }) => topic)
-  tabTable(
-    out,
-    [
-      'CoordinatorId',
-      'TransactionalId',
-      'ProducerId',
-      'ProducerEpoch',
-      'TransactionState',
-      'TransactionTimeoutMs',
-      'CurrentTransactionStartTimeMs',
-      'TransactionDurationMs',
-      'TopicPartitions',
-    ],
-    [
-      {
-        // Kafka's names.
-        data: {
-          errorCode: 0,
-          transactionalId,
-          transactionState: state,
-          transactionTimeoutMs: timeoutMs,
-          transactionStartTimeMs: startedMs ?? -1,
-          producerId,
-          producerEpoch,
-          topics: [...topics].map(([topic, list]) => ({
-            topic,
-            partitions: list.map(({ partition }) => partition),
-          })),
-          coordinator,
-        },
-        cells: [
-          coordinator,
-          transactionalId,
-          producerId,
-          producerEpoch,
-          state,
-          timeoutMs,
-          startedMs ?? 'None',
-          startedMs === null ? 'None' : Date.now() - startedMs,
-          transaction.partitions.map(partitionName).join(','),
-        ],
-      },
-    ],
-  )
+  // Kafka's names.
+  const data = {
+    errorCode: 0,
+    transactionalId,
+    transactionState: state,
+    transactionTimeoutMs: timeoutMs,
+    transactionStartTimeMs: startedMs ?? -1,
+    producerId,
+    producerEpoch,
+    topics: [...topics].map(([topic, list]) => ({
+      topic,
+      partitions: list.map(({ partition }) => partition),
+    })),
+    coordinator,
+  }
+  const cells = {
+    CoordinatorId: coordinator,
+    TransactionalId: transactionalId,
+    ProducerId: producerId,
+    ProducerEpoch: producerEpoch,
+    TransactionState: state,
+    TransactionTimeoutMs: timeoutMs,
+    CurrentTransactionStartTimeMs: startedMs ?? 'None',
+    TransactionDurationMs: startedMs === null ? 'None' : Date.now() - startedMs,
+    TopicPartitions: transaction.partitions.map(partitionName).join(','),
+  }
+  tabTable(out, Object.keys(cells), [{ data, cells: Object.values(cells) }])
 }
 
 async function transactionOf(cluster: Cluster, id: string): Promise<TransactionInfo> {
@@ -186,69 +161,34 @@ async function listProducers(cluster: Cluster, options: Options, out: Output): P
   const broker = options.integer('broker-id', { min: 0 })
   const tp = topicPartitionOf(options)
   const producers = await new Admin(cluster).describeProducers([tp], { broker })
-  tabTable(
-    out,
-    [
-      'ProducerId',
-      'ProducerEpoch',
-      'LatestCoordinatorEpoch',
-      'LastSequence',
-      'LastTimestamp',
-      'CurrentTransactionStartOffset',
-    ],
-    producers.map(producer => ({
-      data: dataOf(producer),
-      cells: [
-        producer.producerId,
-        producer.producerEpoch,
-        producer.coordinatorEpoch,
-        producer.lastSequence,
-        producer.lastTimestampMs,
-        producer.openSince ?? 'None',
-      ],
-    })),
-  )
+  printRows(out, producers, dataOf, {
+    ProducerId: one => one.producerId,
+    ProducerEpoch: one => one.producerEpoch,
+    LatestCoordinatorEpoch: one => one.coordinatorEpoch,
+    LastSequence: one => one.lastSequence,
+    LastTimestamp: one => one.lastTimestampMs,
+    CurrentTransactionStartOffset: one => one.openSince ?? 'None',
+  })
 }
 
 async function findHanging(cluster: Cluster, options: Options, out: Output): Promise<void> {
   const broker = options.integer('broker-id', { min: 0 })
   const partition = options.integer('partition', { min: 0 })
   const minutes = options.integer('max-transaction-timeout', { min: 0 }) ?? 15
-  const hanging = await hangingTransactions(
-    cluster,
-    await searched(cluster, options.value('topic'), partition, broker),
-    {
-      broker,
-      // Five more minutes, because the coordinator may be ending the transaction right now.
-      longestTransactionMs: (minutes + 5) * 60_000,
-    },
-  )
-  tabTable(
-    out,
-    [
-      'Topic',
-      'Partition',
-      'ProducerId',
-      'ProducerEpoch',
-      'CoordinatorEpoch',
-      'StartOffset',
-      'LastTimestamp',
-      'Duration(min)',
-    ],
-    hanging.map(one => ({
-      data: dataOf(one),
-      cells: [
-        one.topic,
-        one.partition,
-        one.producerId,
-        one.producerEpoch,
-        one.coordinatorEpoch,
-        one.openSince!,
-        one.lastTimestampMs,
-        Math.floor((Date.now() - one.lastTimestampMs) / 60_000),
-      ],
-    })),
-  )
+  const partitions = await searched(cluster, options.value('topic'), partition, broker)
+  // Five more minutes, because the coordinator may be ending the transaction right now.
+  const longestTransactionMs = (minutes + 5) * 60_000
+  const hanging = await hangingTransactions(cluster, partitions, { broker, longestTransactionMs })
+  printRows(out, hanging, dataOf, {
+    Topic: one => one.topic,
+    Partition: one => one.partition,
+    ProducerId: one => one.producerId,
+    ProducerEpoch: one => one.producerEpoch,
+    CoordinatorEpoch: one => one.coordinatorEpoch,
+    StartOffset: one => one.openSince!,
+    LastTimestamp: one => one.lastTimestampMs,
+    'Duration(min)': one => Math.floor((Date.now() - one.lastTimestampMs) / 60_000),
+  })
 }
 
 /** The partitions in which to look for hanging transactions: of a topic, of a broker, or of both. */
@@ -295,4 +235,11 @@ async function producerToAbort(cluster: Cluster, tp: TopicPartition, options: Op
   const { producerId, producerEpoch, coordinatorEpoch } = found
   // −1: no coordinator has written a marker for this producer yet.
   return { producerId, producerEpoch, coordinatorEpoch: Math.max(0, coordinatorEpoch) }
+}
+
+type Columns<Row> = Record<string, (row: Row) => string | number>
+
+function printRows<Row>(out: Output, rows: Row[], toJson: (row: Row) => unknown, columns: Columns<Row>) {
+  const lines = rows.map(row => ({ data: toJson(row), cells: Object.values(columns).map(cell => cell(row)) }))
+  tabTable(out, Object.keys(columns), lines)
 }

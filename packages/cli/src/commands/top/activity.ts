@@ -1,3 +1,4 @@
+import type { PartitionOffset } from '@vivarium/kafka-client'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
 
 /** Offsets and leaders at one moment. */
@@ -14,30 +15,13 @@ export interface Sample {
     inSync: number
     end: number
   }[]
-  groups: readonly {
-    id: string
-    committed: readonly { topic: string; partition: number; offset: number }[]
-  }[]
+  groups: readonly { id: string; committed: readonly PartitionOffset[] }[]
 }
 
-/** The traffic of a cluster between two samples. Rates are in records per second. */
-export interface Activity {
-  clusterId: string
-  brokers: { id: number; address: string; isController: boolean; leads: number; rate: number }[]
-  /** Topics by rate, highest first. */
-  topics: {
-    name: string
-    partitions: number
-    records: number
-    rate: number
-    underReplicated: number
-    offline: number
-  }[]
-  /** Groups by lag, highest first. `rate` is their consumption rate. */
-  groups: { id: string; topics: number; lag: number; rate: number }[]
-}
+export type Activity = ReturnType<typeof activityBetween>
 
-export function activityBetween(before: Sample, now: Sample): Activity {
+/** The traffic between two samples, in records per second: topics by rate and groups by lag, highest first. */
+export function activityBetween(before: Sample, now: Sample) {
   const seconds = Math.max(0.001, (now.atMs - before.atMs) / 1000)
   const endBefore = new Map(before.partitions.map(tp => [partitionKey(tp), tp.end]))
   const rateOf = (tp: Sample['partitions'][number]) =>
@@ -70,7 +54,8 @@ export function activityBetween(before: Sample, now: Sample): Activity {
   }
 }
 
-function groupsIn(before: Sample, now: Sample, seconds: number): Activity['groups'] {
+/** The `rate` of a group is its consumption rate. */
+function groupsIn(before: Sample, now: Sample, seconds: number) {
   const ends = new Map(now.partitions.map(tp => [partitionKey(tp), tp.end]))
   const committedBefore = new Map(
     before.groups.flatMap(({ id, committed }) =>

@@ -1,3 +1,4 @@
+import { counted } from '@vivarium/platform/internal/base'
 import type { Activity } from './activity.ts'
 
 interface Column<Row> {
@@ -27,7 +28,7 @@ export function screen(
   const left = Math.max(4, rows - fixedLines - brokers.length)
   const groupRows = Math.min(groups.length, Math.ceil(left / 3))
   const lines = [
-    `${time}  ${count(brokers, 'broker')}, ${count(topics, 'topic')}, ${count(groups, 'group')}, ${health}   q quits`,
+    `${time}  ${counted(brokers.length, 'broker')}, ${counted(topics.length, 'topic')}, ${counted(groups.length, 'group')}, ${health}   q quits`,
     '',
     ...table(
       columns,
@@ -53,10 +54,6 @@ export function screen(
     ]),
   ]
   return lines.map(line => line.slice(0, columns)).slice(0, rows)
-}
-
-function count(rows: readonly unknown[], noun: string): string {
-  return `${rows.length} ${noun}${rows.length === 1 ? '' : 's'}`
 }
 
 function table<Row>(

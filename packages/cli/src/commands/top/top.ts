@@ -1,4 +1,3 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, securityIn } from '../../kafka-tools/client-properties.ts'
@@ -6,6 +5,7 @@ import { connectTo } from '../../kafka-tools/cluster.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 import { tool } from '../../tool/tool.ts'
+import { untilSignal } from '../../until-signal.ts'
 import { activityBetween } from './activity.ts'
 import { takeSample } from './sample.ts'
 import { screen } from './screen.ts'
@@ -53,34 +53,23 @@ export const run = tool<keyof typeof spec.options>(spec, async (options, io, out
     ...security,
   })
   const isLive = io.isTty && !options.has('once') && !out.isJson
-  const quit = new AbortController()
-  const stop = () => quit.abort()
-  process.once('SIGINT', stop)
-  process.once('SIGTERM', stop)
+  const isOnce = !isLive && (options.has('once') || !out.isJson)
+  using quit = untilSignal()
   const keyboard = io.stdin as NodeJS.ReadStream
   if (isLive && keyboard.isTTY) {
     keyboard.setRawMode(true)
     // 3 is Ctrl-C, which arrives as a key in this mode.
-    keyboard.on('data', keys => (String(keys).includes('q') || keys[0] === 3) && stop())
+    keyboard.on('data', keys => (String(keys).includes('q') || keys[0] === 3) && quit.end())
   }
   try {
-    await watch(
-      cluster,
-      { intervalMs, isLive, isOnce: !isLive && (options.has('once') || !out.isJson) },
-      io,
-      out,
-      quit.signal,
-    )
+    await watch(cluster, { intervalMs, isLive, isOnce }, io, out, quit)
   } finally {
     if (isLive) io.stdout.write(leavePage)
     if (isLive && keyboard.isTTY) {
       keyboard.setRawMode(false)
       keyboard.pause()
     }
-    process.off('SIGINT', stop)
-    process.off('SIGTERM', stop)
   }
-  return 0
 })
 
 async function watch(
@@ -88,7 +77,7 @@ async function watch(
   { intervalMs, isLive, isOnce }: { intervalMs: number; isLive: boolean; isOnce: boolean },
   io: CommandIo,
   out: Output,
-  quit: AbortSignal,
+  quit: ReturnType<typeof untilSignal>,
 ): Promise<void> {
   let before = await takeSample(cluster)
   if (isLive) {
@@ -96,8 +85,8 @@ async function watch(
     show(screen(activityBetween(before, before), clock(), sizeOf(io)), io)
   }
   do {
-    await sleep(intervalMs, undefined, { signal: quit }).catch(() => {})
-    if (quit.aborted) return
+    await quit.wait(intervalMs)
+    if (quit.isOver) return
     try {
       const now = await takeSample(cluster)
       const activity = activityBetween(before, now)

@@ -37,24 +37,14 @@ export function writeProblem(folder: string): string | null {
   }
 }
 
-/** Watches whether a directory is writable, and reports each change once. */
-export class DiskRoom {
-  readonly #folder: string
-  readonly #say: (text: string, isGood: boolean) => void
-  #isThere = true
-
-  constructor(folder: string, say: (text: string, isGood: boolean) => void) {
-    this.#folder = folder
-    this.#say = say
-  }
-
-  isThere(): boolean {
-    const problem = writeProblem(this.#folder)
-    const wasThere = this.#isThere
-    this.#isThere = problem === null
-    if (wasThere && problem !== null)
-      this.#say(`${problem}; the processes then restart automatically.`, false)
-    if (!wasThere && problem === null) this.#say(`${this.#folder} is writable again.`, true)
-    return this.#isThere
+/** Returns a function that checks whether a directory is writable, and reports each change once. */
+export function roomCheck(folder: string, say: (text: string, isGood: boolean) => void): () => boolean {
+  let isWritable = true
+  return () => {
+    const problem = writeProblem(folder)
+    if (isWritable && problem !== null) say(`${problem}; the processes then restart automatically.`, false)
+    if (!isWritable && problem === null) say(`${folder} is writable again.`, true)
+    isWritable = problem === null
+    return isWritable
   }
 }

@@ -48,5 +48,4 @@ export const run = tool(spec, async (options, io, out) => {
     await sleep(100)
   }
   out.result({ stopped: supervisorPid }, 'Stopped.\n')
-  return 0
 })

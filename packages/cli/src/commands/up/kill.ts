@@ -29,5 +29,4 @@ export const run = tool(spec, async (options, _, out) => {
   if (pid === null) throw new ToolError(`${victim} is not running.`, 3)
   signal(pid, 'SIGKILL')
   out.result({ name: victim, pid }, `Killed ${victim} (process ${pid}).\n`)
-  return 0
 })

@@ -1,5 +1,6 @@
 import { get as httpGet } from 'node:http'
 import { get as httpsGet } from 'node:https'
+import { text as readText } from 'node:stream/consumers'
 import { Cluster } from '@vivarium/kafka-client'
 import type { Address } from '@vivarium/platform'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
@@ -41,7 +42,8 @@ export async function isReady(
         return (await Promise.all(brokers.map(broker => hasLogRecords(broker, security)))).every(Boolean)
       case 'registry':
       case 'dashboard':
-        return await answersHttp(address!, tls)
+        // Any response counts: the dashboard may require its token, or lack its web app, of which `vivarium up` has warned.
+        return await ask(address!, '/', tls).then(() => true)
     }
   } catch {
     // Not reachable yet. The caller decides how long to wait.
@@ -89,12 +91,6 @@ async function connected<T>(
   return await question(cluster)
 }
 
-/** Accepts any response: the dashboard may require its token, or lack its web app, of which `vivarium up` has warned. */
-async function answersHttp(address: Address, tls: OwnAccess['tls']): Promise<boolean> {
-  await ask(address, '/', tls)
-  return true
-}
-
 /** Describes the progress of a process that is stopping; null if it does not report any. */
 export async function stoppingProgress(
   { pages }: PlannedProcess,
@@ -118,13 +114,7 @@ function ask(
   return new Promise((resolve, reject) => {
     const get = tls === null ? httpGet : httpsGet
     const request = get({ host, port, path, timeout: probeTimeoutMs, agent: false, ...tls }, response => {
-      let text = ''
-      response.setEncoding('utf8')
-      response.on('data', chunk => {
-        text += chunk
-      })
-      response.on('end', () => resolve({ status: response.statusCode!, text }))
-      response.on('error', reject)
+      readText(response).then(text => resolve({ status: response.statusCode!, text }), reject)
     })
     request.on('timeout', () => request.destroy(new Error(`no answer from ${host}:${port}`)))
     request.on('error', reject)

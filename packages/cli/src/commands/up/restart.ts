@@ -49,7 +49,7 @@ export const run = tool(spec, async (options, io, out) => {
     const now = runningCluster(options).processes.find(process => process.name === old.name)!
     if (now.pid !== null && now.pid !== old.pid && (await serves(now, access))) {
       out.result({ name: now.name, pid: now.pid }, `${now.name} is running again (process ${now.pid}).\n`)
-      return 0
+      return
     }
     if (performance.now() > deadline)
       throw new ToolError(

@@ -33,7 +33,6 @@ export const run = tool(spec, async (options, io, out) => {
     shownPath(logFile, io),
   ])
   out.text(peopleTable(['process', 'state', 'address', 'pid', 'log'], cells, io))
-  return 0
 })
 
 async function stateOf(p: ClusterFile['processes'][number], tls: ClientTls): Promise<string> {

@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process'
+import { setTimeout as sleep } from 'node:timers/promises'
 import type { PlannedProcess } from './plan/planned.ts'
 
 export interface StopOptions {
@@ -41,7 +42,7 @@ export async function stopProcess(
   let newestMs = performance.now()
   let nextReportMs = newestMs + quietMs
   while (how === null) {
-    how = await Promise.race([ended.promise, after(askEveryMs)])
+    how = await Promise.race([ended.promise, sleep(askEveryMs, null, { ref: false })])
     if (how !== null) break
     const progress = await Promise.race([ended.promise.then(() => null), progressOf(planned)])
     if (progress !== null && progress !== known) {
@@ -68,8 +69,4 @@ export function stoppedMessage(killed: readonly Stopped[]): string {
   if (checked.length === 0) return 'Stopped. Your data is kept for the next start.'
   const ends = checked.map(({ name, how }) => `${name} (${how})`).join(', ')
   return `Stopped, but not gracefully: ${ends}. Your data is kept. The next start checks it first, which takes longer.`
-}
-
-function after(ms: number): Promise<null> {
-  return new Promise(resolve => setTimeout(resolve, ms, null).unref())
 }

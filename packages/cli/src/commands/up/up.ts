@@ -15,7 +15,7 @@ import { ToolError, tool } from '../../tool/tool.ts'
 import { writeIfNew } from '../../write-whole.ts'
 import { readBaseConfigs } from './base-configs.ts'
 import { claimDirectory } from './claim.ts'
-import { DiskRoom } from './disk-room.ts'
+import { roomCheck } from './disk-room.ts'
 import { awaitFormerRun } from './former-run.ts'
 import { lastError } from './last-error.ts'
 import { planCluster } from './plan/cluster.ts'
@@ -36,14 +36,7 @@ const stopTimeoutMs = 60_000
 
 /** Starts a cluster, restarts crashed processes, and shuts down gracefully on Ctrl-C. */
 export const run = tool(upSpec, async (given, io, out) => {
-  const {
-    options: chosen,
-    configDirectory,
-    isSecure,
-    needsRegistry,
-    restartDelayMs,
-    readyTimeoutMs,
-  } = readUpOptions(given)
+  const { options: chosen, configDirectory, isSecure, needsRegistry, ...delays } = readUpOptions(given)
   bypassProxy(chosen.host)
   const base = readBaseConfigs(configDirectory, text => io.stderr.write(`${text}\n`))
   await claimDirectory(chosen.dataDirectory)
@@ -72,7 +65,7 @@ export const run = tool(upSpec, async (given, io, out) => {
   if (options.protection !== null) hideFromOthers(plan, options)
   const missing = options.withDashboard && dashboardPage !== null ? missingPage(dashboardPage) : null
   if (missing !== null) io.stderr.write(`${missing}\n`)
-  return supervise(plan, options, { restartDelayMs, readyTimeoutMs }, io, out)
+  return supervise(plan, options, delays, io, out)
 })
 
 async function supervise(
@@ -92,7 +85,7 @@ async function supervise(
   const startedMs = performance.now()
   const ready = new Set<string>()
 
-  const room = new DiskRoom(options.dataDirectory, (text, isGood) =>
+  const checkRoom = roomCheck(options.dataDirectory, (text, isGood) =>
     say(paint(isGood ? 'green' : 'red', `${clockTime()} ${text}`)),
   )
   const record = new ClusterRecord(options.dataDirectory, (): ClusterFile => {
@@ -133,12 +126,12 @@ async function supervise(
         const reason = ready.has(p.name) ? null : lastError(p.logFile)
         if (reason !== null) say(`  ${reason}`)
         // On a full disk, the log of the process cannot contain the reason.
-        room.isThere()
+        checkRoom()
         // Report its next start as a restart.
         if (restartInMs !== null) ready.add(p.name)
       },
     },
-    { restartDelayMs, mayRestart: () => room.isThere() },
+    { restartDelayMs, mayRestart: checkRoom },
   )
 
   const stop = new AbortController()

@@ -1,5 +1,5 @@
-import { existsSync } from 'node:fs'
-import { open, readFile, writeFile } from 'node:fs/promises'
+import { createReadStream, existsSync } from 'node:fs'
+import { readFile, writeFile } from 'node:fs/promises'
 import { createInterface } from 'node:readline/promises'
 import { adler32 } from '@vivarium/zookeeper-server/files'
 import type { CommandIo } from '../../io.ts'
@@ -128,11 +128,7 @@ async function chop(file: string, zxidText: string, out: Output): Promise<number
   }
   if (!isFound) throw new ToolError(`zxid ${zxidText} not found in ${file}`)
   const target = `${file}.chopped${zxid}`
-  const source = await open(file)
-  const bytes = Buffer.alloc(end)
-  await source.read(bytes, 0, end, 0)
-  await source.close()
-  await writeFile(target, bytes)
+  await writeFile(target, createReadStream(file, { end: end - 1 }))
   out.result({ file: target, count }, `Chopping at ${zxid.toString(16)} new log has ${count} records\n`)
   return 0
 }

@@ -1,7 +1,7 @@
 import { relative } from 'node:path'
 import { protectedBrokerSettings } from '@vivarium/broker/protected-cluster'
 import { ToolError } from '../../../tool/tool-error.ts'
-import type { StoredProtection } from '../protection.ts'
+import { type StoredProtection, zooKeeperClientProperties } from '../protection.ts'
 import {
   metricsPortDistance,
   type PathBelow,
@@ -66,9 +66,7 @@ export function protectedSettings(
   return {
     ...protectedBrokerSettings(protection, files, address),
     'vivarium.http.tls': 'true',
-    'zookeeper.ssl.client.enable': 'true',
-    'zookeeper.ssl.keystore.location': files.server,
-    'zookeeper.ssl.truststore.location': files.authority,
+    ...zooKeeperClientProperties(files),
     'zookeeper.set.acl': 'true',
   }
 }

@@ -75,3 +75,18 @@ export type PathBelow = (...parts: string[]) => string
 
 /** Metrics and health of a server are served on a port higher by this. */
 export const metricsPortDistance = 1000
+
+/** Plans a process of which the cluster has one. `--<role>-port` sets the port of its `address`. */
+export function planSingle(
+  role: 'registry' | 'monitor' | 'dashboard',
+  address: PlannedProcess['address'],
+  config: { file: string; text: string },
+  at: PathBelow,
+): Plan {
+  const [configFile, logFile] = [at('config', config.file), at('logs', `${role}.log`)]
+  const ports = address === null ? [] : [{ port: address.port, option: `--${role}-port`, distance: 0 }]
+  return {
+    processes: [{ name: role, role, package: role, configFile, logFile, address, pages: null, ports }],
+    files: new Map([[configFile, config.text]]),
+  }
+}

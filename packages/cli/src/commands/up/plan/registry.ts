@@ -2,29 +2,19 @@ import { adminProperties } from '@vivarium/broker/protected-cluster'
 import { formatAddress } from '@vivarium/platform'
 import { formatProperties } from '@vivarium/platform/internal'
 import type { StoredProtection } from '../protection.ts'
-import type { PathBelow, Plan, PlannedProcess, UpOptions } from './planned.ts'
+import { type PathBelow, type Plan, type PlannedProcess, planSingle, type UpOptions } from './planned.ts'
 
 /** Plans the schema registry. In a protected cluster it uses TLS, and its users are those of the brokers. */
 export function planRegistry(options: UpOptions, brokers: readonly PlannedProcess[], at: PathBelow): Plan {
   const { host, registryPort: port, protection } = options
-  const configFile = at('config', 'schema-registry.properties')
   const settings = {
     listeners: `${protection === null ? 'http' : 'https'}://${formatAddress({ host, port })}`,
     'kafkastore.bootstrap.servers': brokers.map(({ address }) => formatAddress(address!)).join(','),
     'kafkastore.topic.replication.factor': String(Math.min(3, options.brokers)),
     ...(protection !== null && protectedSettings(protection)),
   }
-  const registry: PlannedProcess = {
-    name: 'registry',
-    role: 'registry',
-    package: 'registry',
-    configFile,
-    logFile: at('logs', 'registry.log'),
-    address: { host, port },
-    pages: null,
-    ports: [{ port, option: '--registry-port', distance: 0 }],
-  }
-  return { processes: [registry], files: new Map([[configFile, formatProperties(settings)]]) }
+  const config = { file: 'schema-registry.properties', text: formatProperties(settings) }
+  return planSingle('registry', { host, port }, config, at)
 }
 
 export function protectedSettings({

@@ -7,6 +7,7 @@ import {
   type PathBelow,
   type Plan,
   type PlannedProcess,
+  planSingle,
   type UpOptions,
 } from './planned.ts'
 import { registryUrl } from './registry.ts'
@@ -24,7 +25,6 @@ export const restartSeconds = 15
 export function planMonitor(options: UpOptions, watched: Watched, alertsFile: string, at: PathBelow): Plan {
   const { host, monitorPort, protection } = options
   const scheme = protection === null ? 'http' : 'https'
-  const configFile = at('config', 'monitor.json')
   const settings = {
     ...common(options, watched),
     brokers: watched.brokers.map(({ name, logFile, address }) => ({
@@ -50,24 +50,13 @@ export function planMonitor(options: UpOptions, watched: Watched, alertsFile: st
     }),
     ...(options.webhook !== null && { receivers: [{ url: options.webhook }] }),
   }
-  const monitor: PlannedProcess = {
-    name: 'monitor',
-    role: 'monitor',
-    package: 'monitor',
-    configFile,
-    logFile: at('logs', 'monitor.log'),
-    address: null,
-    pages: null,
-    ports: [],
-  }
-  return { processes: [monitor], files: new Map([[configFile, json(settings)]]) }
+  return planSingle('monitor', null, { file: 'monitor.json', text: json(settings) }, at)
 }
 
 /** Plans the dashboard. In a protected cluster it uses TLS and requires its token, also on this machine. */
 export function planDashboard(options: UpOptions, watched: Watched, at: PathBelow): Plan {
   const { host, dashboardPort: port, monitorPort, protection } = options
   const schemaRegistry = options.schemaRegistry ?? (options.withRegistry ? registryUrl(options) : null)
-  const configFile = at('config', 'dashboard.json')
   const settings = {
     ...common(options, watched),
     host,
@@ -88,17 +77,7 @@ export function planDashboard(options: UpOptions, watched: Watched, at: PathBelo
     ...(protection !== null && { tls: protection.protection.server, superUsers }),
     ...(schemaRegistry !== null && { schemaRegistry }),
   }
-  const dashboard: PlannedProcess = {
-    name: 'dashboard',
-    role: 'dashboard',
-    package: 'dashboard',
-    configFile,
-    logFile: at('logs', 'dashboard.log'),
-    address: { host, port },
-    pages: null,
-    ports: [{ port, option: '--dashboard-port', distance: 0 }],
-  }
-  return { processes: [dashboard], files: new Map([[configFile, json(settings)]]) }
+  return planSingle('dashboard', { host, port }, { file: 'dashboard.json', text: json(settings) }, at)
 }
 
 /** Whether the dashboard requires its token: in a secure cluster, and if other machines can reach it, unless users log in. */
