@@ -1,5 +1,17 @@
 import { api, array, bool, type Infer, int8, int16, int32, int64, string, uuid } from '../schema.ts'
 
+const partitionState = {
+  topicName: string({ until: 4, ignorable: true }),
+  partitionIndex: int32(),
+  controllerEpoch: int32(),
+  leader: int32(),
+  leaderEpoch: int32(),
+  isr: array(int32()),
+  zkVersion: int32(),
+  replicas: array(int32()),
+  offlineReplicas: array(int32(), { since: 4, ignorable: true }),
+}
+
 /** The controller sends a broker the state of the cluster. See UpdateMetadataRequest.json in Apache Kafka. */
 export const updateMetadata = api(
   { key: 6, name: 'UpdateMetadata', versions: [0, 8], flexibleFrom: 6 },
@@ -9,38 +21,12 @@ export const updateMetadata = api(
     type: int8({ since: 8, tag: 0, taggedSince: 8 }),
     controllerEpoch: int32(),
     brokerEpoch: int64({ since: 5, default: -1, ignorable: true }),
-    ungroupedPartitionStates: array(
-      {
-        topicName: string({ until: 4, ignorable: true }),
-        partitionIndex: int32(),
-        controllerEpoch: int32(),
-        leader: int32(),
-        leaderEpoch: int32(),
-        isr: array(int32()),
-        zkVersion: int32(),
-        replicas: array(int32()),
-        offlineReplicas: array(int32(), { since: 4, ignorable: true }),
-      },
-      { until: 4 },
-    ),
+    ungroupedPartitionStates: array(partitionState, { until: 4 }),
     topicStates: array(
       {
         topicName: string({ since: 5 }),
         topicId: uuid({ since: 7, ignorable: true }),
-        partitionStates: array(
-          {
-            topicName: string({ until: 4, ignorable: true }),
-            partitionIndex: int32(),
-            controllerEpoch: int32(),
-            leader: int32(),
-            leaderEpoch: int32(),
-            isr: array(int32()),
-            zkVersion: int32(),
-            replicas: array(int32()),
-            offlineReplicas: array(int32(), { since: 4, ignorable: true }),
-          },
-          { since: 5 },
-        ),
+        partitionStates: array(partitionState, { since: 5 }),
       },
       { since: 5 },
     ),

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
+import { api, array, type Infer, int32, int64, string, uuid } from '../schema.ts'
+import { partitionError } from './common-structs.ts'
 
 /** Commits the offsets of a consumer group. See OffsetCommitRequest.json in Apache Kafka. */
 export const offsetCommit = api(
@@ -26,10 +27,7 @@ export const offsetCommit = api(
     topics: array({
       name: string({ until: 9, ignorable: true }),
       topicId: uuid({ since: 10, ignorable: true }),
-      partitions: array({
-        partitionIndex: int32(),
-        errorCode: int16(),
-      }),
+      partitions: array(partitionError),
     }),
   },
 )

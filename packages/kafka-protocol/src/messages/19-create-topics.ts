@@ -1,4 +1,5 @@
 import { api, array, bool, type Infer, int8, int16, int32, string, uuid } from '../schema.ts'
+import { configEntry } from './common-structs.ts'
 
 /** Creates topics. See CreateTopicsRequest.json in Apache Kafka. */
 export const createTopics = api(
@@ -12,10 +13,7 @@ export const createTopics = api(
         partitionIndex: int32(),
         brokerIds: array(int32()),
       }),
-      configs: array({
-        name: string(),
-        value: string({ nullableSince: 0 }),
-      }),
+      configs: array(configEntry),
     }),
     timeoutMs: int32({ default: 60000 }),
     validateOnly: bool({ since: 1 }),

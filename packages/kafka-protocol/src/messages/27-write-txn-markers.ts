@@ -1,4 +1,5 @@
 import { api, array, bool, type Infer, int8, int16, int32, int64, string } from '../schema.ts'
+import { partitionError, partitionIndexesByName } from './common-structs.ts'
 
 /**
  * The transaction coordinator tells partition leaders how a transaction has ended.
@@ -11,10 +12,7 @@ export const writeTxnMarkers = api(
       producerId: int64(),
       producerEpoch: int16(),
       transactionResult: bool(),
-      topics: array({
-        name: string(),
-        partitionIndexes: array(int32()),
-      }),
+      topics: array(partitionIndexesByName),
       coordinatorEpoch: int32(),
       transactionVersion: int8({ since: 2, ignorable: true }),
     }),
@@ -24,10 +22,7 @@ export const writeTxnMarkers = api(
       producerId: int64(),
       topics: array({
         name: string(),
-        partitions: array({
-          partitionIndex: int32(),
-          errorCode: int16(),
-        }),
+        partitions: array(partitionError),
       }),
     }),
   },

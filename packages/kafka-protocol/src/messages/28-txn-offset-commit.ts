@@ -1,4 +1,5 @@
 import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
+import { partitionError } from './common-structs.ts'
 
 /** Commits offsets within a transaction. See TxnOffsetCommitRequest.json in Apache Kafka. */
 export const txnOffsetCommit = api(
@@ -27,10 +28,7 @@ export const txnOffsetCommit = api(
     topics: array({
       name: string({ until: 5, ignorable: true }),
       topicId: uuid({ since: 6, ignorable: true }),
-      partitions: array({
-        partitionIndex: int32(),
-        errorCode: int16(),
-      }),
+      partitions: array(partitionError),
     }),
   },
 )

@@ -1,17 +1,10 @@
 import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { aclFilter } from './common-structs.ts'
 
 /** Lists ACLs. See DescribeAclsRequest.json in Apache Kafka. */
 export const describeAcls = api(
   { key: 29, name: 'DescribeAcls', versions: [0, 3], flexibleFrom: 2 },
-  {
-    resourceTypeFilter: int8(),
-    resourceNameFilter: string({ nullableSince: 0 }),
-    patternTypeFilter: int8({ since: 1, default: 3 }),
-    principalFilter: string({ nullableSince: 0 }),
-    hostFilter: string({ nullableSince: 0 }),
-    operation: int8(),
-    permissionType: int8(),
-  },
+  { ...aclFilter },
   {
     throttleTimeMs: int32(),
     errorCode: int16(),

@@ -1,18 +1,11 @@
 import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { aclFilter } from './common-structs.ts'
 
 /** Deletes ACLs. See DeleteAclsRequest.json in Apache Kafka. */
 export const deleteAcls = api(
   { key: 31, name: 'DeleteAcls', versions: [0, 3], flexibleFrom: 2 },
   {
-    filters: array({
-      resourceTypeFilter: int8(),
-      resourceNameFilter: string({ nullableSince: 0 }),
-      patternTypeFilter: int8({ since: 1, default: 3 }),
-      principalFilter: string({ nullableSince: 0 }),
-      hostFilter: string({ nullableSince: 0 }),
-      operation: int8(),
-      permissionType: int8(),
-    }),
+    filters: array(aclFilter),
   },
   {
     throttleTimeMs: int32(),

@@ -1,4 +1,5 @@
 import { api, array, bool, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { configEntry } from './common-structs.ts'
 
 /** Replaces whole configurations. See AlterConfigsRequest.json in Apache Kafka. */
 export const alterConfigs = api(
@@ -7,10 +8,7 @@ export const alterConfigs = api(
     resources: array({
       resourceType: int8(),
       resourceName: string(),
-      configs: array({
-        name: string(),
-        value: string({ nullableSince: 0 }),
-      }),
+      configs: array(configEntry),
     }),
     validateOnly: bool(),
   },

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int16, int32, string } from '../schema.ts'
+import { api, array, type Infer, int32, string } from '../schema.ts'
+import { partitionError, partitionsByName } from './common-structs.ts'
 
 /** Moves replicas between the log directories of a broker. See AlterReplicaLogDirsRequest.json in Apache Kafka. */
 export const alterReplicaLogDirs = api(
@@ -6,20 +7,14 @@ export const alterReplicaLogDirs = api(
   {
     dirs: array({
       path: string(),
-      topics: array({
-        name: string(),
-        partitions: array(int32()),
-      }),
+      topics: array(partitionsByName),
     }),
   },
   {
     throttleTimeMs: int32(),
     results: array({
       topicName: string(),
-      partitions: array({
-        partitionIndex: int32(),
-        errorCode: int16(),
-      }),
+      partitions: array(partitionError),
     }),
   },
 )

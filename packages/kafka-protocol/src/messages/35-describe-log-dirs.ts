@@ -1,16 +1,11 @@
 import { api, array, bool, type Infer, int16, int32, int64, string } from '../schema.ts'
+import { partitionsByTopic } from './common-structs.ts'
 
 /** Returns the size of each partition by log directory. See DescribeLogDirsRequest.json in Apache Kafka. */
 export const describeLogDirs = api(
   { key: 35, name: 'DescribeLogDirs', versions: [0, 5], flexibleFrom: 2 },
   {
-    topics: array(
-      {
-        topic: string(),
-        partitions: array(int32()),
-      },
-      { nullableSince: 0 },
-    ),
+    topics: array(partitionsByTopic, { nullableSince: 0 }),
   },
   {
     throttleTimeMs: int32(),

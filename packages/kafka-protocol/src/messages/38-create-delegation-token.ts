@@ -1,4 +1,5 @@
 import { api, array, bytes, type Infer, int16, int32, int64, string } from '../schema.ts'
+import { principal } from './common-structs.ts'
 
 /** Creates a delegation token. See CreateDelegationTokenRequest.json in Apache Kafka. */
 export const createDelegationToken = api(
@@ -6,10 +7,7 @@ export const createDelegationToken = api(
   {
     ownerPrincipalType: string({ since: 3, nullableSince: 3 }),
     ownerPrincipalName: string({ since: 3, nullableSince: 3 }),
-    renewers: array({
-      principalType: string(),
-      principalName: string(),
-    }),
+    renewers: array(principal),
     maxLifetimeMs: int64(),
   },
   {

@@ -1,4 +1,5 @@
-import { api, bytes, type Infer, int16, int32, int64 } from '../schema.ts'
+import { api, bytes, type Infer, int64 } from '../schema.ts'
+import { renewDelegationToken } from './39-renew-delegation-token.ts'
 
 /** Expires a delegation token. See ExpireDelegationTokenRequest.json in Apache Kafka. */
 export const expireDelegationToken = api(
@@ -7,11 +8,7 @@ export const expireDelegationToken = api(
     hmac: bytes(),
     expiryTimePeriodMs: int64(),
   },
-  {
-    errorCode: int16(),
-    expiryTimestampMs: int64(),
-    throttleTimeMs: int32(),
-  },
+  renewDelegationToken.response,
 )
 export type ExpireDelegationTokenRequest = Infer<typeof expireDelegationToken.request>
 export type ExpireDelegationTokenResponse = Infer<typeof expireDelegationToken.response>

@@ -1,16 +1,11 @@
 import { api, array, bytes, type Infer, int16, int32, int64, string } from '../schema.ts'
+import { principal } from './common-structs.ts'
 
 /** Lists delegation tokens. See DescribeDelegationTokenRequest.json in Apache Kafka. */
 export const describeDelegationToken = api(
   { key: 41, name: 'DescribeDelegationToken', versions: [0, 3], flexibleFrom: 2 },
   {
-    owners: array(
-      {
-        principalType: string(),
-        principalName: string(),
-      },
-      { nullableSince: 0 },
-    ),
+    owners: array(principal, { nullableSince: 0 }),
   },
   {
     errorCode: int16(),
@@ -24,10 +19,7 @@ export const describeDelegationToken = api(
       maxTimestamp: int64(),
       tokenId: string(),
       hmac: bytes(),
-      renewers: array({
-        principalType: string(),
-        principalName: string(),
-      }),
+      renewers: array(principal),
     }),
     throttleTimeMs: int32(),
   },

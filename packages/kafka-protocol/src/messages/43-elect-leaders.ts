@@ -1,17 +1,12 @@
 import { api, array, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { partitionsByTopic } from './common-structs.ts'
 
 /** Elects partition leaders. See ElectLeadersRequest.json in Apache Kafka. */
 export const electLeaders = api(
   { key: 43, name: 'ElectLeaders', versions: [0, 2], flexibleFrom: 2 },
   {
     electionType: int8({ since: 1 }),
-    topicPartitions: array(
-      {
-        topic: string(),
-        partitions: array(int32()),
-      },
-      { nullableSince: 0 },
-    ),
+    topicPartitions: array(partitionsByTopic, { nullableSince: 0 }),
     timeoutMs: int32({ default: 60000 }),
   },
   {

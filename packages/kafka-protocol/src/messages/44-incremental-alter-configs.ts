@@ -1,4 +1,5 @@
-import { api, array, bool, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { api, array, bool, type Infer, int8, string } from '../schema.ts'
+import { alterConfigs } from './33-alter-configs.ts'
 
 /** Changes single keys of configurations. See IncrementalAlterConfigsRequest.json in Apache Kafka. */
 export const incrementalAlterConfigs = api(
@@ -15,15 +16,7 @@ export const incrementalAlterConfigs = api(
     }),
     validateOnly: bool(),
   },
-  {
-    throttleTimeMs: int32(),
-    responses: array({
-      errorCode: int16(),
-      errorMessage: string({ nullableSince: 0 }),
-      resourceType: int8(),
-      resourceName: string(),
-    }),
-  },
+  alterConfigs.response,
 )
 export type IncrementalAlterConfigsRequest = Infer<typeof incrementalAlterConfigs.request>
 export type IncrementalAlterConfigsResponse = Infer<typeof incrementalAlterConfigs.response>

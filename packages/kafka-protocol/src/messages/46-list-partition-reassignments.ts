@@ -1,17 +1,12 @@
 import { api, array, type Infer, int16, int32, string } from '../schema.ts'
+import { partitionIndexesByName } from './common-structs.ts'
 
 /** Lists ongoing partition reassignments. See ListPartitionReassignmentsRequest.json in Apache Kafka. */
 export const listPartitionReassignments = api(
   { key: 46, name: 'ListPartitionReassignments', versions: [0, 0], flexibleFrom: 0 },
   {
     timeoutMs: int32({ default: 60000 }),
-    topics: array(
-      {
-        name: string(),
-        partitionIndexes: array(int32()),
-      },
-      { nullableSince: 0, default: null },
-    ),
+    topics: array(partitionIndexesByName, { nullableSince: 0, default: null }),
   },
   {
     throttleTimeMs: int32(),

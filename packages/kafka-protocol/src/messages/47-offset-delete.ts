@@ -1,4 +1,5 @@
 import { api, array, type Infer, int16, int32, string } from '../schema.ts'
+import { partitionError } from './common-structs.ts'
 
 /** Deletes committed offsets of a consumer group. See OffsetDeleteRequest.json in Apache Kafka. */
 export const offsetDelete = api(
@@ -17,10 +18,7 @@ export const offsetDelete = api(
     throttleTimeMs: int32({ ignorable: true }),
     topics: array({
       name: string(),
-      partitions: array({
-        partitionIndex: int32(),
-        errorCode: int16(),
-      }),
+      partitions: array(partitionError),
     }),
   },
 )

@@ -1,4 +1,5 @@
 import { api, array, bool, float64, type Infer, int8, int16, int32, string } from '../schema.ts'
+import { quotaEntity } from './common-structs.ts'
 
 /** Lists client quotas. See DescribeClientQuotasRequest.json in Apache Kafka. */
 export const describeClientQuotas = api(
@@ -17,10 +18,7 @@ export const describeClientQuotas = api(
     errorMessage: string({ nullableSince: 0 }),
     entries: array(
       {
-        entity: array({
-          entityType: string(),
-          entityName: string({ nullableSince: 0 }),
-        }),
+        entity: array(quotaEntity),
         values: array({
           key: string(),
           value: float64(),

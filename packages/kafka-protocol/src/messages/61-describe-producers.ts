@@ -1,13 +1,11 @@
 import { api, array, type Infer, int16, int32, int64, string } from '../schema.ts'
+import { partitionIndexesByName } from './common-structs.ts'
 
 /** Lists the active producers of partitions. See DescribeProducersRequest.json in Apache Kafka. */
 export const describeProducers = api(
   { key: 61, name: 'DescribeProducers', versions: [0, 0], flexibleFrom: 0 },
   {
-    topics: array({
-      name: string(),
-      partitionIndexes: array(int32()),
-    }),
+    topics: array(partitionIndexesByName),
   },
   {
     throttleTimeMs: int32(),

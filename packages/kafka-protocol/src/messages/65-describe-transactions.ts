@@ -1,4 +1,5 @@
 import { api, array, type Infer, int16, int32, int64, string } from '../schema.ts'
+import { partitionsByTopic } from './common-structs.ts'
 
 /** Describes transactions. See DescribeTransactionsRequest.json in Apache Kafka. */
 export const describeTransactions = api(
@@ -16,10 +17,7 @@ export const describeTransactions = api(
       transactionStartTimeMs: int64(),
       producerId: int64(),
       producerEpoch: int16(),
-      topics: array({
-        topic: string(),
-        partitions: array(int32()),
-      }),
+      topics: array(partitionsByTopic),
     }),
   },
 )

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
+import { api, array, type Infer, int16, int32, string, struct } from '../schema.ts'
+import { partitionsByTopicId } from './common-structs.ts'
 
 /**
  * A group member heartbeats and receives its assignment, in the consumer protocol (KIP-848). See
@@ -16,13 +17,7 @@ export const consumerGroupHeartbeat = api(
     subscribedTopicNames: array(string(), { nullableSince: 0, default: null }),
     subscribedTopicRegex: string({ since: 1, nullableSince: 1, default: null }),
     serverAssignor: string({ nullableSince: 0, default: null }),
-    topicPartitions: array(
-      {
-        topicId: uuid(),
-        partitions: array(int32()),
-      },
-      { nullableSince: 0, default: null },
-    ),
+    topicPartitions: array(partitionsByTopicId, { nullableSince: 0, default: null }),
   },
   {
     throttleTimeMs: int32(),
@@ -33,10 +28,7 @@ export const consumerGroupHeartbeat = api(
     heartbeatIntervalMs: int32(),
     assignment: struct(
       {
-        topicPartitions: array({
-          topicId: uuid(),
-          partitions: array(int32()),
-        }),
+        topicPartitions: array(partitionsByTopicId),
       },
       { nullableSince: 0, default: null },
     ),

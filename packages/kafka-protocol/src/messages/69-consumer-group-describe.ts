@@ -1,4 +1,5 @@
-import { api, array, bool, type Infer, int8, int16, int32, string, struct, uuid } from '../schema.ts'
+import { api, array, bool, type Infer, int8, int16, int32, string, struct } from '../schema.ts'
+import { describedAssignment } from './common-structs.ts'
 
 /** Describes groups that use the consumer protocol (KIP-848). See ConsumerGroupDescribeRequest.json in Apache Kafka. */
 export const consumerGroupDescribe = api(
@@ -26,20 +27,8 @@ export const consumerGroupDescribe = api(
         clientHost: string(),
         subscribedTopicNames: array(string()),
         subscribedTopicRegex: string({ nullableSince: 0, default: null }),
-        assignment: struct({
-          topicPartitions: array({
-            topicId: uuid(),
-            topicName: string(),
-            partitions: array(int32()),
-          }),
-        }),
-        targetAssignment: struct({
-          topicPartitions: array({
-            topicId: uuid(),
-            topicName: string(),
-            partitions: array(int32()),
-          }),
-        }),
+        assignment: struct(describedAssignment),
+        targetAssignment: struct(describedAssignment),
         memberType: int8({ since: 1, default: -1, ignorable: true }),
       }),
       authorizedOperations: int32({ default: -2147483648 }),

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
+import { api, array, type Infer, int32, string } from '../schema.ts'
+import { consumerGroupHeartbeat } from './68-consumer-group-heartbeat.ts'
 
 /**
  * A member of a share group heartbeats and receives its assignment (KIP-932).
@@ -13,23 +14,7 @@ export const shareGroupHeartbeat = api(
     rackId: string({ nullableSince: 0, default: null }),
     subscribedTopicNames: array(string(), { nullableSince: 0, default: null }),
   },
-  {
-    throttleTimeMs: int32(),
-    errorCode: int16(),
-    errorMessage: string({ nullableSince: 0, default: null }),
-    memberId: string({ nullableSince: 0, default: null }),
-    memberEpoch: int32(),
-    heartbeatIntervalMs: int32(),
-    assignment: struct(
-      {
-        topicPartitions: array({
-          topicId: uuid(),
-          partitions: array(int32()),
-        }),
-      },
-      { nullableSince: 0, default: null },
-    ),
-  },
+  consumerGroupHeartbeat.response,
 )
 export type ShareGroupHeartbeatRequest = Infer<typeof shareGroupHeartbeat.request>
 export type ShareGroupHeartbeatResponse = Infer<typeof shareGroupHeartbeat.response>

@@ -1,12 +1,11 @@
-import { api, array, bool, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
+import { api, array, type Infer, int16, int32, string, struct } from '../schema.ts'
+import { consumerGroupDescribe } from './69-consumer-group-describe.ts'
+import { describedAssignment } from './common-structs.ts'
 
 /** Describes share groups (KIP-932). See ShareGroupDescribeRequest.json in Apache Kafka. */
 export const shareGroupDescribe = api(
   { key: 77, name: 'ShareGroupDescribe', versions: [0, 1], flexibleFrom: 0 },
-  {
-    groupIds: array(string()),
-    includeAuthorizedOperations: bool(),
-  },
+  consumerGroupDescribe.request,
   {
     throttleTimeMs: int32(),
     groups: array({
@@ -24,13 +23,7 @@ export const shareGroupDescribe = api(
         clientId: string(),
         clientHost: string(),
         subscribedTopicNames: array(string()),
-        assignment: struct({
-          topicPartitions: array({
-            topicId: uuid(),
-            topicName: string(),
-            partitions: array(int32()),
-          }),
-        }),
+        assignment: struct(describedAssignment),
       }),
       authorizedOperations: int32({ default: -2147483648 }),
     }),

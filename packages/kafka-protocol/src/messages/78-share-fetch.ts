@@ -12,6 +12,7 @@ import {
   struct,
   uuid,
 } from '../schema.ts'
+import { acknowledgementBatch, leaderAndEpoch, nodeEndpoint, partitionsByTopicId } from './common-structs.ts'
 
 /**
  * A member of a share group acquires records, and acknowledges earlier ones (KIP-932). See ShareFetchRequest.json in Apache
@@ -35,17 +36,10 @@ export const shareFetch = api(
       partitions: array({
         partitionIndex: int32(),
         partitionMaxBytes: int32({ until: 0 }),
-        acknowledgementBatches: array({
-          firstOffset: int64(),
-          lastOffset: int64(),
-          acknowledgeTypes: array(int8()),
-        }),
+        acknowledgementBatches: array(acknowledgementBatch),
       }),
     }),
-    forgottenTopicsData: array({
-      topicId: uuid(),
-      partitions: array(int32()),
-    }),
+    forgottenTopicsData: array(partitionsByTopicId),
   },
   {
     throttleTimeMs: int32(),
@@ -60,10 +54,7 @@ export const shareFetch = api(
         errorMessage: string({ nullableSince: 0, default: null }),
         acknowledgeErrorCode: int16(),
         acknowledgeErrorMessage: string({ nullableSince: 0, default: null }),
-        currentLeader: struct({
-          leaderId: int32(),
-          leaderEpoch: int32(),
-        }),
+        currentLeader: struct(leaderAndEpoch),
         records: records({ nullableSince: 0, nullableUntil: 0 }),
         acquiredRecords: array({
           firstOffset: int64(),
@@ -72,12 +63,7 @@ export const shareFetch = api(
         }),
       }),
     }),
-    nodeEndpoints: array({
-      nodeId: int32(),
-      host: string(),
-      port: int32(),
-      rack: string({ nullableSince: 0, default: null }),
-    }),
+    nodeEndpoints: array(nodeEndpoint),
   },
 )
 export type ShareFetchRequest = Infer<typeof shareFetch.request>

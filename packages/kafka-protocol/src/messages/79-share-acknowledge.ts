@@ -1,4 +1,5 @@
-import { api, array, bool, type Infer, int8, int16, int32, int64, string, struct, uuid } from '../schema.ts'
+import { api, array, bool, type Infer, int16, int32, string, struct, uuid } from '../schema.ts'
+import { acknowledgementBatch, leaderAndEpoch, nodeEndpoint } from './common-structs.ts'
 
 /**
  * A member of a share group acknowledges records that it acquired (KIP-932). See ShareAcknowledgeRequest.json in Apache Kafka.
@@ -14,11 +15,7 @@ export const shareAcknowledge = api(
       topicId: uuid(),
       partitions: array({
         partitionIndex: int32(),
-        acknowledgementBatches: array({
-          firstOffset: int64(),
-          lastOffset: int64(),
-          acknowledgeTypes: array(int8()),
-        }),
+        acknowledgementBatches: array(acknowledgementBatch),
       }),
     }),
   },
@@ -33,18 +30,10 @@ export const shareAcknowledge = api(
         partitionIndex: int32(),
         errorCode: int16(),
         errorMessage: string({ nullableSince: 0, default: null }),
-        currentLeader: struct({
-          leaderId: int32(),
-          leaderEpoch: int32(),
-        }),
+        currentLeader: struct(leaderAndEpoch),
       }),
     }),
-    nodeEndpoints: array({
-      nodeId: int32(),
-      host: string(),
-      port: int32(),
-      rack: string({ nullableSince: 0, default: null }),
-    }),
+    nodeEndpoints: array(nodeEndpoint),
   },
 )
 export type ShareAcknowledgeRequest = Infer<typeof shareAcknowledge.request>

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int8, int16, int32, int64, string, uuid } from '../schema.ts'
+import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
+import { stateBatch } from './common-structs.ts'
 
 /**
  * The leader of a share partition reads its stored state (KIP-932).
@@ -25,12 +26,7 @@ export const readShareGroupState = api(
         errorMessage: string({ nullableSince: 0, default: null }),
         stateEpoch: int32(),
         startOffset: int64(),
-        stateBatches: array({
-          firstOffset: int64(),
-          lastOffset: int64(),
-          deliveryState: int8(),
-          deliveryCount: int16(),
-        }),
+        stateBatches: array(stateBatch),
       }),
     }),
   },

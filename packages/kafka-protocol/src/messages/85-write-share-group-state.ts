@@ -1,4 +1,6 @@
-import { api, array, type Infer, int8, int16, int32, int64, string, uuid } from '../schema.ts'
+import { api, array, type Infer, int32, int64, string, uuid } from '../schema.ts'
+import { initializeShareGroupState } from './83-initialize-share-group-state.ts'
+import { stateBatch } from './common-structs.ts'
 
 /**
  * The leader of a share partition stores changes to its state (KIP-932). See WriteShareGroupStateRequest.json in Apache Kafka.
@@ -15,25 +17,11 @@ export const writeShareGroupState = api(
         leaderEpoch: int32(),
         startOffset: int64(),
         deliveryCompleteCount: int32({ since: 1, default: -1, ignorable: true }),
-        stateBatches: array({
-          firstOffset: int64(),
-          lastOffset: int64(),
-          deliveryState: int8(),
-          deliveryCount: int16(),
-        }),
+        stateBatches: array(stateBatch),
       }),
     }),
   },
-  {
-    results: array({
-      topicId: uuid(),
-      partitions: array({
-        partition: int32(),
-        errorCode: int16(),
-        errorMessage: string({ nullableSince: 0, default: null }),
-      }),
-    }),
-  },
+  initializeShareGroupState.response,
 )
 export type WriteShareGroupStateRequest = Infer<typeof writeShareGroupState.request>
 export type WriteShareGroupStateResponse = Infer<typeof writeShareGroupState.response>

@@ -1,4 +1,5 @@
-import { api, array, type Infer, int16, int32, string, uuid } from '../schema.ts'
+import { api, array, type Infer, int32, string, uuid } from '../schema.ts'
+import { initializeShareGroupState } from './83-initialize-share-group-state.ts'
 
 /**
  * The group coordinator deletes the stored state of share partitions (KIP-932).
@@ -15,16 +16,7 @@ export const deleteShareGroupState = api(
       }),
     }),
   },
-  {
-    results: array({
-      topicId: uuid(),
-      partitions: array({
-        partition: int32(),
-        errorCode: int16(),
-        errorMessage: string({ nullableSince: 0, default: null }),
-      }),
-    }),
-  },
+  initializeShareGroupState.response,
 )
 export type DeleteShareGroupStateRequest = Infer<typeof deleteShareGroupState.request>
 export type DeleteShareGroupStateResponse = Infer<typeof deleteShareGroupState.response>

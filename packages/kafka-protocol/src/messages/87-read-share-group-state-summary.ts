@@ -1,4 +1,5 @@
 import { api, array, type Infer, int16, int32, int64, string, uuid } from '../schema.ts'
+import { readShareGroupState } from './84-read-share-group-state.ts'
 
 /**
  * The group coordinator reads the start offsets of share partitions (KIP-932).
@@ -6,16 +7,7 @@ import { api, array, type Infer, int16, int32, int64, string, uuid } from '../sc
  */
 export const readShareGroupStateSummary = api(
   { key: 87, name: 'ReadShareGroupStateSummary', versions: [0, 1], flexibleFrom: 0 },
-  {
-    groupId: string(),
-    topics: array({
-      topicId: uuid(),
-      partitions: array({
-        partition: int32(),
-        leaderEpoch: int32(),
-      }),
-    }),
-  },
+  readShareGroupState.request,
   {
     results: array({
       topicId: uuid(),
