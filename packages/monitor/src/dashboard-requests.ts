@@ -1,4 +1,5 @@
 import { createHash, timingSafeEqual } from 'node:crypto'
+import { tryParseJson } from '@vivarium/platform/internal/base'
 import { z } from 'zod'
 import type { Silence } from './records.ts'
 
@@ -44,12 +45,8 @@ export function dashboardRequests(service: DashboardService, access: Access) {
       if (bytes.length + chunk.length > maxBodyBytes) return refuse(413, 'The body is too large')
       bytes = Buffer.concat([bytes, chunk])
     }
-    let given: z.infer<typeof change>
-    try {
-      given = change.parse(JSON.parse(bytes.toString()))
-    } catch {
-      return refuse(400, 'The body must be JSON with key, silence and ts')
-    }
+    const { data: given } = change.safeParse(tryParseJson(bytes.toString()))
+    if (given === undefined) return refuse(400, 'The body must be JSON with key, silence and ts')
     await service.setSilence(given.key, given.silence, given.ts)
     return json(200, '{}')
   }

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { AlertRecord, BrokersRecord, LogRecord, MetricsRecord } from './records.ts'
 
 interface Kinds {
@@ -42,8 +43,7 @@ export class Journal {
 
   add<K extends keyof Kinds>(kind: K, record: Kinds[K]): void {
     if (kind === 'log' && this.#isFlood(record as LogRecord)) return
-    const kept = this.#kinds.get(kind) ?? { entries: [], length: 0 }
-    this.#kinds.set(kind, kept)
+    const kept = getOrInsert(this.#kinds, kind, () => ({ entries: [], length: 0 }))
     const json = JSON.stringify({ kind, record })
     kept.entries.push({ sequence: ++this.#sequence, json })
     kept.length += json.length

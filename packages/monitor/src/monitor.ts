@@ -15,6 +15,7 @@ import type { AlertRecord, MonitorStatus, Silence } from './records.ts'
 import type { Sample } from './rules/engine.ts'
 import { SavedFile } from './saved-file.ts'
 import { StatusBoard } from './status-board.ts'
+import { within } from './within.ts'
 import type { MonitorWorld } from './world.ts'
 
 const tickMs = 250
@@ -90,14 +91,8 @@ export class Monitor {
       clock.every(refreshMs, () => this.#refresh(parts)),
       clock.every(saveMs, () => void this.#save(parts)),
     ]
-    background(
-      this.#repeat(tickMs, () => alerter.tick()),
-      this.#fail,
-    )
-    background(
-      this.#repeat(reloadMs, () => alerter.reload()),
-      this.#fail,
-    )
+    this.#repeat(tickMs, () => alerter.tick()).catch(this.#fail)
+    this.#repeat(reloadMs, () => alerter.reload()).catch(this.#fail)
     const { servers, bootstrapServers } = this.#config
     const brokers = bootstrapServers.length === 0 ? '' : `the brokers at ${bootstrapServers.join(',')}`
     log.info(
@@ -251,13 +246,8 @@ export class Monitor {
   }
 
   async #close(parts: Parts): Promise<void> {
-    const done = new AbortController()
     const closing = Promise.all([parts.collector.stop(), parts.publisher.stop()])
-    await Promise.all([
-      parts.alerter.stop(),
-      Promise.race([closing, sleep(this.#world.clock, closeMs, done.signal)]),
-    ])
-    done.abort()
+    await Promise.all([parts.alerter.stop(), within(this.#world.clock, closeMs, closing)])
     await Promise.all([this.#save(parts), parts.pair?.sync()])
     await parts.pair?.stop()
   }

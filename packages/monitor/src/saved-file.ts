@@ -1,4 +1,5 @@
 import type { Disk, Log } from '@vivarium/platform'
+import { nullIfMissing } from '@vivarium/platform/internal/base'
 
 /** A JSON file that keeps state between runs. The monitor must keep alerting on a full disk, so a failed write is only reported. */
 export class SavedFile<T> {
@@ -17,12 +18,8 @@ export class SavedFile<T> {
 
   /** null if there is no file yet. Rejects if it cannot be read. */
   async read(): Promise<T | null> {
-    try {
-      return JSON.parse((await this.#world.disk.readFile(this.path)).toString('utf8')) as T
-    } catch (error) {
-      if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-      throw error
-    }
+    const bytes = await this.#world.disk.readFile(this.path).catch(nullIfMissing)
+    return bytes && (JSON.parse(bytes.toString('utf8')) as T)
   }
 
   /**

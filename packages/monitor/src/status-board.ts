@@ -1,5 +1,6 @@
+import type { Alerter } from './alerts/alerter.ts'
 import { Journal } from './journal.ts'
-import type { AlertRecord, BrokersRecord, MetricsRecord, MonitorStatus, Silence } from './records.ts'
+import type { AlertRecord, BrokersRecord, MetricsRecord, MonitorStatus } from './records.ts'
 import type { Sample } from './rules/engine.ts'
 
 const maxHistory = 100
@@ -11,7 +12,7 @@ export class StatusBoard {
   readonly #startedMs: number
   readonly #servers = new Map<string, MetricsRecord>()
   #brokers: BrokersRecord | null = null
-  #history: AlertRecord[] = []
+  history: readonly AlertRecord[] = []
   #changes = 0
 
   constructor(cluster: string, startedMs: number) {
@@ -29,29 +30,18 @@ export class StatusBoard {
   addTransitions(transitions: readonly AlertRecord[]): void {
     for (const alert of transitions) this.journal.add('alert', alert)
     const sent = transitions.filter(({ state }) => state === 'firing' || state === 'resolved')
-    this.#history = [...this.#history, ...sent].slice(-maxHistory)
+    this.history = [...this.history, ...sent].slice(-maxHistory)
     this.#changes++
-  }
-
-  get history(): readonly AlertRecord[] {
-    return this.#history
   }
 
   /** Takes the history of the active monitor. */
   mirror(history: readonly AlertRecord[]): void {
-    const known = new Set(this.#history.map(({ id }) => id))
+    const known = new Set(this.history.map(({ id }) => id))
     this.addTransitions(history.filter(({ id }) => !known.has(id)))
-    this.#history = [...history]
+    this.history = [...history]
   }
 
-  status(
-    now: {
-      readonly ageMs: number
-      readonly alerts: AlertRecord[]
-      readonly notifier: { readonly silencesToSave: [string, Silence][] }
-    },
-    known: string | null,
-  ): MonitorStatus {
+  status(now: Pick<Alerter, 'ageMs' | 'alerts' | 'notifier'>, known: string | null): MonitorStatus {
     const version = `${this.#startedMs}-${this.#changes}`
     return {
       cluster: this.#cluster,
@@ -60,7 +50,7 @@ export class StatusBoard {
       brokers: this.#brokers,
       version,
       silences: now.notifier.silencesToSave,
-      ...(known !== version && { alerts: now.alerts, history: this.#history }),
+      ...(known !== version && { alerts: now.alerts, history: [...this.history] }),
     }
   }
 }

@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { nodeDisk } from '@vivarium/platform/node'
-import { AlertSettingsFile, parseAlertSettings } from '../src/alerts/alert-settings.ts'
+import { alertSettingsReader, parseAlertSettings } from '../src/alerts/alert-settings.ts'
 import { Story } from './scenes.ts'
 
 const parse = (settings: object) => parseAlertSettings(JSON.stringify(settings), 'alerts.json')
@@ -51,8 +51,8 @@ test('a file that is missing for a moment, while an editor saves it, changes not
   const folder = mkdtempSync(join(tmpdir(), 'vivarium-alerts-'))
   t.after(() => rmSync(folder, { recursive: true }))
   const path = join(folder, 'alerts.json')
-  const file = new AlertSettingsFile(path, nodeDisk)
-  const receivers = async () => (await file.readIfChanged())?.receivers.length
+  const readIfChanged = alertSettingsReader(path, nodeDisk)
+  const receivers = async () => (await readIfChanged())?.receivers.length
   assert.equal(await receivers(), 0)
   const save = () => writeFileSync(path, '{ "receivers": [{ "url": "https://example.com/alerts" }] }')
   save()

@@ -49,44 +49,34 @@ export function parseAlertSettings(text: string, path: string, restartSeconds?: 
   return { rules: [...withChanges(rules, path, restartSeconds), ...own], receivers, heartbeat }
 }
 
-/** Reloads the file when it changes. */
-export class AlertSettingsFile {
-  readonly #path: string
-  readonly #disk: Disk
-  readonly #restartSeconds: number | undefined
+/**
+ * Returns a function that reloads the file. It resolves to the settings if they are new since the last call, else to null. A missing
+ * file is an empty one, but only from the second call on: some editors remove a file for a moment while they save it. It rejects
+ * with a ConfigError, once per error.
+ */
+export function alertSettingsReader(path: string, disk: Disk, restartSeconds?: number) {
   /** The text of the file, or why there is none. */
-  #seen: string | null = null
-  #wasMissing = false
-
-  constructor(path: string, disk: Disk, restartSeconds?: number) {
-    this.#restartSeconds = restartSeconds
-    this.#path = path
-    this.#disk = disk
-  }
-
-  /**
-   * The settings if they are new since the last call, else null. A missing file is an empty one, but only from the second call on:
-   * some editors remove a file for a moment while they save it. Rejects with a ConfigError, once per error.
-   */
-  async readIfChanged(): Promise<AlertSettings | null> {
+  let last: string | null = null
+  let wasMissing = false
+  return async (): Promise<AlertSettings | null> => {
     let text = '{}'
     let problem: string | null = null
     let isMissing = false
     try {
-      text = decodeText(await this.#disk.readFile(this.#path))
+      text = decodeText(await disk.readFile(path))
     } catch (error) {
       const { code, message } = error as NodeJS.ErrnoException
       isMissing = code === 'ENOENT'
       if (!isMissing) problem = message
     }
-    const isBeingSaved = isMissing && !this.#wasMissing && this.#seen !== null
-    this.#wasMissing = isMissing
+    const isBeingSaved = isMissing && !wasMissing && last !== null
+    wasMissing = isMissing
     if (isBeingSaved) return null
     const seen = problem ?? text
-    if (seen === this.#seen) return null
-    this.#seen = seen
-    if (problem === null) return parseAlertSettings(text, this.#path, this.#restartSeconds)
+    if (seen === last) return null
+    last = seen
+    if (problem === null) return parseAlertSettings(text, path, restartSeconds)
     const fix = 'make it a file that the monitor can read; docs/alerts.md has an example'
-    throw new ConfigError({ key: this.#path, problem: `cannot be read: ${problem}`, fix })
+    throw new ConfigError({ key: path, problem: `cannot be read: ${problem}`, fix })
   }
 }

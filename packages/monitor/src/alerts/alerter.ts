@@ -1,9 +1,9 @@
-import { sleep } from '@vivarium/platform'
 import type { MonitorConfig } from '../config.ts'
 import type { AlertRecord, Silence } from '../records.ts'
 import { RuleClock } from '../rule-clock.ts'
 import { type EngineState, RuleEngine, type Sample } from '../rules/engine.ts'
 import { type OwnHealth, sampleTimes, type View } from '../rules/view.ts'
+import { within } from '../within.ts'
 import { annotator } from './annotate.ts'
 import { backdateAbsences, Claims, type ClaimsState, type Handover, inOwnTime } from './handover.ts'
 import { type Incident, Incidents } from './incidents.ts'
@@ -93,14 +93,12 @@ export class Alerter {
   }
 
   get state(): AlerterState {
-    const silences = this.notifier.silencesToSave
-    const { state: claims } = this.#claims
     return {
       engine: this.#engine.state,
       incidents: this.#incidents.state,
       unsent: this.#unsent,
-      silences,
-      claims,
+      silences: this.notifier.silencesToSave,
+      claims: this.#claims.state,
     }
   }
 
@@ -195,8 +193,7 @@ export class Alerter {
   /** Evaluates the rules if that is due. Call it several times a second. */
   tick(): void {
     this.#advance()
-    const { view } = this
-    const { notifier } = this
+    const { view, notifier } = this
     if (!this.#isDirty && view.nowMs - this.#evaluatedMs < evaluateMs) return
     this.#isDirty = false
     this.#evaluatedMs = view.nowMs
@@ -246,9 +243,7 @@ export class Alerter {
     })
   }
 
-  async #withinTimeout(writing: Promise<void>): Promise<void> {
-    const done = new AbortController()
-    await Promise.race([writing, sleep(this.#world.clock, saveTimeoutMs, done.signal)])
-    done.abort()
+  #withinTimeout(writing: Promise<void>): Promise<void> {
+    return within(this.#world.clock, saveTimeoutMs, writing)
   }
 }

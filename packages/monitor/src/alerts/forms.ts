@@ -144,12 +144,9 @@ function slackText(text: string): string {
 
 /** Never splits a surrogate pair, which some receivers reject. */
 function shortened(text: string, length: number): string {
-  return text.length <= length
-    ? text
-    : `${text
-        .slice(0, length - 1)
-        .toWellFormed()
-        .replace(/\ufffd$/, '')}…`
+  if (text.length <= length) return text
+  const kept = text.slice(0, length - 1).toWellFormed()
+  return `${kept.replace(/\ufffd$/, '')}…`
 }
 
 /** PagerDuty's Events API v2. */

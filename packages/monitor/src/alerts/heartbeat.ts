@@ -1,16 +1,12 @@
-import { background, type Clock, type Log } from '@vivarium/platform'
-import { type Endpoint, postJson, type Transport } from './transport.ts'
+import { background, type Log } from '@vivarium/platform'
+import { type Endpoint, postJson, type TransportWorld } from './transport.ts'
 
 /** A dead man's switch: a service that raises an alarm when the monitor's heartbeats stop. */
 export interface Heartbeat extends Endpoint {
   readonly everySeconds: number
 }
 
-interface World {
-  clock: Clock
-  log: Log
-  transport: Transport
-}
+type World = TransportWorld & { log: Log }
 
 /** A heartbeat that was not accepted is retried after this time at the latest. */
 const retryBackoffMs = 10_000

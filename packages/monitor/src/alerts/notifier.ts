@@ -3,7 +3,7 @@ import type { MonitorConfig } from '../config.ts'
 import type { AlertRecord, Silence } from '../records.ts'
 import type { Rule } from '../rules/rule.ts'
 import { isSilencedBy } from '../silencing.ts'
-import { type AlertSettings, AlertSettingsFile, parseAlertSettings } from './alert-settings.ts'
+import { type AlertSettings, alertSettingsReader, parseAlertSettings } from './alert-settings.ts'
 import { type Heartbeat, HeartbeatSender } from './heartbeat.ts'
 import { acknowledgementKey } from './impact.ts'
 import type { OutboxWorld } from './outbox.ts'
@@ -43,7 +43,7 @@ export class Notifier {
   readonly silences: Map<string, Silence>
   readonly #config: MonitorConfig
   readonly #world: OutboxWorld
-  readonly #file: AlertSettingsFile | null
+  readonly #readIfChanged: (() => Promise<AlertSettings | null>) | null
   readonly #heartbeat: HeartbeatSender
   #settings: AlertSettings
   /** The endpoints in use, as JSON. */
@@ -56,8 +56,8 @@ export class Notifier {
     this.#config = config
     this.#world = world
     this.silences = new Map(silences)
-    this.#file =
-      alertsFile === undefined ? null : new AlertSettingsFile(alertsFile, world.disk, restartSeconds)
+    this.#readIfChanged =
+      alertsFile === undefined ? null : alertSettingsReader(alertsFile, world.disk, restartSeconds)
     this.#settings = parseAlertSettings('{}', 'alerts.json', restartSeconds)
     this.receivers = new Receivers(config.stateDirectory, world, this.isSilenced, this.#isAcknowledged)
     this.#heartbeat = new HeartbeatSender(config.cluster, world)
@@ -133,7 +133,7 @@ export class Notifier {
   /** Returns whether there are new settings. */
   async #readFile(): Promise<boolean> {
     try {
-      const changed = (await this.#file?.readIfChanged()) ?? null
+      const changed = (await this.#readIfChanged?.()) ?? null
       if (changed === null) return false
       this.#settings = changed
       this.#fileProblem = null

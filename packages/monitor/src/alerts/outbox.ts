@@ -4,8 +4,9 @@ import type { ReceiverTrouble } from '../rules/view.ts'
 import { SavedFile } from '../saved-file.ts'
 import { AlertQueue } from './alert-queue.ts'
 import { alertmanagerResendMs, alertsPerPost } from './forms.ts'
+import { episodeOf } from './impact.ts'
 import { type Receiver, send } from './receiver.ts'
-import { Reminders } from './reminders.ts'
+import { reminders } from './reminders.ts'
 import { isRoutedTo } from './routing.ts'
 import type { Transport } from './transport.ts'
 
@@ -35,8 +36,7 @@ export class Outbox {
   readonly #saved: SavedFile<AlertRecord[]>
   readonly #world: OutboxWorld
   readonly #isSilenced: (alert: AlertRecord) => boolean
-  readonly #isAcknowledged: (alert: AlertRecord) => boolean
-  readonly #reminders: Reminders | null
+  readonly #reminders: ReturnType<typeof reminders> | null
   #queue = new AlertQueue()
   #notified: () => readonly AlertRecord[] = () => []
   #resendAtMs = 0
@@ -57,8 +57,7 @@ export class Outbox {
   ) {
     // PagerDuty escalates by its own policy.
     const { remindMinutes = receiver.form === 'pagerduty' ? 0 : defaultRemindMinutes } = receiver
-    this.#reminders = remindMinutes === 0 ? null : new Reminders(remindMinutes * 60_000)
-    this.#isAcknowledged = isAcknowledged
+    this.#reminders = remindMinutes === 0 ? null : reminders(remindMinutes * 60_000, isAcknowledged)
     this.name = name
     this.file = file
     this.#receiver = receiver
@@ -83,10 +82,10 @@ export class Outbox {
     this.#notified = notified
     const firing = notified()
     const alive = new Set(
-      [...firing, ...(left ?? []).filter(({ state }) => state === 'resolved')].map(nameOf),
+      [...firing, ...(left ?? []).filter(({ state }) => state === 'resolved')].map(episodeOf),
     )
     this.#queue = new AlertQueue(
-      (left ?? firing).filter(one => alive.has(nameOf(one)) && this.#isWanted(one)),
+      (left ?? firing).filter(one => alive.has(episodeOf(one)) && this.#isWanted(one)),
     )
     onOpen()
     await this.#save()
@@ -162,10 +161,10 @@ export class Outbox {
     const nowMs = clock.monotonicMs()
     if (this.#reminders === null || nowMs < this.#resendAtMs) return
     this.#resendAtMs = nowMs + reminderCheckMs
-    const due = this.#reminders.due(this.#notified(), { nowMs, wallMs: clock.wallMs() }, this.#isAcknowledged)
+    const due = this.#reminders(this.#notified(), { nowMs, wallMs: clock.wallMs() })
     if (due.length === 0) return
-    const queued = new Set(this.#queue.alerts.map(nameOf))
-    this.#enqueue(due.filter(alert => !queued.has(nameOf(alert)) && !this.#isSilenced(alert)))
+    const queued = new Set(this.#queue.alerts.map(episodeOf))
+    this.#enqueue(due.filter(alert => !queued.has(episodeOf(alert)) && !this.#isSilenced(alert)))
   }
 
   #enqueue(alerts: readonly AlertRecord[]): void {
@@ -197,18 +196,13 @@ export class Outbox {
 
   async #deliverAll(): Promise<void> {
     const { clock, log } = this.#world
-    await sleep(clock, groupWaitMs, this.#closing.signal)
-    for (;;) {
-      if (this.#isClosed) return
+    const { signal } = this.#closing
+    await sleep(clock, groupWaitMs, signal)
+    while (!this.#isClosed) {
       const together = this.#next()
       if (together.length === 0) return
       this.#queue.posting(together)
-      const { outcome, reason, warning } = await send(
-        this.#receiver,
-        together,
-        this.#world,
-        this.#closing.signal,
-      )
+      const { outcome, reason, warning } = await send(this.#receiver, together, this.#world, signal)
       if (this.#isClosed) return
       if (outcome === 'failed') {
         const delayMs = backoff(retries, this.#failures++)
@@ -233,9 +227,4 @@ export class Outbox {
       void this.#save()
     }
   }
-}
-
-/** Identifies one episode of an alert. */
-function nameOf({ fingerprint, startsAt }: AlertRecord): string {
-  return `${fingerprint} ${startsAt}`
 }

@@ -1,6 +1,6 @@
-import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import type { AlertRecord } from '../records.ts'
+import { hashOf } from '../rules/hash.ts'
 import type { ReceiverTrouble } from '../rules/view.ts'
 import { Outbox, type OutboxWorld } from './outbox.ts'
 import type { Receiver } from './receiver.ts'
@@ -9,8 +9,7 @@ import type { Receiver } from './receiver.ts'
 export class Receivers {
   readonly #directory: string
   readonly #world: OutboxWorld
-  readonly #isSilenced: (alert: AlertRecord) => boolean
-  readonly #isAcknowledged: ((alert: AlertRecord) => boolean) | undefined
+  readonly #newOutbox: (named: Named) => Outbox
   /** By the receiver's settings and position in the list. */
   readonly #outboxes = new Map<string, Outbox>()
   /** Ids of the notifications that the other monitor of a pair delivers. */
@@ -22,10 +21,10 @@ export class Receivers {
     isSilenced: (alert: AlertRecord) => boolean,
     isAcknowledged?: (alert: AlertRecord) => boolean,
   ) {
-    this.#isAcknowledged = isAcknowledged
     this.#directory = directory
     this.#world = world
-    this.#isSilenced = isSilenced
+    this.#newOutbox = ({ receiver, name, file }) =>
+      new Outbox(receiver, { name, file, path: this.#pathOf(file) }, world, isSilenced, isAcknowledged)
   }
 
   /** Replaces the list. New receivers get the alerts that `firing` returns. */
@@ -40,15 +39,10 @@ export class Receivers {
       if (!files.has(outbox.file)) await this.#remove(outbox.file)
     }
     const earlier = new Set<string>()
-    for (const [key, { receiver, name, file, earlierFile }] of wanted) {
+    for (const [key, one] of wanted) {
       if (this.#outboxes.has(key)) continue
-      const outbox = new Outbox(
-        receiver,
-        { name, file, path: this.#pathOf(file) },
-        this.#world,
-        this.#isSilenced,
-        this.#isAcknowledged,
-      )
+      const { file, earlierFile } = one
+      const outbox = this.#newOutbox(one)
       await outbox.open(firing, this.#pathOf(earlierFile), () => {
         this.#outboxes.set(key, outbox)
         outbox.cede(this.#ceded)
@@ -138,12 +132,8 @@ export function named(receivers: readonly Receiver[]): Named[] {
     return {
       receiver,
       name: `${host}${number(`host ${host}`)}`,
-      file: `outbox-${hashOf(own)}${number(own)}.json`,
-      earlierFile: `outbox-${hashOf(index)}.json`,
+      file: `outbox-${hashOf(own).slice(0, 8)}${number(own)}.json`,
+      earlierFile: `outbox-${hashOf(index).slice(0, 8)}.json`,
     }
   })
-}
-
-function hashOf(text: string): string {
-  return createHash('sha1').update(text).digest('hex').slice(0, 8)
 }

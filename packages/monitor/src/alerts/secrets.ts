@@ -24,8 +24,8 @@ export class Secrets {
     return {
       ...{ form, minimum, from, to, match, remindMinutes },
       ...(await this.#endpoint(given, key, form === 'email' ? ['smtp:', 'smtps:'] : ['http:', 'https:'])),
-      secret: await this.#optional(given.secret, `${key}.secret`),
-      routingKey: await this.#optional(given.routingKey, `${key}.routingKey`),
+      secret: await this.#read(given.secret, `${key}.secret`),
+      routingKey: await this.#read(given.routingKey, `${key}.routingKey`),
     }
   }
 
@@ -43,14 +43,14 @@ export class Secrets {
   ): Promise<Endpoint> {
     const { basicAuth } = given
     const url = await this.#read(given.url, `${key}.url`)
-    const proxy = await this.#optional(given.proxy, `${key}.proxy`)
+    const proxy = await this.#read(given.proxy, `${key}.proxy`)
     checkUrl(url, `${key}.url`, schemes)
     if (proxy !== undefined) checkUrl(proxy, `${key}.proxy`, ['http:', 'https:'])
     return {
       url,
       proxy,
       tls: given.tls && (await this.#tls(given.tls, url, `${key}.tls`)),
-      bearerToken: await this.#optional(given.bearerToken, `${key}.bearerToken`),
+      bearerToken: await this.#read(given.bearerToken, `${key}.bearerToken`),
       basicAuth: basicAuth && {
         ...basicAuth,
         password: await this.#read(basicAuth.password, `${key}.basicAuth.password`),
@@ -70,9 +70,9 @@ export class Secrets {
         fix: 'start it with https://',
       })
     const pem = {
-      ca: await this.#optional(given.ca, `${key}.ca`),
-      cert: await this.#optional(given.cert, `${key}.cert`),
-      key: await this.#optional(given.key, `${key}.key`),
+      ca: await this.#read(given.ca, `${key}.ca`),
+      cert: await this.#read(given.cert, `${key}.cert`),
+      key: await this.#read(given.key, `${key}.key`),
     }
     try {
       // A secure context ignores a `ca` that is not a certificate.
@@ -85,12 +85,10 @@ export class Secrets {
     return { ...given, ...pem }
   }
 
-  async #optional(secret: Secret | undefined, key: string): Promise<string | undefined> {
-    return secret === undefined ? undefined : this.#read(secret, key)
-  }
-
-  async #read(secret: Secret, key: string): Promise<string> {
-    if (typeof secret === 'string') return secret
+  #read(secret: Secret, key: string): Promise<string>
+  #read(secret: Secret | undefined, key: string): Promise<string | undefined>
+  async #read(secret: Secret | undefined, key: string): Promise<string | undefined> {
+    if (typeof secret !== 'object') return secret
     if ('env' in secret) {
       const value = Object.hasOwn(this.#env, secret.env) ? this.#env[secret.env]!.trim() : ''
       if (value !== '') return value

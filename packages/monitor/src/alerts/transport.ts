@@ -52,7 +52,7 @@ function separated(endpoint: Endpoint): Endpoint {
   return { ...endpoint, url: url.href, basicAuth }
 }
 
-interface World {
+export interface TransportWorld {
   clock: Clock
   transport: Transport
 }
@@ -61,7 +61,7 @@ interface World {
 export function postJson(
   endpoint: Endpoint,
   { body, headers }: { body: string; headers?: Record<string, string> },
-  { clock, transport }: World,
+  { clock, transport }: TransportWorld,
   closing: AbortSignal,
 ): ReturnType<Transport['post']> {
   const { url, proxy, tls, basicAuth, bearerToken } = separated(endpoint)
@@ -84,7 +84,7 @@ export function postJson(
 export function sendMail(
   endpoint: Endpoint,
   mail: Mail,
-  { clock, transport }: World,
+  { clock, transport }: TransportWorld,
   closing: AbortSignal,
 ): ReturnType<Transport['mail']> {
   return withTimeout(clock, closing, signal => transport.mail({ ...separated(endpoint), mail, signal }))

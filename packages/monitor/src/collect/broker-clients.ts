@@ -1,4 +1,4 @@
-import { Cluster, type ClusterOptions } from '@vivarium/kafka-client'
+import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 
 /** A broker that takes longer to respond to a probe counts as down. */
 const timeoutMs = 3_000
@@ -36,4 +36,13 @@ export class BrokerClients {
     this.#isClosed = true
     return this.keep(new Set())
   }
+}
+
+/** Timeouts of the cluster-wide clients that scrape. */
+export const scrapeTimeouts = { connectTimeoutMs: 2_000, requestTimeoutMs: 5_000, retryForMs: 2_000 }
+
+/** A handler for `catch`. A broker can fail in the middle of a scrape; the next probe reports that. */
+export function nullIfUnavailable(error: unknown): null {
+  if (error instanceof KafkaError) return null
+  throw error
 }

@@ -1,9 +1,11 @@
 import { Cluster, type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { describeLogDirs, errorCode, listOffsets, metadata } from '@vivarium/kafka-protocol'
 import { byTopic } from '@vivarium/kafka-protocol/internal'
-import { type Clock, sleep } from '@vivarium/platform'
+import type { Clock } from '@vivarium/platform'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { BrokerStatus, BrokersRecord } from '../records.ts'
-import { BrokerClients } from './broker-clients.ts'
+import { within } from '../within.ts'
+import { BrokerClients, nullIfUnavailable, scrapeTimeouts } from './broker-clients.ts'
 import { BrokerMetrics, type Measured, metricsQuery, unmeasured } from './broker-metrics.ts'
 import { absenceWith, BrokerProber, type Probe } from './broker-prober.ts'
 import { CertificateDates } from './certificate-dates.ts'
@@ -21,7 +23,8 @@ const optionalMs = 500
 const debuggingReplicaId = -2
 
 type Disks = Pick<BrokerStatus, 'disk' | 'offlineLogDirs' | 'sizeBytes'>
-type Details = Measured & Disks & Pick<BrokerStatus, 'certificateEndsMs'>
+type Details = { disks: Disks; measured: Measured; certificate?: Pick<BrokerStatus, 'certificateEndsMs'> }
+const noDetails: Details = { disks: { disk: null, offlineLogDirs: 0 }, measured: unmeasured }
 
 /** Collects the brokers' responses for a sample of the topics' traffic. */
 interface TrafficResponses {
@@ -72,12 +75,7 @@ export class BrokerScraper implements AsyncDisposable {
     this.#last = known
     this.#traffic = new TopicTraffic(client.clock.wallMs())
     this.#stalled = new StalledPartitions(known?.stalled?.names)
-    this.#cluster = new Cluster({
-      ...client,
-      connectTimeoutMs: 2_000,
-      requestTimeoutMs: 5_000,
-      retryForMs: 2_000,
-    })
+    this.#cluster = new Cluster({ ...client, ...scrapeTimeouts })
     this.#clients = new BrokerClients(client)
     const addresses = (known?.brokers ?? []).flatMap(({ id, address }): [number, string][] =>
       address === null ? [] : [[id, address]],
@@ -181,6 +179,7 @@ export class BrokerScraper implements AsyncDisposable {
       .map(id => {
         const isUp = up.has(id)
         if (!isUp) this.problems.delete(`broker-${id}`)
+        const { disks, measured, certificate } = (isUp && this.#details.get(id)) || noDetails
         const holds = holders.filter(holder => holder === id).length
         return {
           id,
@@ -192,7 +191,9 @@ export class BrokerScraper implements AsyncDisposable {
           isController: isUp && id === controllerId,
           leads: partitions.filter(({ leader }) => leader === id).length,
           holds: this.#partitions === null ? (earlier.get(id)?.holds ?? 0) : holds,
-          ...((isUp && this.#details.get(id)) || { ...unmeasured, disk: null, offlineLogDirs: 0 }),
+          ...disks,
+          ...measured,
+          ...certificate,
         }
       })
   }
@@ -201,25 +202,18 @@ export class BrokerScraper implements AsyncDisposable {
   async #readDetails(id: number, address: string, answers: TrafficResponses | null): Promise<void> {
     const at = address.lastIndexOf(':')
     const [disks, measured, certificateEndsMs] = await Promise.all([
-      orNull(this.#readDisks(address, answers?.sizes)),
+      this.#readDisks(address, answers?.sizes).catch(nullIfUnavailable),
       this.#readMetrics(id, answers?.pages),
       this.#certificates.endOf({
         host: address.slice(0, at).replace(/^\[|\]$/g, ''),
         port: Number(address.slice(at + 1)),
       }),
     ])
-    const {
-      disk = null,
-      offlineLogDirs = 0,
-      sizeBytes,
-      certificateEndsMs: _,
-      ...before
-    } = this.#details.get(id) ?? {}
+    const before = this.#details.get(id) ?? noDetails
     this.#details.set(id, {
-      ...(sizeBytes !== undefined && { sizeBytes }),
-      ...(disks ?? { disk, offlineLogDirs }),
-      ...(measured ?? { ...unmeasured, ...before }),
-      ...(certificateEndsMs !== null && { certificateEndsMs }),
+      disks: { ...before.disks, ...disks },
+      measured: measured ?? before.measured,
+      ...(certificateEndsMs !== null && { certificate: { certificateEndsMs } }),
     })
   }
 
@@ -246,8 +240,7 @@ export class BrokerScraper implements AsyncDisposable {
     const name = `broker-${id}`
     const url = metrics?.get(name)
     if (url === undefined) return unmeasured
-    const reader = this.#metrics.get(id) ?? new BrokerMetrics()
-    this.#metrics.set(id, reader)
+    const reader = getOrInsert(this.#metrics, id, () => new BrokerMetrics())
     try {
       const page = await read(`${url}?${metricsQuery}`, client.tls ?? {}, pageTimeoutMs)
       this.problems.delete(name)
@@ -277,7 +270,7 @@ export class BrokerScraper implements AsyncDisposable {
     }
     const byLeader = [...Map.groupBy(partitions, ({ leader }) => up.get(leader))]
     await Promise.all(
-      byLeader.map(([address, led]) => (address === undefined ? null : orNull(readFrom(address, led)))),
+      byLeader.map(([address, led]) => address && readFrom(address, led).catch(nullIfUnavailable)),
     )
     this.#stalled.add(highWatermarks, logEnds, this.#clock.monotonicMs())
     return highWatermarks
@@ -294,34 +287,19 @@ export class BrokerScraper implements AsyncDisposable {
     const read = async () => {
       const lagging = partitions.filter(({ isr, replicas }) => isr.length < replicas.length)
       const topicsOf = (list: readonly Partition[]) => new Set(list.map(({ topic }) => topic))
-      await orNull(
-        this.#minIsr.refresh([...topicsOf(partitions)], topicsOf(lagging), this.#clock.monotonicMs()),
-      )
-      this.#silent =
-        (await orNull(this.#silentTopics.find(partitions, ends, this.#clock.wallMs()))) ?? this.#silent
+      await this.#minIsr
+        .refresh([...topicsOf(partitions)], topicsOf(lagging), this.#clock.monotonicMs())
+        .catch(nullIfUnavailable)
+      const finding = this.#silentTopics.find(partitions, ends, this.#clock.wallMs())
+      this.#silent = (await finding.catch(nullIfUnavailable)) ?? this.#silent
     }
-    const done = new AbortController()
     this.#optional = read().finally(() => {
       this.#optional = null
-      done.abort()
     })
-    await Promise.race([
-      this.#optional,
-      sleep(this.#clock, this.#last === null ? 10 * optionalMs : optionalMs, done.signal),
-    ])
+    await within(this.#clock, this.#last === null ? 10 * optionalMs : optionalMs, this.#optional)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     await Promise.all([this.#cluster.close(), this.#clients.close()])
-  }
-}
-
-/** A broker can fail in the middle of a scrape. The next probe reports that. */
-async function orNull<T>(request: Promise<T>): Promise<T | null> {
-  try {
-    return await request
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    return null
   }
 }

@@ -100,16 +100,16 @@ export class Collector {
   }
 
   /** Calls `task` in a loop. The task returns the interval until its next call. */
-  async #repeat(task: (startedMs: number) => Promise<number>): Promise<void> {
+  #repeat(task: (startedMs: number) => Promise<number>, onEnd?: () => Promise<void>): void {
     const { clock } = this.#world
     const { signal } = this.#stopping
-    while (!signal.aborted) {
-      const intervalMs = await task(clock.monotonicMs())
-      await untilNext(clock, intervalMs, signal)
+    const loop = async () => {
+      while (!signal.aborted) await untilNext(clock, await task(clock.monotonicMs()), signal)
     }
+    background(loop().finally(onEnd), this.#events.fail)
   }
 
-  #emit(sample: Sample, startedMs: number, isNew = true): void {
+  #emit = (sample: Sample, startedMs: number, isNew = true): void => {
     if (!this.#stopping.signal.aborted) this.#events.sample(sample, { startedMs, isNew })
   }
 
@@ -118,14 +118,13 @@ export class Collector {
     const scraper = new ServerScraper(server, { ...this.#world, cluster, tls: zookeeper?.tls })
     const scrapeMs = scrapeIntervalMs >= 5_000 ? scrapeIntervalMs : scrapeIntervalMs * probesPerScrape
     let round = -1
-    const probing = this.#repeat(async startedMs => {
+    this.#repeat(async startedMs => {
       const now = Math.floor((startedMs + earlyMs) / scrapeMs)
       const { record, isScraped } = await scraper.sample(now !== round)
       round = now
       this.#emit({ kind: 'server', record }, startedMs, isScraped)
       return scrapeIntervalMs
     })
-    background(probing, this.#events.fail)
   }
 
   #emitEntry = (record: LogRecord, ageMs: number): void => {
@@ -134,21 +133,18 @@ export class Collector {
   }
 
   #watchKafka(kafka: KafkaSampler): void {
-    const { fail } = this.#events
-    for (const task of kafka.tasks((...sampled) => this.#emit(...sampled)))
-      background(this.#repeat(task), fail)
-    if (kafka.canary !== null) background(kafka.canary.run(this.#stopping.signal), fail)
+    this.#repeat(startedMs => kafka.sampleBrokers(startedMs, this.#emit))
+    this.#repeat(startedMs => kafka.sampleGroups(startedMs, this.#emit))
+    this.#repeat(() => kafka.probeQuorum())
+    if (kafka.canary !== null) background(kafka.canary.run(this.#stopping.signal), this.#events.fail)
   }
 
   #watchLog(log: LogWatcher): void {
     const { name, audit } = log.source
-    const reading = this.#repeat(async () => {
+    const read = async () => {
       await log.read(audit === undefined ? this.#emitEntry : () => {}, () => this.#events.logGrew(name))
       return logsEveryMs
-    })
-    background(
-      reading.finally(() => log.close()),
-      this.#events.fail,
-    )
+    }
+    this.#repeat(read, () => log.close())
   }
 }

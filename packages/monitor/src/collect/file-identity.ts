@@ -1,6 +1,6 @@
 /** Recognises a log file by its inode and its first bytes: renaming keeps both, and rewriting changes the bytes. */
-import { createHash } from 'node:crypto'
 import type { LogFile } from '@vivarium/platform/internal'
+import { hashOf } from '../rules/hash.ts'
 
 const fingerprintBytes = 256
 
@@ -24,8 +24,4 @@ export async function isCopyOf(file: LogFile, id: string): Promise<boolean> {
   const head = Buffer.alloc(Math.min(Number(length), fingerprintBytes))
   const count = await file.read(head, 0)
   return count === head.length && hashOf(head) === hash
-}
-
-function hashOf(bytes: Uint8Array): string {
-  return createHash('sha1').update(bytes).digest('hex').slice(0, 16)
 }

@@ -6,6 +6,7 @@ export interface ScrapeResponses {
   mntr: string
 }
 
+const servingRoles: readonly ServerRole[] = ['leader', 'follower', 'observer', 'standalone', 'read-only']
 const notServing = /not currently serving requests/
 const notAllowed = /^\w{4} is not executed because it is not in the whitelist/
 
@@ -15,53 +16,26 @@ export function parseResponses({
   mntr,
 }: ScrapeResponses): Pick<MetricsRecord, 'role' | 'values' | 'version' | 'error'> {
   if (notServing.test(srvr) || notServing.test(mntr)) return { role: 'looking', values: {} }
-  const server = readSrvr(srvr)
+  const version = /^Zookeeper version: ([^,\n-]+)/m.exec(srvr)?.[1]
+  const zxid = /^Zxid: (\S+)/m.exec(srvr)?.[1] ?? ''
   const values = readMntr(mntr)
-  const state = /^zk_server_state\t(\S+)$/m.exec(mntr)?.[1]
-  const role = asRole(server.mode ?? state)
-  if (server.zxid !== null) {
-    values.zxid_epoch = Number(server.zxid >> 32n)
-    values.zxid_counter = Number(server.zxid & 0xffffffffn)
+  const mode = /^Mode: (\S+)/m.exec(srvr)?.[1] ?? /^zk_server_state\t(\S+)$/m.exec(mntr)?.[1]
+  const role = servingRoles.find(one => one === mode)
+  if (/^0x[0-9a-f]{1,16}$/i.test(zxid)) {
+    values.zxid_epoch = Number(BigInt(zxid) >> 32n)
+    values.zxid_counter = Number(BigInt(zxid) & 0xffffffffn)
   }
   const problems: string[] = []
-  for (const [word, answer] of [
-    ['srvr', srvr],
-    ['mntr', mntr],
-  ] as const) {
+  for (const [word, answer] of Object.entries({ srvr, mntr })) {
     if (notAllowed.test(answer)) problems.push(`${word} is not in 4lw.commands.whitelist of this server`)
     else if (answer.trim() === '') problems.push(`an empty response to ${word}`)
   }
-  if (role === null) problems.push('no role in the responses')
+  if (role === undefined) problems.push('no role in the responses')
   return {
     role: role ?? 'looking',
     values: { ...values, ...latencyOf(values) },
-    ...(server.version === null ? {} : { version: server.version }),
+    ...(version !== undefined && { version }),
     ...(problems.length === 0 ? {} : { error: problems.join('; ') }),
-  }
-}
-
-export interface SrvrAnswer {
-  version: string | null
-  mode: string | null
-  zxid: bigint | null
-  connections: number | null
-  nodeCount: number | null
-}
-
-/** Fields of a `srvr` response; null for each that is missing. */
-export function readSrvr(text: string): SrvrAnswer {
-  const field = (name: string) => new RegExp(`^${name}: (\\S+)`, 'm').exec(text)?.[1] ?? null
-  const number = (name: string) => {
-    const value = field(name)
-    return value === null ? null : Number(value)
-  }
-  const zxid = field('Zxid')
-  return {
-    version: /^Zookeeper version: ([^,\n-]+)/m.exec(text)?.[1] ?? null,
-    mode: field('Mode'),
-    zxid: zxid !== null && /^0x[0-9a-f]{1,16}$/i.test(zxid) ? BigInt(zxid) : null,
-    connections: number('Connections'),
-    nodeCount: number('Node count'),
   }
 }
 
@@ -98,17 +72,4 @@ function latencyOf(values: Record<string, number>): Record<string, number> {
       0,
     )
   return sum('cnt') === 0 ? {} : { cnt_latency: sum('cnt'), sum_latency: sum('sum') }
-}
-
-function asRole(mode: string | null | undefined): ServerRole | null {
-  switch (mode) {
-    case 'leader':
-    case 'follower':
-    case 'observer':
-    case 'standalone':
-    case 'read-only':
-      return mode
-    default:
-      return null
-  }
 }

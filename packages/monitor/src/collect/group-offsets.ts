@@ -8,6 +8,7 @@ import {
 } from '@vivarium/kafka-client'
 import { decodeSubscription, groupProgress, offsetsOf } from '@vivarium/kafka-client/internal'
 import { partitionKey } from '@vivarium/kafka-protocol/internal'
+import { nullIfUnavailable } from './broker-clients.ts'
 
 export interface GroupOffsets extends Pick<GroupInfo, 'groupId' | 'type' | 'state' | 'members'> {
   committed: readonly PartitionOffset[]
@@ -89,17 +90,10 @@ export async function readOffsets(
   partitions: readonly TopicPartition[],
   at: 'earliest' | 'latest' | number,
 ): Promise<Map<string, number>> {
-  const offsets = new Map<string, number>()
   const byLeader = Map.groupBy(partitions, ({ topic, partition }) => cluster.leaderOf(topic, partition))
   byLeader.delete(null)
-  await Promise.all(
-    [...byLeader.values()].map(async led => {
-      try {
-        for (const found of await offsetsOf(cluster, led, at)) offsets.set(partitionKey(found), found.offset)
-      } catch (error) {
-        if (!(error instanceof KafkaError)) throw error
-      }
-    }),
+  const answers = await Promise.all(
+    byLeader.values().map(led => offsetsOf(cluster, led, at).catch(nullIfUnavailable)),
   )
-  return offsets
+  return new Map(answers.flatMap(found => found ?? []).map(one => [partitionKey(one), one.offset]))
 }

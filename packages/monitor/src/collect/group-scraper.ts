@@ -82,19 +82,13 @@ export class GroupScraper {
       groups.some(({ type }) => type === 'share') ? this.#countJobs() : null,
     ])
     // A partly unknown lag would look smaller than it is.
-    const complete = groups
-      .map(group => {
-        const existing = this.#positionsOf(group, ends).filter(one => partitions.has(partitionKey(one)))
-        const unsubscribed = this.#unsubscribed(group, existing)
-        return {
-          group,
-          unsubscribed,
-          positions: existing.filter(({ topic }) => !unsubscribed.includes(topic)),
-        }
-      })
-      .filter(({ positions }) =>
-        positions.every(one => starts.has(partitionKey(one)) && ends.has(partitionKey(one))),
-      )
+    const complete = groups.flatMap(group => {
+      const existing = this.#positionsOf(group, ends).filter(one => partitions.has(partitionKey(one)))
+      const unsubscribed = this.#unsubscribed(group, existing)
+      const positions = existing.filter(({ topic }) => !unsubscribed.includes(topic))
+      const isKnown = positions.map(partitionKey).every(key => starts.has(key) && ends.has(key))
+      return isKnown ? { group, unsubscribed, positions } : []
+    })
     const resting = complete.flatMap(({ group, positions }) => {
       const before = this.#watched.get(group.groupId)?.positions ?? null
       return positions
@@ -116,9 +110,8 @@ export class GroupScraper {
       const record = this.#judge(group, positions, { starts, ends }, earlier, { ts, nowMs })
       this.#watched.get(group.groupId)!.unsubscribed = unsubscribed
       if (unsubscribed.length > 0) record.unsubscribed = unsubscribed
-      return jobs !== null && group.type === 'share'
-        ? { ...record, attempts: jobs.get(group.groupId) ?? [] }
-        : record
+      if (jobs !== null && group.type === 'share') record.attempts = jobs.get(group.groupId) ?? []
+      return record
     })
     return { groups: records, deleted }
   }
@@ -173,16 +166,8 @@ export class GroupScraper {
         const key = partitionKey(position)
         const start = starts.get(key)!
         const end = Math.max(position.offset, start, ends.get(key)!)
-        return [
-          key,
-          {
-            committed: position.offset,
-            start,
-            end,
-            next: this.#readable.of(position),
-            earlier: earlier.get(key) ?? [],
-          },
-        ]
+        const next = this.#readable.of(position)
+        return [key, { committed: position.offset, start, end, next, earlier: earlier.get(key) ?? [] }]
       }),
     )
     const watched = this.#watched.get(groupId) ?? watch()

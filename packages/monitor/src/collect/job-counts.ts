@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Attempts } from '../records.ts'
 import { labelsIn } from './metric-labels.ts'
 
@@ -17,10 +18,8 @@ export function jobCounts(pages: readonly string[]): ReadonlyMap<string, readonl
   for (const line of pages.flatMap(page => page.split('\n'))) {
     if (!line.startsWith(`${metric}{`)) continue
     const { group = '', state, deliveries } = labelsIn(line)
-    const counts = groups.get(group) ?? new Map()
-    groups.set(group, counts)
-    const known = counts.get(Number(deliveries)) ?? { held: 0, released: 0 }
-    counts.set(Number(deliveries), known)
+    const counts = getOrInsert(groups, group, () => new Map())
+    const known = getOrInsert(counts, Number(deliveries), () => ({ held: 0, released: 0 }))
     known[state === 'held' ? 'held' : 'released'] += Number(line.slice(line.lastIndexOf(' ')))
   }
   return new Map(

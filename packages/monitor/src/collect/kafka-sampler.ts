@@ -4,9 +4,10 @@ import type { BrokersRecord } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { View } from '../rules/view.ts'
 import type { MonitorWorld } from '../world.ts'
+import { scrapeTimeouts } from './broker-clients.ts'
 import { BrokerScraper } from './broker-scraper.ts'
 import { Canary } from './canary.ts'
-import { FencedBrokers } from './fenced-brokers.ts'
+import { fencedBrokers } from './fenced-brokers.ts'
 import { GroupScraper } from './group-scraper.ts'
 import type { LogSources } from './log-sources.ts'
 import { QuorumProber } from './quorum-prober.ts'
@@ -30,7 +31,7 @@ export class KafkaSampler {
   readonly #brokers: BrokerScraper
   readonly #quorum: QuorumProber
   /** null without an ensemble. */
-  readonly #fenced: FencedBrokers | null
+  readonly #fenced: ReturnType<typeof fencedBrokers> | null
   readonly #groups: GroupScraper
   #last: BrokersRecord | null = null
   #dueMs = 0
@@ -52,14 +53,9 @@ export class KafkaSampler {
     this.#world = world
     this.#brokers = new BrokerScraper({ cluster, client, metrics, readPage, known: earlier.brokers })
     this.#quorum = new QuorumProber(client, earlier.brokers?.quorum ?? null)
-    this.cluster = new Cluster({
-      ...client,
-      connectTimeoutMs: 2_000,
-      requestTimeoutMs: 5_000,
-      retryForMs: 2_000,
-    })
+    this.cluster = new Cluster({ ...client, ...scrapeTimeouts })
     this.canary = config.canary ? new Canary({ ...client, clientId: 'vivarium-canary' }) : null
-    this.#fenced = servers.length === 0 ? null : new FencedBrokers(config, world, this.cluster)
+    this.#fenced = servers.length === 0 ? null : fencedBrokers(config, world, this.cluster)
     this.#groups = new GroupScraper(cluster, this.cluster, clock, {
       pages: [...metrics.values()],
       tls: client.tls,
@@ -78,20 +74,12 @@ export class KafkaSampler {
     return [...this.#brokers.problems, ...(areUp ? others : [])]
   }
 
-  /** Each task takes one sample, and returns the interval until its next. */
-  tasks(emit: Emit): ((startedMs: number) => Promise<number>)[] {
-    return [
-      startedMs => this.#sampleBrokers(startedMs, emit),
-      startedMs => this.#sampleGroups(startedMs, emit),
-      () => this.#probeQuorum(),
-    ]
-  }
-
   async close(): Promise<void> {
     await Promise.all([this.cluster.close(), this.#quorum.close(), this.#brokers[Symbol.asyncDispose]()])
   }
 
-  async #sampleBrokers(startedMs: number, emit: Emit): Promise<number> {
+  /** This and the next two methods each take one sample, and return the interval until their next. */
+  async sampleBrokers(startedMs: number, emit: Emit): Promise<number> {
     const { clock, logs } = this.#world
     const quorum = this.#quorum.status
     const scraped = await this.#brokers.scrape(
@@ -124,7 +112,7 @@ export class KafkaSampler {
     return brokerProbeMs
   }
 
-  async #probeQuorum(): Promise<number> {
+  async probeQuorum(): Promise<number> {
     const addresses = (this.#last?.brokers ?? []).flatMap(({ isUp, address }) => (isUp ? address! : []))
     const isAnswered = await this.#quorum.probe(addresses)
     if (this.#last === null) return 100
@@ -132,7 +120,7 @@ export class KafkaSampler {
     return isAnswered && (status === null || problem !== null) ? recheckMs : brokerProbeMs
   }
 
-  async #sampleGroups(startedMs: number, emit: Emit): Promise<number> {
+  async sampleGroups(startedMs: number, emit: Emit): Promise<number> {
     try {
       const { groups, deleted } = await this.#groups.scrape()
       this.#groupsProblem = null

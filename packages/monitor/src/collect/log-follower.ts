@@ -29,6 +29,17 @@ interface Seen {
   sizeBytes: number
 }
 
+interface FollowerOptions {
+  path: string
+  files: LogFiles
+  /** Where an earlier follower stopped; null for the beginning, or for the last `maxBacklogBytes`. */
+  position: Position | null
+  maxBacklogBytes?: number
+  onGap: (problem: string) => void
+}
+
+/** Polls without a new byte after which the last entry counts as complete. */
+const quietPollsToFinish = 2
 /** The entries of a chunk are short-lived garbage, and other logs and the probes wait while it is processed. */
 const chunkBytes = 64 * 1024
 
@@ -38,9 +49,7 @@ const chunkBytes = 64 * 1024
  * `poll` is called repeatedly; each call reads at most one chunk, so that a large backlog is read incrementally.
  */
 export class LogFollower {
-  readonly #path: string
-  readonly #files: LogFiles
-  readonly #onGap: (problem: string) => void
+  readonly #options: FollowerOptions
   readonly #buffer = Buffer.alloc(chunkBytes)
   /**
    * The file that was read last, while none is open. `finished`: to its end, after it was rotated. `caught up`: to what was its end
@@ -51,30 +60,15 @@ export class LogFollower {
   #id = ''
   #assembler = new EntryAssembler(0)
   #quietPolls = 0
-  readonly #quietPollsToFinish: number
   #maxBacklogBytes: number
   /** Inode, size and modification time of the file when there was nothing left to do. */
   #restingAt: string | null = null
   /** Whether the last attempt to open the log found no file. */
   isMissing = false
 
-  /**
-   * `position` is where an earlier follower stopped, null for the beginning, or for the last `maxBacklogBytes`. `quietPolls`: polls
-   * without a new byte after which the last entry counts as complete.
-   */
-  constructor(options: {
-    path: string
-    files: LogFiles
-    position: Position | null
-    quietPolls: number
-    maxBacklogBytes?: number
-    onGap: (problem: string) => void
-  }) {
-    this.#path = options.path
-    this.#files = options.files
+  constructor(options: FollowerOptions) {
+    this.#options = options
     this.#last = options.position
-    this.#quietPollsToFinish = options.quietPolls
-    this.#onGap = options.onGap
     this.#maxBacklogBytes = options.maxBacklogBytes ?? Number.POSITIVE_INFINITY
   }
 
@@ -84,7 +78,7 @@ export class LogFollower {
 
   /** Reads the next chunk. `isCaughtUp` is true when there is nothing more to read for now. */
   async poll(): Promise<{ batch: Batch | null; isCaughtUp: boolean }> {
-    const stat = this.#files.stat?.(this.#path)
+    const stat = this.#options.files.stat?.(this.#options.path)
     const version = stat == null ? null : `${stat.inode} ${stat.sizeBytes} ${stat.modifiedMs}`
     if (version !== null && version === this.#restingAt) return { batch: null, isCaughtUp: true }
     this.#restingAt = null
@@ -104,8 +98,8 @@ export class LogFollower {
     }
     this.#quietPolls++
     // A renamed file is abandoned only once it has stopped growing, because the writer may still have it open.
-    const isQuiet = this.#quietPolls >= this.#quietPollsToFinish
-    if ((isQuiet || this.#files.isSpool) && (await this.#isLeftBehind(file))) {
+    const isQuiet = this.#quietPolls >= quietPollsToFinish
+    if ((isQuiet || this.#options.files.isSpool) && (await this.#isLeftBehind(file))) {
       // A spool may have grown between the read and its rotation.
       const isRead = (await file.size()) <= this.#assembler.position
       return { batch: isRead ? await this.#leave('finished') : null, isCaughtUp: false }
@@ -127,14 +121,14 @@ export class LogFollower {
   /** Searches the files, newest first, for the one that was read last, and goes on in it or in its successor. */
   async #openNext(): Promise<boolean> {
     const last = this.#last
-    const isSpool = this.#files.isSpool === true
-    const current = await this.#look(this.#path)
+    const isSpool = this.#options.files.isSpool === true
+    const current = await this.#look(this.#options.path)
     this.isMissing = current === null
     const readsRotated = last !== null || (isSpool && this.#maxBacklogBytes === Number.POSITIVE_INFINITY)
     let successor = current?.id == null ? null : current
     if (last !== null && current?.isLast && current.sizeBytes >= last.offset)
       return last.state !== 'finished' && this.#begin(current, last)
-    const rotated = readsRotated ? await this.#files.rotated(this.#path) : []
+    const rotated = readsRotated ? await this.#options.files.rotated(this.#options.path) : []
     for (const path of rotated.toReversed()) {
       const seen = await this.#look(path, current?.inode)
       if (seen?.isLast) {
@@ -146,8 +140,8 @@ export class LogFollower {
     }
     if (current === null && rotated.length === 0) return false
     if (last !== null && (last.state === undefined || isSpool))
-      this.#onGap(
-        `${this.#path} was rotated away before it was fully read: lines after byte ${last.offset} are lost`,
+      this.#options.onGap(
+        `${this.#options.path} was rotated away before it was fully read: lines after byte ${last.offset} are lost`,
       )
     this.#last = null
     // Other rotated files may be older than the one that is gone. A spool deletes its oldest file first.
@@ -157,7 +151,7 @@ export class LogFollower {
 
   /** `currentInode`: if the last file had this inode, logrotate's `copytruncate` may have moved its content here. */
   async #look(path: string, currentInode?: string): Promise<Seen | null> {
-    const file = await this.#files.open(path)
+    const file = await this.#options.files.open(path)
     if (file === null) return null
     try {
       const last = this.#last?.file
@@ -185,7 +179,7 @@ export class LogFollower {
 
   /** Returns false if the file has been rotated since it was seen. */
   async #begin({ path, inode, id }: Seen, at: Position | null = null): Promise<boolean> {
-    const file = await this.#files.open(path)
+    const file = await this.#options.files.open(path)
     if (file?.inode !== inode) {
       await file?.close()
       return false
@@ -211,7 +205,7 @@ export class LogFollower {
 
   /** Whether the name belongs to another file by now. */
   async #isLeftBehind(file: LogFile): Promise<boolean> {
-    const current = await this.#files.open(this.#path)
+    const current = await this.#options.files.open(this.#options.path)
     this.isMissing = current === null
     await current?.close()
     return current !== null && current.inode !== file.inode

@@ -95,7 +95,7 @@ function parseJson(text: string): LogLine | null {
   })
 }
 
-function jsonIn(text: string): Record<string, unknown> {
+export function jsonIn(text: string): Record<string, unknown> {
   return tryParseJson(text) ?? {}
 }
 

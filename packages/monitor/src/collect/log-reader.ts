@@ -59,7 +59,7 @@ export class LogReader {
     this.#world = world
     this.position = options.position
     this.#zone = new LogZone(source.timeZone)
-    this.#follower = new LogFollower({ ...options, path: source.path, files: world.files, quietPolls: 2 })
+    this.#follower = new LogFollower({ ...options, path: source.path, files: world.files })
   }
 
   /** Whether there is no such file. */

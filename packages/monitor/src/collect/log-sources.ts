@@ -18,7 +18,6 @@ export class LogSources {
   /** The logs that are files, here or elsewhere. */
   readonly followed: FollowedLog[] = []
   readonly topics: readonly LogTopic[]
-  readonly #remote: RemoteLog[] = []
   readonly #shipped: (ShippedLog & { rawTopic: string })[] = []
   readonly #world: MonitorWorld
 
@@ -39,7 +38,8 @@ export class LogSources {
   }
 
   start(signal: AbortSignal, fail: (error: Error) => void): void {
-    for (const log of this.#remote) background(log.follow(signal), fail)
+    for (const { files } of this.followed)
+      if (files instanceof RemoteLog) background(files.follow(signal), fail)
   }
 
   /** The disk with the log of a server or broker, or the one that its agent reports. */
@@ -51,7 +51,7 @@ export class LogSources {
 
   #add(cluster: string, member: Member, kind: LogKind): void {
     const { name, timeZone, logFile, auditFile, logAddress, logTopic } = member
-    const { files, clock, network, secretNetwork = network } = this.#world
+    const { files, clock, secretNetwork: network = this.#world.network } = this.#world
     const log = { cluster, name, timeZone, topic: kind === 'zookeeper' ? topics.logs : topics.brokerLogs }
     if (logFile !== undefined)
       this.followed.push({ ...log, files, path: logFile, skipsAudit: auditFile === logFile })
@@ -68,11 +68,7 @@ export class LogSources {
     }
     if (logAddress !== undefined) {
       const path = `${logAddress}/${kind}`
-      const remote = new RemoteLog(path, parseChannelAddress(logAddress)!, kind, {
-        clock,
-        network: secretNetwork,
-      })
-      this.#remote.push(remote)
+      const remote = new RemoteLog(path, parseChannelAddress(logAddress)!, kind, { clock, network })
       this.followed.push({ ...log, files: remote, path })
     }
     if (logTopic === undefined) return

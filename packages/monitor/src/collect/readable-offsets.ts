@@ -30,12 +30,8 @@ export class ReadableOffsets {
     const unique = [...new Map(positions.map(position => [keyOf(position), position]))]
     this.#known = new Map(unique.flatMap(([key]) => (before.has(key) ? [[key, before.get(key)!]] : [])))
     const open = unique
-      .map(([key, position]) => ({
-        key,
-        position,
-        ...(before.get(key) ?? { next: position.offset, isFinal: false }),
-      }))
-      .filter(({ position, next, isFinal }) => !isFinal && next < position.end)
+      .map(([key, position]) => ({ key, position, next: before.get(key)?.next ?? position.offset }))
+      .filter(({ key, position, next }) => !before.get(key)?.isFinal && next < position.end)
       // A small lag is most likely a marker.
       .sort((a, b) => a.position.end - a.next - (b.position.end - b.next))
       .slice(0, maxFetches)

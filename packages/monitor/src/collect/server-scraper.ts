@@ -1,5 +1,6 @@
 import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, parseConnectString, type TlsOptions } from '@vivarium/zookeeper-client'
+import type { MonitorConfig } from '../config.ts'
 import type { MetricsRecord } from '../records.ts'
 import { CertificateDates } from './certificate-dates.ts'
 import { parseResponses } from './four-letter-words.ts'
@@ -10,10 +11,7 @@ import { SettingsReader } from './server-settings.ts'
 
 const timeoutMs = 2_000
 
-interface Server {
-  name: string
-  address: string
-}
+type Server = MonitorConfig['servers'][number]
 
 interface World {
   cluster: string
@@ -54,7 +52,7 @@ export class ServerScraper {
 
   /** null if only a scrape can tell. */
   async #probe(): Promise<MetricsRecord | null> {
-    const { cluster, clock } = this.#world
+    const { clock } = this.#world
     // A server that does not allow `srvr` reports an error in each record.
     if (this.#last === null || (this.#last.record.role !== 'down' && this.#last.record.error !== undefined))
       return null
@@ -67,27 +65,12 @@ export class ServerScraper {
         mntr: '',
       })
       if (role !== record.role || values.zxid_epoch !== record.values.zxid_epoch) return null
-      const { uptime } = record.values
-      return {
-        ...record,
-        ts,
-        values: {
-          ...record.values,
-          ...values,
-          ...(uptime !== undefined && { uptime: uptime + startMs - atMs }),
-        },
-      }
+      if (record.values.uptime !== undefined) values.uptime = record.values.uptime + startMs - atMs
+      return { ...record, ts, values: { ...record.values, ...values } }
     } catch (error) {
       const scrapeMs = Math.round(clock.monotonicMs() - startMs)
-      return {
-        ts,
-        server: this.#server.name,
-        cluster,
-        role: 'down',
-        values: {},
-        scrapeMs,
-        error: (error as Error).message,
-      }
+      const { server, cluster } = record
+      return { ts, server, cluster, role: 'down', values: {}, scrapeMs, error: (error as Error).message }
     }
   }
 

@@ -1,4 +1,4 @@
-import { tryParseJson } from '@vivarium/platform/internal/base'
+import { jsonIn } from './log-line.ts'
 
 /** Reads the records that log shippers write to Kafka. Pure. */
 
@@ -34,7 +34,7 @@ export function textsIn(value: Buffer): ShippedText[] | { problem: string } {
   if (value[0] === 0x0a && value.includes(0x12))
     return { problem: 'its records are binary; in the OpenTelemetry Collector, set `encoding: otlp_json`' }
   const raw = value.toString()
-  const json = raw.startsWith('{') ? objectIn(raw) : {}
+  const json = raw.startsWith('{') ? jsonIn(raw) : {}
   if (Array.isArray(json.resourceLogs)) return json.resourceLogs.flatMap(openTelemetryTexts)
   // A server's own JSON layout has a `message`, too, but beside its level.
   const [text = raw] = 'level' in json || 'log.level' in json ? [] : stringsAt(json, fields.text)
@@ -78,8 +78,4 @@ function listAt(json: unknown, name: string): unknown[] {
 function at(json: unknown, name: string): unknown {
   const child = (parent: unknown, key: string) => (parent as Fields | null | undefined)?.[key]
   return child(json, name) ?? name.split('.').reduce(child, json)
-}
-
-function objectIn(text: string): Fields {
-  return tryParseJson(text) ?? {}
 }

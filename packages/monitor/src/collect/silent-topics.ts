@@ -44,7 +44,11 @@ export class SilentTopics {
   ): Promise<string[]> {
     const byTopic = Map.groupBy(partitions, ({ topic }) => topic)
     for (const name of this.#topics.keys()) if (!byTopic.has(name)) this.#topics.delete(name)
-    for (const [name, all] of byTopic) this.#follow(name, all, ends, nowMs)
+    for (const [name, all] of byTopic) {
+      const end = all.reduce((sum, partition) => sum + (ends.get(partition.name) ?? Number.NaN), 0)
+      if (Number.isNaN(end) || this.#topics.get(name)?.end === end) continue
+      this.#topics.set(name, { end, sinceMs: nowMs, judgedMs: 0, isUnusual: false })
+    }
     const due = [...this.#topics]
       .filter(([, { sinceMs, judgedMs }]) => nowMs - Math.max(sinceMs, judgedMs) >= silenceMs)
       .slice(0, judgedPerScrape)
@@ -53,18 +57,6 @@ export class SilentTopics {
       topic.isUnusual = await this.#isUsuallyWritten(byTopic.get(name)!, nowMs)
     }
     return [...this.#topics].filter(([, { isUnusual }]) => isUnusual).map(([name]) => name)
-  }
-
-  #follow(
-    name: string,
-    partitions: readonly { name: string }[],
-    ends: ReadonlyMap<string, number>,
-    nowMs: number,
-  ): void {
-    if (partitions.some(partition => !ends.has(partition.name))) return
-    const end = partitions.reduce((sum, partition) => sum + ends.get(partition.name)!, 0)
-    if (this.#topics.get(name)?.end === end) return
-    this.#topics.set(name, { end, sinceMs: nowMs, judgedMs: 0, isUnusual: false })
   }
 
   async #isUsuallyWritten(partitions: readonly TopicPartition[], nowMs: number): Promise<boolean> {

@@ -35,7 +35,7 @@ export class Connection {
   readonly #cluster: Cluster
   /** The cluster with the topics of log shippers. */
   readonly #shipped: Cluster
-  readonly #topics: MonitorTopics
+  readonly topics: MonitorTopics
   readonly #world: { clock: Clock; log: Log }
   readonly #closing = new AbortController()
   readonly #producers = new Map<string, Producer>()
@@ -50,7 +50,7 @@ export class Connection {
     const timeouts = { connectTimeoutMs: 2_000, requestTimeoutMs: 10_000, retryForMs: 5_000 }
     this.#cluster = new Cluster({ ...client, ...timeouts })
     this.#shipped = shipped === null ? this.#cluster : new Cluster({ ...shipped, ...timeouts })
-    this.#topics = new MonitorTopics(this.#cluster, client.bootstrapServers.length, hasAudit)
+    this.topics = new MonitorTopics(this.#cluster, client.bootstrapServers.length, hasAudit)
     this.#world = world
     this.signal = this.#closing.signal
   }
@@ -62,7 +62,7 @@ export class Connection {
     let isLogged = false
     for (let attempt = 0; !this.signal.aborted; attempt++) {
       try {
-        this.#creating ??= this.#topics.create()
+        this.#creating ??= this.topics.create()
         await this.#creating
         const result = await task()
         this.lastError = null
@@ -79,10 +79,6 @@ export class Connection {
       await sleep(clock, backoff(retries, attempt), this.signal)
     }
     return null
-  }
-
-  limitTopics(): Promise<string[]> {
-    return this.#topics.limit()
   }
 
   /**

@@ -1,8 +1,8 @@
-import { type Clock, type Log, sleep } from '@vivarium/platform'
-import type { LogFiles } from '@vivarium/platform/internal'
+import { type Clock, sleep } from '@vivarium/platform'
 import { auditRecordOf, isAuditEntry, withoutHashes } from '../collect/audit-event.ts'
 import type { Position } from '../collect/log-follower.ts'
 import { isParsed, LogReader, type PublishedLog, positionOf } from '../collect/log-reader.ts'
+import type { FollowedLog } from '../collect/log-sources.ts'
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
 import { type Connection, type Outgoing, objectIn } from './connection.ts'
 
@@ -21,22 +21,17 @@ const unwritten = /^(\d+) log lines are missing here/m
  * the broker after the next monitor has read the topic.
  */
 export class LogShipper {
-  readonly #source: PublishedLog
+  readonly #source: FollowedLog
   readonly #connection: Connection
-  readonly #world: { files: LogFiles; clock: Clock; log: Log }
+  readonly #clock: Clock
   readonly #onLoss: (problem: string) => void
   #wakeUp = new AbortController()
 
-  constructor(
-    source: PublishedLog,
-    connection: Connection,
-    world: { files: LogFiles; clock: Clock; log: Log },
-    onLoss: (problem: string) => void,
-  ) {
+  constructor(source: FollowedLog, connection: Connection, clock: Clock, onLoss: (problem: string) => void) {
     this.#onLoss = onLoss
     this.#source = source
     this.#connection = connection
-    this.#world = world
+    this.#clock = clock
     connection.signal.addEventListener('abort', () => this.wake())
   }
 
@@ -49,12 +44,9 @@ export class LogShipper {
   async run(): Promise<void> {
     await this.#connection.retry(`publish the log of ${this.#source.name}`, async () => {
       const position = await this.#findPublished()
-      const reader = new LogReader(this.#source, this.#world, { position, onGap: this.#onLoss })
-      try {
-        await this.#ship(reader)
-      } finally {
-        await reader.close()
-      }
+      const world = { files: this.#source.files, clock: this.#clock }
+      const reader = new LogReader(this.#source, world, { position, onGap: this.#onLoss })
+      await this.#ship(reader).finally(() => reader.close())
     })
   }
 
@@ -70,8 +62,7 @@ export class LogShipper {
         if (count !== undefined) this.#onLoss(`${name} could not write ${count} lines`)
       }
       await this.#connection.send(`log ${name}`, records)
-      if (isCaughtUp)
-        await sleep(this.#world.clock, reader.hasOpenEntry ? quietMs : idleMs, this.#wakeUp.signal)
+      if (isCaughtUp) await sleep(this.#clock, reader.hasOpenEntry ? quietMs : idleMs, this.#wakeUp.signal)
     }
   }
 

@@ -1,10 +1,11 @@
-import { background, sleep, type Timer } from '@vivarium/platform'
+import { background, type Timer } from '@vivarium/platform'
 import type { LogSources } from '../collect/log-sources.ts'
 import { clientOptions, type MonitorConfig } from '../config.ts'
 import { type AlertRecord, type Silence, topics } from '../records.ts'
 import type { Sample } from '../rules/engine.ts'
 import type { OwnHealth } from '../rules/view.ts'
 import { storeOf } from '../watched-settings.ts'
+import { within } from '../within.ts'
 import type { MonitorWorld } from '../world.ts'
 import { AlertLog } from './alert-log.ts'
 import { Connection, objectIn } from './connection.ts'
@@ -35,7 +36,7 @@ export class Publisher {
   readonly losses = new Map<string, { count: number; last: string; atMs: number }>()
   readonly #events: PublisherEvents
   readonly #connection: Connection
-  readonly #shippers: ReadonlyMap<string, LogShipper>
+  readonly #shippers = new Map<string, LogShipper>()
   readonly #buffers: Readonly<Record<'server' | 'brokers' | 'group', RecordBuffer>>
   /** The state in the last sample of each server, group, and of the brokers. */
   readonly #states = new Map<string, string>()
@@ -59,15 +60,10 @@ export class Publisher {
     )
     this.#connection = connection
     this.alerts = new AlertLog(connection, world, unpublished)
-    this.#shippers = new Map(
-      world.logs.followed.map(source => {
-        const { name, files } = source
-        return [
-          name,
-          new LogShipper(source, connection, { ...world, files }, loss => this.#noteLoss(name, loss)),
-        ]
-      }),
-    )
+    for (const source of world.logs.followed) {
+      const onLoss = (loss: string) => this.#noteLoss(source.name, loss)
+      this.#shippers.set(source.name, new LogShipper(source, connection, world.clock, onLoss))
+    }
     this.#buffers = {
       server: new RecordBuffer(topics.metrics, connection, world, 16 * mebibyte),
       brokers: new RecordBuffer(topics.brokers, connection, world, 8 * mebibyte),
@@ -104,9 +100,7 @@ export class Publisher {
   }
 
   async stop(): Promise<void> {
-    const done = new AbortController()
-    await Promise.race([this.#flush(), sleep(this.#world.clock, lastFlushMs, done.signal)])
-    done.abort()
+    await within(this.#world.clock, lastFlushMs, this.#flush())
     await this.abandon()
   }
 
@@ -145,7 +139,7 @@ export class Publisher {
 
   async #limitTopics(): Promise<void> {
     const changed = await this.#connection.retry('limit the size of the topics', () =>
-      this.#connection.limitTopics(),
+      this.#connection.topics.limit(),
     )
     if (changed?.length)
       this.#world.log.info(`Limited the size of ${changed.join(', ')}. Set retention.bytes to change it`)

@@ -62,10 +62,8 @@ export class MonitorTopics {
   async limit(): Promise<string[]> {
     const changed: string[] = []
     const keys = ['cleanup.policy', 'retention.ms', ...Object.keys(sizeLimit)]
-    for (const [name, entries] of await new Admin(this.#cluster).describeTopicConfigs(
-      [...this.#wanted.keys()],
-      keys,
-    )) {
+    const admin = new Admin(this.#cluster)
+    for (const [name, entries] of await admin.describeTopicConfigs([...this.#wanted.keys()], keys)) {
       const own = new Map(entries.filter(({ isOwn }) => isOwn).map(entry => [entry.name, entry.value]))
       const configs = this.#wanted.get(name)!
       const isUntouched =
@@ -73,9 +71,7 @@ export class MonitorTopics {
         ['cleanup.policy', 'retention.ms'].every(key => own.get(key) === configs[key])
       const missing = Object.entries(configs).filter(([key]) => !own.has(key))
       if (!isUntouched || missing.length === 0) continue
-      await new Admin(this.#cluster).alterConfigs({ type: 'topic', name }, Object.fromEntries(missing), {
-        awaitsBrokers: false,
-      })
+      await admin.alterConfigs({ type: 'topic', name }, Object.fromEntries(missing), { awaitsBrokers: false })
       changed.push(name)
     }
     return changed

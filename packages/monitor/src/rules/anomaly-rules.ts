@@ -37,7 +37,6 @@ export const anomalyRules: readonly Rule[] = [
     name: 'Unusual',
     when: 'the per-minute count of one kind of log entry, or of requests to a server, exceeds twice the usual maximum, at least `settledSeconds` seconds after the last restart',
     severity: 'info',
-    forSeconds: 0,
     advice:
       'Anomaly detection: the rate is far above both its recent level and its level at this time on earlier days. Check what else changed.',
     thresholds: { settledSeconds: 180 },

@@ -24,16 +24,12 @@ export class Backlog {
   #points: Point[] = []
   #lowest = 0
   #highest = 0
-  #isGrowing = false
-
-  get isGrowing(): boolean {
-    return this.#isGrowing
-  }
+  isGrowing = false
 
   /** Called when the group has caught up. */
   clear(): void {
     this.#points = []
-    this.#isGrowing = false
+    this.isGrowing = false
   }
 
   /** Called after each commit. */
@@ -52,7 +48,7 @@ export class Backlog {
   #begin(now: Point): void {
     this.#points = [now]
     this.#lowest = this.#highest = now.waiting
-    this.#isGrowing = false
+    this.isGrowing = false
   }
 
   #judge(arrived: number): void {
@@ -65,8 +61,8 @@ export class Backlog {
     const clear = significantShare * pace * Math.max(now.ts - first.ts, maxPoints * pointMs)
     this.#lowest = Math.min(level, this.#lowest + tolerableShare * arrived)
     this.#highest = Math.max(level, this.#highest)
-    if (this.#isGrowing ? level < this.#highest - clear : level > this.#lowest + clear) {
-      this.#isGrowing = !this.#isGrowing
+    if (this.isGrowing ? level < this.#highest - clear : level > this.#lowest + clear) {
+      this.isGrowing = !this.isGrowing
       this.#lowest = this.#highest = level
     }
   }

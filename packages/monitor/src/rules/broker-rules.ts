@@ -1,44 +1,21 @@
-import type { BrokerCounters, BrokerStatus } from '../records.ts'
 import { isUnsettled } from './presence.ts'
-import { type Finding, type Rule, rule } from './rule.ts'
-import { increase, type View } from './view.ts'
+import { howOften, percent, type Rule, rule, thresholdRules } from './rule.ts'
+import { brokersIn, increase, type View } from './view.ts'
 
 const minutes5 = 300
 const minutes10 = 600
 
 /** A rule on one metric of each live broker. */
-function brokersWhose(
-  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
-    threshold: number
-    read: (name: string, counters: BrokerCounters, view: View) => number | undefined
-    summarize: (value: number, broker: BrokerStatus) => string
-  },
-): Rule {
-  const { threshold, read, summarize, ...rest } = declared
-  return rule({
-    ...rest,
-    thresholds: { above: threshold },
-    find: (view, { above }) =>
-      (view.brokers?.brokers ?? []).flatMap((broker): Finding[] => {
-        const { id, isUp, counters = {} } = broker
-        const name = `broker-${id}`
-        const value = isUp ? read(name, counters, view) : undefined
-        if (value === undefined || !(value > above)) return []
-        return [{ labels: { broker: name }, summary: `${name} ${summarize(value, broker)}`, value }]
-      }),
-  })
-}
+const brokersWhose = thresholdRules('broker', view => brokersIn(view).filter(({ isUp }) => isUp))
 
 /** Share of requests that failed in the last five minutes. A few failures mean nothing, and so do those after a restart. */
 const failing =
   (failed: 'failedWrites' | 'failedReads', all: 'writes' | 'reads') =>
-  (name: string, _: BrokerCounters, view: View): number | undefined => {
+  ({ name }: { name: string }, view: View): number | undefined => {
     if (isUnsettled(view, minutes5)) return undefined
     const failures = increase(view, name, failed, minutes5)
     return failures < 10 ? 0 : failures / Math.max(failures, increase(view, name, all, minutes5))
   }
-const percent = (ratio: number) => `${Math.round(ratio * 100)} %`
-const times = (count: number) => (count === 1 ? 'once' : `${count} times`)
 
 /** Rules that need the metrics of brokers: `metrics` in monitor.json, which `npm start` fills in. */
 export const brokerRules: readonly Rule[] = [
@@ -46,10 +23,8 @@ export const brokerRules: readonly Rule[] = [
     name: 'UncleanElection',
     when: 'the controller has made more than `above` unclean leader elections within 5 minutes',
     severity: 'critical',
-    forSeconds: 0,
-    threshold: 0,
-    read: (name, _, view) => increase(view, name, 'uncleanElections', minutes5),
-    summarize: count => `elected an out-of-sync replica as leader ${times(count)}: records were lost`,
+    read: ({ name }, view) => increase(view, name, 'uncleanElections', minutes5),
+    summarize: count => `elected an out-of-sync replica as leader ${howOften(count)}: records were lost`,
     advice:
       "Either unclean.leader.election.enable is set, or somebody requested an unclean election. The controller's log names the partitions. Produce their last records again, if you can.",
   }),
@@ -60,9 +35,9 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     threshold: 20,
     // ISRs shrink whenever a broker stops.
-    read: (name, _, view) =>
+    read: ({ name }, view) =>
       isUnsettled(view, minutes10) ? undefined : increase(view, name, 'isrShrinks', minutes10),
-    summarize: count => `shrank an ISR ${times(count)} in ten minutes, though no broker was down`,
+    summarize: count => `shrank an ISR ${howOften(count)} in ten minutes, though no broker was down`,
     advice:
       'A follower is intermittently too slow: look for long pauses, a busy disk or a busy network. Writes with acks=all wait each time.',
   }),
@@ -73,7 +48,7 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 300,
     threshold: 0.7,
     // Apache's brokers have separate request handler and network threads.
-    read: (_, { idleRatio, networkIdleRatio = 1 }) =>
+    read: ({ counters: { idleRatio, networkIdleRatio = 1 } = {} }) =>
       idleRatio === undefined ? undefined : 1 - Math.min(idleRatio, networkIdleRatio),
     summarize: ratio => `is busy ${percent(ratio)} of the time`,
     advice:
@@ -106,8 +81,7 @@ export const brokerRules: readonly Rule[] = [
     when: 'a broker has more than `above` uncleanable partitions',
     severity: 'warning',
     forSeconds: 60,
-    threshold: 0,
-    read: (_, { uncleanable }) => uncleanable,
+    read: ({ counters }) => counters?.uncleanable,
     summarize: count =>
       `cannot compact ${count === 1 ? 'a partition' : `${count} partitions`}, which will grow`,
     advice: "The broker's log says why. It retries after a restart.",
@@ -117,8 +91,7 @@ export const brokerRules: readonly Rule[] = [
     when: 'more than `above` log cleaner threads of a broker have died',
     severity: 'warning',
     forSeconds: 60,
-    threshold: 0,
-    read: (_, { deadCleaners }) => deadCleaners,
+    read: ({ counters }) => counters?.deadCleaners,
     summarize: count =>
       `has ${count === 1 ? 'a dead log cleaner thread' : `${count} dead log cleaner threads`}, so compacted topics are growing`,
     advice:
@@ -130,7 +103,7 @@ export const brokerRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 3_600,
     threshold: 90,
-    read: (_, { dirtyPercent }) => dirtyPercent,
+    read: ({ counters }) => counters?.dirtyPercent,
     summarize: share => `has a compacted log with a dirty ratio of ${Math.round(share)} %`,
     advice:
       'The log cleaner cannot keep up, or has no disk space to work in. Raise log.cleaner.threads or log.cleaner.io.max.bytes.per.second, or free some space.',
@@ -140,8 +113,7 @@ export const brokerRules: readonly Rule[] = [
     when: 'a broker has more than `above` partitions with a transaction that has outlived its maximum timeout',
     severity: 'warning',
     forSeconds: 60,
-    threshold: 0,
-    read: (_, { lateTransactions }) => lateTransactions,
+    read: ({ counters }) => counters?.lateTransactions,
     summarize: count =>
       `has ${count === 1 ? 'a partition' : `${count} partitions`} with a hanging transaction`,
     advice:
@@ -151,10 +123,8 @@ export const brokerRules: readonly Rule[] = [
     name: 'SessionLost',
     when: 'the ZooKeeper session of a broker has expired more than `above` times within 5 minutes',
     severity: 'critical',
-    forSeconds: 0,
-    threshold: 0,
-    read: (name, _, view) => increase(view, name, 'zookeeperExpires', minutes5),
-    summarize: count => `lost its ZooKeeper session ${times(count)} in five minutes`,
+    read: ({ name }, view) => increase(view, name, 'zookeeperExpires', minutes5),
+    summarize: count => `lost its ZooKeeper session ${howOften(count)} in five minutes`,
     advice:
       'The cluster considered the broker dead and elected new leaders for its partitions. Look for pauses of the broker, and check its network connection to ZooKeeper.',
   }),
@@ -166,18 +136,12 @@ export const brokerRules: readonly Rule[] = [
     forSeconds: 60,
     advice:
       'The brokers may receive conflicting requests (split brain). Restart the one that the Brokers page does not show as the controller, and check that all use the same ensemble (zookeeper.connect).',
-    find: ({ brokers }) => {
-      const all = (brokers?.brokers ?? [])
+    find: view => {
+      const all = brokersIn(view)
         .filter(({ isUp, counters }) => isUp && counters?.isController === 1)
-        .map(({ id }) => `broker-${id}`)
+        .map(({ name }) => name)
       if (all.length < 2) return []
-      return [
-        {
-          labels: {},
-          summary: `${all.join(' and ')} each claim to be the controller`,
-          value: all.length,
-        },
-      ]
+      return [{ summary: `${all.join(' and ')} each claim to be the controller`, value: all.length }]
     },
   }),
 ]

@@ -3,8 +3,8 @@ import { z } from 'zod'
 import type { BrokerStatus } from '../records.ts'
 import { statementsOf } from './log-patterns.ts'
 import { logRule } from './log-rules.ts'
-import type { Finding, Rule } from './rule.ts'
-import { serving, type View } from './view.ts'
+import { type Finding, howOften, type Rule, rule } from './rule.ts'
+import { brokersIn, serving, type View } from './view.ts'
 
 const brokerValues = {
   leads: ({ leads }) => leads,
@@ -84,43 +84,28 @@ export function ruleFrom(name: string, own: CustomRule): Rule {
       ...{ severity, forSeconds, advice, atLeast, withinSeconds },
       entry: String(log),
       matches: record => statementsOf(record).some(text => log.test(text)),
-      summarize: (count, last) =>
-        `logged this ${count === 1 ? 'once' : `${count} times`} in ${withinSeconds} s: ${last}`,
+      summarize: (count, last) => `logged this ${howOften(count)} in ${withinSeconds} s: ${last}`,
     })
   }
   const { keepSeconds } = own
-  return {
-    name,
-    when: 'its condition in alerts.json holds',
-    severity,
-    forSeconds,
-    keepSeconds,
-    advice,
-    thresholds: {},
-    find: view => findIn(view, own),
-  }
+  const when = 'its condition in alerts.json holds'
+  return rule({ name, when, severity, forSeconds, keepSeconds, advice, find: view => findIn(view, own) })
 }
 
 function findIn(view: View, own: Exclude<CustomRule, { log: RegExp }>): Finding[] {
   if ('server' in own) return inServers(view, own.server, own)
   if ('broker' in own)
-    return (view.brokers?.brokers ?? []).flatMap(broker => {
-      const name = `broker-${broker.id}`
+    return brokersIn(view).flatMap(({ name, ...broker }) => {
       const value = broker.isUp ? brokerValues[own.broker](broker) : null
       return beyond(own, { broker: name }, `${name}: ${own.broker}`, value)
     })
   return Object.values(view.groups)
     .filter(({ group }) => own.group === '*' || own.group === group)
-    .flatMap(({ group, lag, oldestMs = 0 }) =>
-      own.measure === 'minutes'
-        ? beyond(
-            own,
-            { group },
-            `Group ${group}: age of the oldest unread record in minutes`,
-            oldestMs / 60_000,
-          )
-        : beyond(own, { group }, `Group ${group}: unread records`, lag),
-    )
+    .flatMap(({ group, lag, oldestMs = 0 }) => {
+      if (own.measure === 'records') return beyond(own, { group }, `Group ${group}: unread records`, lag)
+      const what = `Group ${group}: age of the oldest unread record in minutes`
+      return beyond(own, { group }, what, oldestMs / 60_000)
+    })
 }
 
 function inServers(view: View, name: string, own: Limits): Finding[] {
@@ -130,7 +115,7 @@ function inServers(view: View, name: string, own: Limits): Finding[] {
   if (servers.length === view.expected.length && !isKnown) {
     const similar = nearest(name, Object.keys(servers[0]!.values))
     const hint = similar === null ? '' : `; did you mean ${similar}?`
-    return [{ labels: { value: name }, summary: `No server reports the metric ${name}${hint}`, value: null }]
+    return [{ labels: { value: name }, summary: `No server reports the metric ${name}${hint}` }]
   }
   return servers.flatMap(({ server, values }) =>
     beyond(own, { server }, `${server}: ${name}`, Object.hasOwn(values, name) ? values[name]! : null),

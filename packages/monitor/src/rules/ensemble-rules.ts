@@ -1,5 +1,5 @@
 import { hasRestarted, isRestarting } from './presence.ts'
-import { type Finding, type Rule, rule } from './rule.ts'
+import { type Finding, howOften, type Rule, rule } from './rule.ts'
 import { increase, isServing, isSettled, leaders, serving, type View } from './view.ts'
 
 /**
@@ -26,7 +26,6 @@ export const ensembleRules: readonly Rule[] = [
         .map(server => ({
           labels: { server },
           summary: `${server} does not answer: ${view.servers[server]!.error ?? 'no connection'}`,
-          value: null,
         })),
   }),
   rule({
@@ -45,9 +44,7 @@ export const ensembleRules: readonly Rule[] = [
       // A restart after which it led again is not the reason.
       const sinceMs = Math.max(ledUntilMs, ts - limits.restartSeconds * 1000)
       if (hasRestarted(view.presence, from, sinceMs)) return []
-      return [
-        { labels: { from, to }, summary: `ZooKeeper leader changed from ${from} to ${to}`, value: null },
-      ]
+      return [{ labels: { from, to }, summary: `ZooKeeper leader changed from ${from} to ${to}` }]
     },
   }),
   rule({
@@ -64,7 +61,7 @@ export const ensembleRules: readonly Rule[] = [
       // The ensemble may be starting together with the monitor.
       if (expected.some(name => presence.away[name]?.isStarting && isRestarting(view, name, restartSeconds)))
         return []
-      return [{ labels: {}, summary: 'ZooKeeper has no leader: no znode can be written', value: 0 }]
+      return [{ summary: 'ZooKeeper has no leader: no znode can be written', value: 0 }]
     },
   }),
   rule({
@@ -77,7 +74,7 @@ export const ensembleRules: readonly Rule[] = [
     find: view => {
       const all = leaders(view)
       if (all.length < 2) return []
-      return [{ labels: {}, summary: `${all.join(' and ')} each claim to be the leader`, value: all.length }]
+      return [{ summary: `${all.join(' and ')} each claim to be the leader`, value: all.length }]
     },
   }),
   rule({
@@ -100,14 +97,13 @@ export const ensembleRules: readonly Rule[] = [
       if (expected.length < 3 || up + returning > needed || !isComplete(view)) return []
       const effect = up < needed ? 'the quorum is lost' : 'one more failure stops all writes'
       const summary = `${up} of ${expected.length} servers are up and ${needed} are needed: ${effect}`
-      return [{ labels: {}, summary, value: up }]
+      return [{ summary, value: up }]
     },
   }),
   rule({
     name: 'ElectionStorm',
     when: 'a server has taken part in at least `elections` elections within `withinSeconds` seconds',
     severity: 'critical',
-    forSeconds: 0,
     // Restarting every server one after another causes up to three elections.
     thresholds: { elections: 5, withinSeconds: 900 },
     advice:
@@ -119,7 +115,7 @@ export const ensembleRules: readonly Rule[] = [
       )
       if (value < elections) return []
       const summary = `${value} elections within ${withinSeconds / 60} minutes`
-      return [{ labels: {}, summary, value }]
+      return [{ summary, value }]
     },
   }),
   rule({
@@ -134,14 +130,11 @@ export const ensembleRules: readonly Rule[] = [
       const epoch = Math.max(...all.map(({ values }) => values.zxid_epoch!))
       const current = all.filter(({ values }) => values.zxid_epoch === epoch)
       const newest = Math.max(...current.map(({ values }) => values.zxid_counter!))
-      return current
-        .map(({ server, values }) => ({ server, value: newest - values.zxid_counter! }))
-        .filter(({ value }) => value > transactions)
-        .map(({ server, value }) => ({
-          labels: { server },
-          summary: `${server} is ${value} transactions behind`,
-          value,
-        }))
+      return current.flatMap(({ server, values }) => {
+        const value = newest - values.zxid_counter!
+        const summary = `${server} is ${value} transactions behind`
+        return value > transactions ? { labels: { server }, summary, value } : []
+      })
     },
   }),
   rule({
@@ -159,7 +152,7 @@ export const ensembleRules: readonly Rule[] = [
       if (synced === undefined || voters === undefined || synced >= voters - 1 || isAnyDown) return []
       const value = voters - 1 - synced
       const who = value === 1 ? 'A follower is' : `${value} followers are`
-      return [{ labels: {}, summary: `${who} not in sync with the leader`, value }]
+      return [{ summary: `${who} not in sync with the leader`, value }]
     },
   }),
   rule({
@@ -181,8 +174,7 @@ export const ensembleRules: readonly Rule[] = [
         .map(({ server }) => ({ server, value: left(server) }))
         .filter(({ value }) => value >= times)
         .map(({ server, value }) => {
-          const often = value === 1 ? 'once' : `${value} times`
-          const summary = `${server} lost its leader ${often} in ${withinSeconds / 60} minutes, though ${leader} remained the leader`
+          const summary = `${server} lost its leader ${howOften(value)} in ${withinSeconds / 60} minutes, though ${leader} remained the leader`
           return { labels: { server }, summary, value }
         })
     },
@@ -196,7 +188,7 @@ export const ensembleRules: readonly Rule[] = [
     find: view => {
       const versions = new Set(serving(view).flatMap(({ version }) => version ?? []))
       if (versions.size < 2) return []
-      return [{ labels: {}, summary: `The servers run ${[...versions].sort().join(' and ')}`, value: null }]
+      return [{ summary: `The servers run ${[...versions].sort().join(' and ')}` }]
     },
   }),
   rule({
@@ -232,5 +224,5 @@ function differing<T extends { server: string }>(
   const groups = [...Map.groupBy(servers, read)]
   if (groups.length < 2) return []
   const parts = groups.map(([value, all]) => `${value} on ${all.map(({ server }) => server).join(', ')}`)
-  return [{ labels: { setting }, summary: `${setting} differs: ${parts.join('; ')}`, value: null }]
+  return [{ labels: { setting }, summary: `${setting} differs: ${parts.join('; ')}` }]
 }

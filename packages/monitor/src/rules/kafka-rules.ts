@@ -1,8 +1,8 @@
-import type { BrokerStatus, GroupRecord, Severity } from '../records.ts'
+import type { GroupRecord } from '../records.ts'
 import { findingAbout, type OneOrMany } from './layout-rules.ts'
 import { isRestarting } from './presence.ts'
-import { type Finding, fullRatio, type Rule, rule } from './rule.ts'
-import type { View } from './view.ts'
+import { type Declaration, fullRatio, percent, type Rule, rule, thresholdRules } from './rule.ts'
+import { brokersIn } from './view.ts'
 
 /** How long a broker may be down during a restart. */
 const restartSeconds = 60
@@ -10,11 +10,8 @@ const restartSeconds = 60
 /** A rule about unhealthy partitions: one alert for all, which names some of them. */
 function partitionsIn(
   kind: 'offline' | 'underReplicated' | 'underMinIsr' | 'stalled',
-  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'family' | 'advice'> & {
-    summarize: OneOrMany
-  },
+  { summarize, ...rest }: Declaration & { summarize: OneOrMany },
 ): Rule {
-  const { summarize, ...rest } = declared
   return rule({
     ...rest,
     thresholds: { restartSeconds },
@@ -22,72 +19,25 @@ function partitionsIn(
       const trouble = view.brokers?.[kind]
       if (trouble === undefined || trouble.count === 0) return []
       // A planned restart excuses a problem that begins with it, but does not resolve an alert.
-      if (isAnyRestarting(view, limits.restartSeconds))
-        return [{ ...findingAbout(trouble, summarize), isExcused: true }]
-      return [findingAbout(trouble, summarize)]
+      const isExcused = brokersIn(view).some(({ name }) => isRestarting(view, name, limits.restartSeconds))
+      return [{ ...findingAbout(trouble, summarize), isExcused }]
     },
   })
 }
 
-function isAnyRestarting(view: View, seconds: number): boolean {
-  return (view.brokers?.brokers ?? []).some(({ id }) => isRestarting(view, `broker-${id}`, seconds))
-}
-
-/** A rule that is evaluated per broker. */
-function brokersThat(
-  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'advice'> & {
-    thresholds?: { above: number }
-    measure: (broker: BrokerStatus) => number
-    urgentFrom?: number
-    summarize: (value: number, broker: BrokerStatus) => string
-  },
-): Rule {
-  const {
-    measure,
-    summarize,
-    urgentFrom = Number.POSITIVE_INFINITY,
-    thresholds = { above: 0 },
-    ...rest
-  } = declared
-  return rule({
-    ...rest,
-    thresholds,
-    find: ({ brokers }, { above }) =>
-      (brokers?.brokers ?? []).flatMap((broker): Finding[] => {
-        const value = measure(broker)
-        if (!(value > above)) return []
-        const name = `broker-${broker.id}`
-        return [
-          {
-            labels: { broker: name },
-            summary: `${name} ${summarize(value, broker)}`,
-            value,
-            isUrgent: value >= urgentFrom,
-          },
-        ]
-      }),
-  })
-}
+/** A rule that is evaluated per broker, also while it is down. */
+const brokersThat = thresholdRules('broker', brokersIn)
 
 function groupsThat(
-  name: string,
-  when: string,
-  severity: Severity,
-  forSeconds: number,
-  isSo: (group: GroupRecord) => boolean,
-  summarize: (group: GroupRecord) => string,
-  advice: string,
+  verdict: GroupRecord['verdict'],
+  { summarize, ...rest }: Declaration & { summarize: (group: GroupRecord) => string },
 ): Rule {
   return rule({
-    name,
-    when,
-    severity,
-    forSeconds,
-    advice,
+    ...rest,
     thresholds: { records: 0 },
     find: ({ groups }, { records }) =>
       Object.values(groups)
-        .filter(group => group.lag > records && isSo(group))
+        .filter(group => group.lag > records && group.verdict === verdict)
         .map(group => ({
           labels: { group: group.group },
           summary: `Group ${group.group} ${summarize(group)}`,
@@ -106,8 +56,7 @@ export const kafkaRules: readonly Rule[] = [
     advice:
       "Check the broker's log, and start it again unless its supervisor does. If it still runs, its machine is frozen or cut off, or a disk hangs: see its `/health` and the kernel log. Partitions with other in-sync replicas keep working.",
     find: (view, limits) =>
-      (view.brokers?.brokers ?? [])
-        .map(broker => ({ ...broker, name: `broker-${broker.id}` }))
+      brokersIn(view)
         .filter(({ isUp, name }) => !isUp && !isRestarting(view, name, limits.restartSeconds))
         .map(({ name, holds, error }) => ({
           labels: { broker: name },
@@ -126,7 +75,7 @@ export const kafkaRules: readonly Rule[] = [
     find: ({ brokers }) =>
       brokers?.error === undefined || brokers.brokers.length > 0
         ? []
-        : [{ labels: {}, summary: `No broker is reachable: ${brokers.error}`, value: null }],
+        : [{ summary: `No broker is reachable: ${brokers.error}` }],
   }),
   rule({
     name: 'NoController',
@@ -141,7 +90,7 @@ export const kafkaRules: readonly Rule[] = [
       brokers.quorum ||
       brokers.brokers.some(({ isController }) => isController)
         ? []
-        : [{ labels: {}, summary: 'No broker is the controller', value: 0 }],
+        : [{ summary: 'No broker is the controller', value: 0 }],
   }),
   partitionsIn('offline', {
     name: 'OfflinePartitions',
@@ -184,8 +133,7 @@ export const kafkaRules: readonly Rule[] = [
     name: 'OfflineLogDir',
     when: 'a broker has more than `above` offline log directories',
     severity: 'critical',
-    forSeconds: 0,
-    measure: ({ offlineLogDirs }) => offlineLogDirs,
+    read: ({ offlineLogDirs }) => offlineLogDirs,
     summarize: count =>
       `has ${count === 1 ? 'an offline log directory' : `${count} offline log directories`}`,
     advice:
@@ -197,9 +145,9 @@ export const kafkaRules: readonly Rule[] = [
     urgentFrom: fullRatio,
     severity: 'critical',
     forSeconds: 10,
-    thresholds: { above: 0.85 },
-    measure: ({ disk }) => (disk === null ? 0 : 1 - disk.freeBytes / disk.totalBytes),
-    summarize: ratio => `has filled ${Math.round(ratio * 100)} % of its disk`,
+    threshold: 0.85,
+    read: ({ disk }) => (disk === null ? 0 : 1 - disk.freeBytes / disk.totalBytes),
+    summarize: ratio => `has filled ${percent(ratio)} of its disk`,
     advice:
       'A broker refuses producers when its disk is full, and Apache’s stops. Lower retention.ms of large topics, or enlarge the disk.',
   }),
@@ -207,8 +155,7 @@ export const kafkaRules: readonly Rule[] = [
     name: 'RecordsLost',
     when: 'a broker reports more than `above` partitions whose log it has lost',
     severity: 'critical',
-    forSeconds: 0,
-    measure: ({ lostLogs }) => lostLogs,
+    read: ({ lostLogs }) => lostLogs,
     summarize: count =>
       `came back with an empty disk while it led ${count} partitions: their records are lost`,
     advice:
@@ -219,8 +166,8 @@ export const kafkaRules: readonly Rule[] = [
     when: 'the 99th percentile of the request queue time of a broker exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 120,
-    thresholds: { above: 500 },
-    measure: ({ queuedMs }) => queuedMs ?? 0,
+    threshold: 500,
+    read: ({ queuedMs }) => queuedMs ?? 0,
     summarize: ms => `has a p99 request queue time of ${Math.round(ms)} ms`,
     advice:
       'The broker is overloaded. Look for a slow disk, and for clients that send many small batches; then reassign partitions to other brokers.',
@@ -230,8 +177,8 @@ export const kafkaRules: readonly Rule[] = [
     when: 'the 99th percentile of the total time of produce requests exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 300,
-    thresholds: { above: 500 },
-    measure: ({ produceMs }) => produceMs ?? 0,
+    threshold: 500,
+    read: ({ produceMs }) => produceMs ?? 0,
     summarize: ms => `has a p99 produce latency of ${Math.round(ms)} ms`,
     advice:
       'With acks=all, a write waits for the slowest in-sync replica. Look for a busy disk or network, or reassign partitions to other brokers.',
@@ -241,8 +188,8 @@ export const kafkaRules: readonly Rule[] = [
     when: 'with `canary`, a record takes more than `above` milliseconds from its write to its read through a broker',
     severity: 'warning',
     forSeconds: 60,
-    thresholds: { above: 1_000 },
-    measure: ({ canaryMs }) => canaryMs ?? 0,
+    threshold: 1_000,
+    read: ({ canaryMs }) => canaryMs ?? 0,
     summarize: ms => `takes ${Math.round(ms)} ms from a write to its read`,
     advice:
       'Clients of this broker wait as long. Look for a busy disk or network, on this broker and on its followers.',
@@ -252,32 +199,30 @@ export const kafkaRules: readonly Rule[] = [
     when: 'the 99th percentile of the local time of consumer fetches exceeds `above` milliseconds',
     severity: 'warning',
     forSeconds: 300,
-    thresholds: { above: 500 },
-    measure: ({ fetchMs }) => fetchMs ?? 0,
+    threshold: 500,
+    read: ({ fetchMs }) => fetchMs ?? 0,
     summarize: ms => `has a p99 fetch latency of ${Math.round(ms)} ms, not counting the wait for new records`,
     advice:
       'Consumers that read old records make the disk busy: look for a group whose offsets were reset. Otherwise look for a failing disk, or reassign partitions to other brokers.',
   }),
-  groupsThat(
-    'ConsumerStuck',
-    'a group with a lag of more than `records` records has a member without a commit for 5 minutes, or a partition without one for 10, and for 3 times their usual gap; until 3 gaps are known, for at least 6 minutes',
-    'critical',
-    30,
-    ({ verdict }) => verdict === 'stuck',
-    ({ lag, stuck: [first] = [] }) =>
+  groupsThat('stuck', {
+    name: 'ConsumerStuck',
+    when: 'a group with a lag of more than `records` records has a member without a commit for 5 minutes, or a partition without one for 10, and for 3 times their usual gap; until 3 gaps are known, for at least 6 minutes',
+    severity: 'critical',
+    forSeconds: 30,
+    summarize: ({ lag, stuck: [first] = [] }) =>
       `is stuck${first === undefined ? '' : ` at offset ${first.offset} of ${first.topic}-${first.partition}`} with a lag of ${lag}`,
-    'A member has partitions but commits nothing. Look for a poison record that it keeps failing on.',
-  ),
-  groupsThat(
-    'ConsumerFallingBehind',
-    'the lag of a group exceeds `records` records, and has grown by more than 3 % of the arriving records over several minutes',
-    'warning',
+    advice: 'A member has partitions but commits nothing. Look for a poison record that it keeps failing on.',
+  }),
+  groupsThat('falling-behind', {
+    name: 'ConsumerFallingBehind',
+    when: 'the lag of a group exceeds `records` records, and has grown by more than 3 % of the arriving records over several minutes',
+    severity: 'warning',
     // The verdict itself takes minutes.
-    60,
-    ({ verdict }) => verdict === 'falling-behind',
-    ({ lag }) => `is falling behind, with a lag of ${lag}`,
-    'Add members (up to the number of partitions), or make each record cheaper to process.',
-  ),
+    forSeconds: 60,
+    summarize: ({ lag }) => `is falling behind, with a lag of ${lag}`,
+    advice: 'Add members (up to the number of partitions), or make each record cheaper to process.',
+  }),
   rule({
     name: 'ConsumerLag',
     when: 'a group with members has a lag of more than `records` records, or its oldest unread record has waited more than `minutes` minutes',
@@ -301,20 +246,18 @@ export const kafkaRules: readonly Rule[] = [
           }
         }),
   }),
-  groupsThat(
-    'GroupEmpty',
-    'a group with a lag of more than `records` records has had no members for longer than usual',
-    'warning',
-    300,
-    ({ verdict }) => verdict === 'empty',
-    ({ lag }) => `has no members and a lag of ${lag}`,
-    'Start its consumers. If nobody needs the group any more, delete it on the Groups page.',
-  ),
+  groupsThat('empty', {
+    name: 'GroupEmpty',
+    when: 'a group with a lag of more than `records` records has had no members for longer than usual',
+    severity: 'warning',
+    forSeconds: 300,
+    summarize: ({ lag }) => `has no members and a lag of ${lag}`,
+    advice: 'Start its consumers. If nobody needs the group any more, delete it on the Groups page.',
+  }),
   rule({
     name: 'OffsetRewound',
     when: 'within `withinSeconds` seconds, the committed offsets of a group went back by more than `records` records',
     severity: 'info',
-    forSeconds: 0,
     thresholds: { records: 0, withinSeconds: 300 },
     advice:
       'Its consumers are reprocessing those records. Somebody reset its offsets, or auto.offset.reset applied because an offset no longer existed.',
@@ -331,7 +274,6 @@ export const kafkaRules: readonly Rule[] = [
     name: 'RebalanceStorm',
     when: 'within `withinSeconds` seconds, a group has rebalanced more than `rebalances` times, and more than `perMember` times for each member',
     severity: 'warning',
-    forSeconds: 0,
     // A deployment replaces each member, which takes up to three rebalances.
     thresholds: { rebalances: 5, perMember: 3, withinSeconds: 600 },
     advice:
@@ -351,14 +293,12 @@ export const kafkaRules: readonly Rule[] = [
     name: 'TopicSilent',
     when: 'a topic receives no records for 10 minutes, but received at least 10 in the same minutes of each of the last 6 days',
     severity: 'info',
-    forSeconds: 0,
     advice:
       'Check that its producers are running, and what they log. On a public holiday, this may be expected.',
     find: ({ brokers }) =>
       (brokers?.silentTopics?.names ?? []).map(topic => ({
         labels: { topic },
         summary: `Topic ${topic} has received no records for ten minutes, though it did at this time on each of the last six days`,
-        value: null,
       })),
   }),
 ]

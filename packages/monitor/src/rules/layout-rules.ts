@@ -1,5 +1,5 @@
 import type { Trouble } from '../records.ts'
-import { type Finding, type Rule, rule } from './rule.ts'
+import { type Finding, percent, type Rule, rule } from './rule.ts'
 
 /** The singular and plural endings of a sentence about partitions. */
 export type OneOrMany = readonly [one: string, many: string]
@@ -9,7 +9,7 @@ export function findingAbout({ count, names }: Trouble, [one, many]: OneOrMany):
   const shown = names.slice(0, 5)
   const more = count > shown.length ? ` and ${count - shown.length} more` : ''
   const what = count === 1 ? `partition ${one}` : `partitions ${many}`
-  return { labels: {}, summary: `${count} ${what}: ${shown.join(', ')}${more}`, value: count }
+  return { summary: `${count} ${what}: ${shown.join(', ')}${more}`, value: count }
 }
 
 /** A rule about partitions whose settings are risky, whether or not all brokers are up. */
@@ -60,16 +60,8 @@ export const layoutRules: readonly Rule[] = [
     find: ({ brokers }, { above }) => {
       if (brokers === null || brokers.partitions === 0) return []
       const value = brokers.notPreferred / brokers.partitions
-      const share = Math.round(value * 100)
-      return value > above
-        ? [
-            {
-              labels: {},
-              summary: `${share} % of the partitions are not led by their preferred replica`,
-              value,
-            },
-          ]
-        : []
+      const summary = `${percent(value)} of the partitions are not led by their preferred replica`
+      return value > above ? [{ summary, value }] : []
     },
   }),
   rule({
@@ -115,7 +107,3 @@ export const layoutRules: readonly Rule[] = [
     },
   }),
 ]
-
-function percent(ratio: number): string {
-  return `${Math.round(ratio * 100)} %`
-}

@@ -52,7 +52,7 @@ export function step(
   const transitions: AlertRecord[] = []
   const seen = new Set<string>()
   for (const { rule, findings } of found) {
-    for (const { labels: own, summary, value, isExcused, isUrgent } of findings) {
+    for (const { labels: own, summary, value = null, isExcused, isUrgent } of findings) {
       const labels = { cluster, ...own }
       const fingerprint = hashOf(`${rule.name} ${JSON.stringify(Object.entries(labels).sort())}`)
       if (isExcused && open[fingerprint]?.state !== 'firing') continue
@@ -97,15 +97,10 @@ function pendingInFamily(open: OpenAlerts, { family }: Rule, all: readonly { rul
 /** The open alerts, each with the id of its latest transition and its latest summary. */
 export function alertsIn(open: OpenAlerts, rules: readonly Rule[]): AlertRecord[] {
   const byName = new Map(rules.map(rule => [rule.name, rule]))
-  return Object.entries(open).map(([fingerprint, alert]) =>
-    recordOf(
-      fingerprint,
-      alert,
-      alert.state,
-      byName.get(alert.rule) ?? retired,
-      alert.firedAt ?? alert.startsAt,
-    ),
-  )
+  return Object.entries(open).map(([fingerprint, alert]) => {
+    const rule = byName.get(alert.rule) ?? retired
+    return recordOf(fingerprint, alert, alert.state, rule, alert.firedAt ?? alert.startsAt)
+  })
 }
 
 /** Rebuilds the open alerts from the reported ones, for a monitor that has lost its own state. */

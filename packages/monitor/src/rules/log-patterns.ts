@@ -1,4 +1,5 @@
 import type { LogRecord, Severity } from '../records.ts'
+import { howOften } from './rule.ts'
 
 /** Raises an alert when a server logs many entries of one kind within a time window. */
 export interface LogPattern {
@@ -7,8 +8,9 @@ export interface LogPattern {
   severity: Severity
   /** How long that must hold; zero if missing. */
   forSeconds?: number
-  atLeast: number
-  withinSeconds: number
+  /** By default one entry within a minute, as for custom rules. */
+  atLeast?: number
+  withinSeconds?: number
   /** Entries of a process that has exited do not count. */
   isAboutThisRun?: boolean
   matches(record: LogRecord): boolean
@@ -46,10 +48,8 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   FsyncSlow: {
     entry: '"fsync-ing the write ahead log"',
     severity: 'warning',
-    atLeast: 1,
-    withinSeconds: 60,
     matches: message(/^fsync-ing the write ahead log/),
-    summarize: count => `waited over a second for its disk, ${times(count)} in the last minute`,
+    summarize: count => `waited over a second for its disk, ${howOften(count)} in the last minute`,
     advice:
       'An fsync took longer than fsync.warningthresholdms, and every client waited for it. Put the transaction log (dataLogDir) on a dedicated disk.',
   },
@@ -57,7 +57,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     entry: '"Expiring session"',
     severity: 'warning',
     atLeast: 3,
-    withinSeconds: 60,
     matches: message(/^Expiring session 0x/),
     summarize: count => `expired ${count} client sessions in the last minute`,
     advice:
@@ -66,8 +65,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   TooManyConnections: {
     entry: '"Too many connections"',
     severity: 'warning',
-    atLeast: 1,
-    withinSeconds: 60,
     matches: message(/^(?:Error accepting new connection: )?Too many connections/),
     summarize: (_, last) => `refuses a client: ${last}`,
     advice:
@@ -78,7 +75,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     severity: 'warning',
     // While a server restarts, the other servers log this, too.
     forSeconds: 60,
-    atLeast: 1,
     withinSeconds: 30,
     matches: message(/^(Cannot open channel to|Connection broken for id)/),
     summarize: (_, last) => `cannot reach another server: ${last}`,
@@ -92,8 +88,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     isAboutThisRun: true,
     // By then it is known whether the followers were stopped.
     forSeconds: 6,
-    atLeast: 1,
-    withinSeconds: 60,
     matches: message(/^Shutdown called\..*([Nn]ot sufficient|[Nn]o quorum|quorum is lost)/),
     summarize: () => 'stepped down as leader because it lost its quorum of followers',
     advice: "Writes stopped until another leader was elected. The followers' logs say why they disconnected.",
@@ -102,9 +96,8 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     entry: '"Have smaller server identifier"',
     severity: 'info',
     atLeast: 100,
-    withinSeconds: 60,
     matches: message(/^Have smaller server identifier/),
-    summarize: count => `dropped an election connection ${times(count)} in a minute`,
+    summarize: count => `dropped an election connection ${howOften(count)} in a minute`,
     advice:
       'A few of these are normal in every election. This many mean that two servers keep reconnecting to each other: compare their server lists.',
   },
@@ -114,17 +107,15 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     // A server that has just started lags for a moment, and its clients move on.
     forSeconds: 60,
     atLeast: 3,
-    withinSeconds: 60,
     matches: message(/^Refusing session.* as it has seen zxid/),
     summarize: count =>
-      `refused clients ${times(count)} in a minute because they have seen newer data than it has`,
+      `refused clients ${howOften(count)} in a minute because they have seen newer data than it has`,
     advice:
       'If all servers refuse them, the ensemble has lost data: do not delete anything, and compare the newest zxid of every server. If it is only this one, it is far behind the others.',
   },
   LogTruncated: {
     entry: '"Truncating log to get in sync"',
     severity: 'info',
-    atLeast: 1,
     withinSeconds: 300,
     matches: message(/^Truncating log to get in sync/),
     summarize: () => 'truncated transactions from its log that no quorum had accepted',
@@ -135,7 +126,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     severity: 'critical',
     // The server exits, and one notification reports both.
     forSeconds: 2,
-    atLeast: 1,
     withinSeconds: 300,
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),
     summarize: (_, last) => `cannot use its data: ${last}`,
@@ -145,7 +135,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   DigestMismatch: {
     entry: '"Digests are not matching"',
     severity: 'critical',
-    atLeast: 1,
     withinSeconds: 300,
     matches: message(/^Digests are not matching/),
     summarize: () => "has data that differs from the leader's",
@@ -155,8 +144,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   ProcessPause: {
     entry: '"Detected pause in JVM or host machine"',
     severity: 'warning',
-    atLeast: 1,
-    withinSeconds: 60,
     matches: message(/^Detected pause in JVM or host machine/),
     summarize: (_, last) => `stood still: ${last}`,
     advice: 'Sessions expire when a server is paused. Look for garbage collection, swapping, or a busy host.',
@@ -165,7 +152,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     entry: '"failed to SASL authenticate"',
     severity: 'warning',
     atLeast: 5,
-    withinSeconds: 60,
     matches: message(/failed to SASL authenticate/),
     summarize: count => `had ${count} authentication failures in the last minute`,
     advice:
@@ -174,8 +160,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
   QuotaExceeded: {
     entry: '"Quota exceeded"',
     severity: 'warning',
-    atLeast: 1,
-    withinSeconds: 60,
     matches: message(/quota exceeded/i),
     summarize: (_, last) => `reports an exceeded quota: ${last}`,
     advice:
@@ -185,7 +169,6 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     entry: '"Len error"',
     severity: 'warning',
     atLeast: 10,
-    withinSeconds: 60,
     matches: message(/^Len error/),
     summarize: count => `received ${count} messages in a minute that are not valid ZooKeeper requests`,
     advice:
@@ -195,13 +178,8 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     entry: 'an entry of level ERROR or FATAL',
     severity: 'warning',
     atLeast: 5,
-    withinSeconds: 60,
     matches: isError,
     summarize: (count, last) => `logged ${count} errors in the last minute, the last one: ${last}`,
     advice: 'The Logs page shows them grouped by kind.',
   },
-}
-
-function times(count: number): string {
-  return count === 1 ? 'once' : `${count} times`
 }

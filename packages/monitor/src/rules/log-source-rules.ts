@@ -17,7 +17,6 @@ export const logSourceRules: readonly Rule[] = [
       Object.entries(own.logs).map(([log, problem]) => ({
         labels: { log },
         summary: `The log of ${log} cannot be read: ${problem}`,
-        value: null,
         // A server that is down does not serve its log, and has an alert of its own.
         isExcused: own.logSources?.[log] === 'network' && log in presence.away,
       })),
@@ -26,7 +25,6 @@ export const logSourceRules: readonly Rule[] = [
     name: 'LogSilent',
     when: 'no line of a running server or broker has arrived in its `logTopic` for `seconds` seconds, or none about its last start',
     severity: 'warning',
-    forSeconds: 0,
     thresholds: { seconds: 900 },
     advice:
       'Check the shipper on that machine, and whether `host` and `source` in `logTopic` match what it writes. A shipper sends no heartbeat, so a server that really logs nothing looks the same: raise `seconds` then, or use the agent.',
@@ -54,14 +52,13 @@ export const logSourceRules: readonly Rule[] = [
       const names = withoutLogs(view)
       const listed = names.length > 10 ? [...names.slice(0, 10), `and ${names.length - 10} more`] : names
       const summary = `Log rules cannot fire for ${listed.join(', ')}: the monitor does not get their logs`
-      return names.length === 0 ? [] : [{ labels: {}, summary, value: names.length }]
+      return names.length === 0 ? [] : [{ summary, value: names.length }]
     },
   }),
   rule({
     name: 'LogEntriesLost',
     when: 'log entries were deleted or dropped at their source before they were published, within `withinSeconds` seconds',
     severity: 'warning',
-    forSeconds: 0,
     thresholds: { withinSeconds: 900 },
     advice:
       "The topic has a gap. A log's own files are its only buffer, so they must outlast an outage of Kafka or the monitor: keep more rotated files, and leave the newest uncompressed. Our servers keep 256 MiB.",

@@ -19,7 +19,7 @@ export const quorumRules: readonly Rule[] = [
     find: ({ brokers }) =>
       brokers?.quorum?.error === undefined || !brokers.brokers.some(({ isUp }) => isUp)
         ? []
-        : [{ labels: {}, summary: `The controller quorum has no leader: ${brokers.quorum.error}`, value: 0 }],
+        : [{ summary: `The controller quorum has no leader: ${brokers.quorum.error}`, value: 0 }],
   }),
   rule({
     name: 'ControllerDown',

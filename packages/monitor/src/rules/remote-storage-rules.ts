@@ -1,18 +1,17 @@
 import { type Rule, rule } from './rule.ts'
+import { brokersIn } from './view.ts'
 
 export const remoteStorageRules: readonly Rule[] = [
   rule({
     name: 'RemoteStorageStalled',
     when: 'a broker has failed to copy segments to remote storage for more than `aboveSeconds` seconds',
     severity: 'critical',
-    forSeconds: 0,
     thresholds: { aboveSeconds: 300 },
     advice:
       "Old segments stay on the broker's disk until it can copy them. The broker's `/health` says what is wrong. Check the bucket, its credentials and the network before the disk fills up.",
-    find: ({ brokers }, { aboveSeconds }) =>
-      (brokers?.brokers ?? []).flatMap(({ id, remoteStalledSeconds = 0 }) => {
+    find: (view, { aboveSeconds }) =>
+      brokersIn(view).flatMap(({ name: broker, remoteStalledSeconds = 0 }) => {
         if (!(remoteStalledSeconds > aboveSeconds)) return []
-        const broker = `broker-${id}`
         const minutes = Math.round(remoteStalledSeconds / 60)
         const summary = `${broker} has not been able to use remote storage for ${minutes} minutes`
         return [{ labels: { broker }, summary, value: remoteStalledSeconds }]
@@ -22,14 +21,12 @@ export const remoteStorageRules: readonly Rule[] = [
     name: 'RemoteStorageReadsFailing',
     when: 'a broker has failed to read from remote storage for more than `aboveSeconds` seconds',
     severity: 'critical',
-    forSeconds: 0,
     thresholds: { aboveSeconds: 60 },
     advice:
       "Consumers of old records are stalled. The broker's `/health` names the partition and the error. Check the credentials, the bucket policy or the mount, and whether objects were deleted.",
-    find: ({ brokers }, { aboveSeconds }) =>
-      (brokers?.brokers ?? []).flatMap(({ id, remoteReadFailingSeconds: value = 0 }) => {
+    find: (view, { aboveSeconds }) =>
+      brokersIn(view).flatMap(({ name: broker, remoteReadFailingSeconds: value = 0 }) => {
         if (!(value > aboveSeconds)) return []
-        const broker = `broker-${id}`
         const summary = `${broker} has failed to read from remote storage for ${Math.round(value)} seconds`
         return [{ labels: { broker }, summary, value }]
       }),
@@ -38,7 +35,6 @@ export const remoteStorageRules: readonly Rule[] = [
     name: 'RemoteSegmentsOrphaned',
     when: 'remote storage holds at least one segment of a topic that belongs to none of its logs',
     severity: 'critical',
-    forSeconds: 0,
     // Only leaders report them, and a new leader needs some time to list the bucket.
     keepSeconds: 600,
     advice:

@@ -4,9 +4,9 @@ import type { View } from './view.ts'
 /** A problem that a rule currently finds. */
 export interface Finding {
   /** Distinguishes the findings of one rule; the cluster is added to all. */
-  labels: Record<string, string>
+  labels?: Record<string, string>
   summary: string
-  value: number | null
+  value?: number | null
   /** The problem is expected for now: it keeps a firing alert open, but starts none. */
   isExcused?: boolean
   /** The alert fires without waiting for `forSeconds`. */
@@ -38,13 +38,48 @@ export interface Rule {
   find(view: View, thresholds: Thresholds): Finding[]
 }
 
+/** Without `forSeconds`, an alert fires at once. */
+export type Declaration = Omit<Rule, 'forSeconds' | 'thresholds' | 'find'> & { forSeconds?: number }
+
 /** Names the thresholds that `find` may use, so that a misspelled one does not compile. */
 export function rule<T extends Thresholds>(
-  declared: Omit<Rule, 'thresholds' | 'find'> & {
+  declared: Declaration & {
     thresholds?: T
     find(view: View, thresholds: { readonly [K in keyof T]: number }): Finding[]
   },
 ): Rule {
-  const { find, thresholds = {} } = declared
-  return { ...declared, thresholds, find: find as Rule['find'] }
+  const { find, forSeconds = 0, thresholds = {} } = declared
+  return { ...declared, forSeconds, thresholds, find: find as Rule['find'] }
 }
+
+interface Measurement<Subject> extends Declaration {
+  /** The default of `above`; 0 if missing. */
+  threshold?: number
+  urgentFrom?: number
+  read(subject: Subject, view: View): number | undefined
+  /** Completes a sentence that begins with the subject's name. */
+  summarize(value: number, subject: Subject): string
+}
+
+/** Returns a function that declares rules on one value of each server or broker. They fire while it is above the threshold. */
+export function thresholdRules<Subject extends { name: string }>(
+  label: 'server' | 'broker',
+  subjectsIn: (view: View) => Subject[],
+) {
+  return ({ threshold = 0, urgentFrom, read, summarize, ...declared }: Measurement<Subject>): Rule =>
+    rule({
+      ...declared,
+      thresholds: { above: threshold },
+      find: (view, { above }) =>
+        subjectsIn(view).flatMap(subject => {
+          const value = read(subject, view)
+          if (value === undefined || !(value > above)) return []
+          const summary = `${subject.name} ${summarize(value, subject)}`
+          const isUrgent = urgentFrom !== undefined && value >= urgentFrom
+          return { labels: { [label]: subject.name }, summary, value, isUrgent }
+        }),
+    })
+}
+
+export const percent = (ratio: number) => `${Math.round(ratio * 100)} %`
+export const howOften = (count: number) => (count === 1 ? 'once' : `${count} times`)

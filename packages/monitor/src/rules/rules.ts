@@ -39,6 +39,7 @@ export interface RuleChange {
   [threshold: string]: number | string | boolean | undefined
 }
 
+const ruleNames = rules.map(({ name }) => name)
 const commonKeys = ['enabled', 'severity', 'forSeconds', 'keepSeconds']
 /** Thresholds that have no effect any more, but may appear in an older `alerts.json`. */
 const retired: Readonly<Record<string, readonly string[]>> = { SingleCopy: ['restartSeconds'] }
@@ -54,13 +55,7 @@ export function withChanges(
 ): readonly Rule[] {
   for (const [name, change] of Object.entries(changes)) {
     const known = rules.find(rule => rule.name === name)
-    if (known === undefined)
-      throw unknown(
-        `rules.${name}`,
-        name,
-        rules.map(rule => rule.name),
-        where,
-      )
+    if (known === undefined) throw unknown(`rules.${name}`, name, ruleNames, where)
     const keys = [...commonKeys, ...Object.keys(known.thresholds), ...(retired[name] ?? [])]
     for (const key of Object.keys(change))
       if (!keys.includes(key)) throw unknown(`rules.${name}.${key}`, key, keys, where)

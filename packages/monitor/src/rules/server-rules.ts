@@ -1,30 +1,10 @@
 import type { MetricsRecord } from '../records.ts'
-import { type Finding, fullRatio, type Rule, rule } from './rule.ts'
+import { type Finding, fullRatio, percent, type Rule, rule, thresholdRules } from './rule.ts'
 import { increase, isSettled, serving, type View } from './view.ts'
 
 type Reading = (record: MetricsRecord, view: View) => number | undefined
 
-/** A rule on one metric of each server, which fires while it is above the threshold. */
-function above(
-  declared: Pick<Rule, 'name' | 'when' | 'severity' | 'forSeconds' | 'keepSeconds' | 'advice'> & {
-    threshold: number
-    read: Reading
-    summarize: (value: number) => string
-  },
-): Rule {
-  const { threshold, read, summarize, ...rest } = declared
-  return rule({
-    ...rest,
-    thresholds: { above: threshold },
-    find: (view, limits) =>
-      serving(view).flatMap((record): Finding[] => {
-        const value = read(record, view)
-        if (value === undefined || !(value > limits.above)) return []
-        const { server } = record
-        return [{ labels: { server }, summary: `${server} ${summarize(value)}`, value }]
-      }),
-  })
-}
+const above = thresholdRules('server', view => serving(view).map(one => ({ ...one, name: one.server })))
 
 const minutes5 = 300
 /** Used for servers that do not report their `tickTime`. */
@@ -45,7 +25,6 @@ const recentMean =
     return count === 0 ? 0 : increase(view, record.server, `sum_${name}`, 60) / count
   }
 const mebibytes = (bytes: number) => `${Math.round(bytes / 2 ** 20)} MiB`
-const percent = (ratio: number) => `${Math.round(ratio * 100)} %`
 
 /** Rules that are evaluated per server. */
 export const serverRules: readonly Rule[] = [
@@ -54,7 +33,6 @@ export const serverRules: readonly Rule[] = [
     when: 'a server is in read-only mode (the value is 1, else 0, and is compared with `above`)',
     severity: 'warning',
     forSeconds: 60,
-    threshold: 0,
     read: record => (record.role === 'read-only' ? 1 : 0),
     summarize: () => 'has no quorum and serves stale data to read-only clients',
     advice: 'The server cannot reach a quorum. Check the network between it and the others.',
@@ -114,7 +92,6 @@ export const serverRules: readonly Rule[] = [
     name: 'SnapshotSlow',
     when: 'the mean time for a snapshot exceeds `above` milliseconds',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 10_000,
     read: value('avg_snapshottime'),
     summarize: ms => `takes ${Math.round(ms / 1000)} s to write a snapshot`,
@@ -124,7 +101,6 @@ export const serverRules: readonly Rule[] = [
     name: 'LeaderUnavailable',
     when: 'a server could not serve clients for more than `above` milliseconds within 5 minutes',
     severity: 'critical',
-    forSeconds: 0,
     // Restarting every server one after another takes a few seconds of elections.
     threshold: 15_000,
     // The time before the server had started does not count.
@@ -157,7 +133,6 @@ export const serverRules: readonly Rule[] = [
     name: 'ConnectionsRejected',
     when: 'a server has rejected more than `above` connections within 5 minutes',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 3,
     read: rose('connection_rejected'),
     summarize: count => `rejected ${count} connections within five minutes`,
@@ -167,7 +142,6 @@ export const serverRules: readonly Rule[] = [
     name: 'SessionsExpired',
     when: 'a server has expired more than `above` sessions within 5 minutes',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 20,
     read: rose('stale_sessions_expired'),
     summarize: count => `expired ${count} sessions within five minutes`,
@@ -177,7 +151,6 @@ export const serverRules: readonly Rule[] = [
     name: 'LoginFailures',
     when: 'a server has had more than `above` authentication failures within 5 minutes',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 5,
     read: (record, view) =>
       rose('auth_failed_count')(record, view)! + rose('ensemble_auth_fail')(record, view)!,
@@ -229,7 +202,6 @@ export const serverRules: readonly Rule[] = [
     name: 'EphemeralsDrop',
     when: 'the share of at least 10 ephemeral znodes that has disappeared within a minute exceeds `above` (0 to 1)',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 0.2,
     read: ({ server, values }, view) => {
       const before = (view.history[server] ?? []).findLast(({ ts }) => view.nowMs - ts >= 50_000)
@@ -243,8 +215,6 @@ export const serverRules: readonly Rule[] = [
     name: 'LargeRequests',
     when: 'a server has rejected more than `above` oversized requests within 5 minutes',
     severity: 'warning',
-    forSeconds: 0,
-    threshold: 0,
     read: rose('large_requests_rejected'),
     summarize: count => `rejected ${count} requests that were too large`,
     advice:
@@ -254,7 +224,6 @@ export const serverRules: readonly Rule[] = [
     name: 'LargeAnswers',
     when: 'within 5 minutes, the largest response of a server has grown beyond `above` bytes',
     severity: 'warning',
-    forSeconds: 0,
     // Servers report only the largest response since their start, so the alert would otherwise resolve when that stops growing.
     keepSeconds: 3_600,
     threshold: 0.8 * 2 ** 20,
@@ -268,8 +237,6 @@ export const serverRules: readonly Rule[] = [
     name: 'ReplicaDiffers',
     when: 'a server whose log is not read counts more than `above` digest mismatches within 5 minutes',
     severity: 'critical',
-    forSeconds: 0,
-    threshold: 0,
     // DigestMismatch reports it if the monitor reads the log.
     read: (record, view) =>
       view.presence.logged[record.server] === true ? 0 : rose('digest_mismatches_count')(record, view),
@@ -281,8 +248,6 @@ export const serverRules: readonly Rule[] = [
     name: 'UnrecoverableError',
     when: 'a server counts more than `above` unrecoverable errors',
     severity: 'critical',
-    forSeconds: 0,
-    threshold: 0,
     read: value('unrecoverable_error_count'),
     summarize: count => `had ${count} unrecoverable errors`,
     advice: 'The server will stop. Its log shows the reason.',
@@ -291,7 +256,6 @@ export const serverRules: readonly Rule[] = [
     name: 'ZxidRollover',
     when: 'the used share of the 2³² zxids of the epoch exceeds `above` (0 to 1)',
     severity: 'warning',
-    forSeconds: 0,
     threshold: 0.9,
     read: ({ values }) => (values.zxid_counter ?? 0) / 2 ** 32,
     summarize: ratio => `has used ${percent(ratio)} of the zxids of this epoch`,

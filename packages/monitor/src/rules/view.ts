@@ -1,4 +1,4 @@
-import type { BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
+import type { BrokerStatus, BrokersRecord, GroupRecord, LogRecord, MetricsRecord } from '../records.ts'
 import { type Dictionary, dictionary } from './dictionary.ts'
 import { countEntry, countRequests, type EventRates } from './event-rates.ts'
 import { type DiskHistory, followDisk } from './forecast.ts'
@@ -177,16 +177,9 @@ export function viewFrom(cluster: string, expected: readonly string[], saved: Pa
 }
 
 /** The time of the newest sample of each source that is probed all the time. */
-export function sampleTimes({
-  expected,
-  expectsBrokers = true,
-  servers,
-  brokers,
-}: View): Map<string, number> {
-  return new Map([
-    ...expected.map(name => [name, servers[name]?.ts ?? 0] as const),
-    ...(expectsBrokers ? [['brokers', brokers?.ts ?? 0] as const] : []),
-  ])
+export function sampleTimes(view: View): Map<string, number> {
+  const times = new Map(view.expected.map(name => [name, view.servers[name]?.ts ?? 0]))
+  return view.expectsBrokers === false ? times : times.set('brokers', view.brokers?.ts ?? 0)
 }
 
 /** Rules by name that count log entries. */
@@ -327,16 +320,15 @@ export function serving(view: View): MetricsRecord[] {
   return view.expected.flatMap(server => view.servers[server] ?? []).filter(isServing)
 }
 
+/** All brokers, with their names in alerts. */
+export function brokersIn({ brokers }: View): (BrokerStatus & { name: string })[] {
+  return (brokers?.brokers ?? []).map(broker => ({ ...broker, name: `broker-${broker.id}` }))
+}
+
 export function leaders(view: View): string[] {
   return Object.values(view.servers)
     .filter(record => record.role === 'leader')
     .map(record => record.server)
-}
-
-/** Number of log events of one kind that a server had in the last seconds. */
-export function countRecent(view: View, pattern: string, server: string, seconds: number): number {
-  const times = view.events[`${pattern} ${server}`]?.times ?? []
-  return times.filter(ts => view.nowMs - ts < seconds * 1000).length
 }
 
 /**
