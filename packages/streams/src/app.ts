@@ -1,6 +1,6 @@
 import { simulatedProcess } from '@vivarium/platform/internal'
 import { checkArguments } from './dsl/arguments.ts'
-import { Builder, sourceFormats } from './dsl/builder.ts'
+import { Builder, type Flow, sourceFormats } from './dsl/builder.ts'
 import { Grouped } from './dsl/grouped.ts'
 import { specOf } from './dsl/processor.ts'
 import { Stream } from './dsl/stream.ts'
@@ -33,13 +33,7 @@ export class App {
   /** Reads topics as a stream. Several topics must have the same types. */
   stream<K, V>(topic: Topic<K, V>, ...more: readonly Topic<K, V>[]): Stream<K, V> {
     for (const one of [topic, ...more]) checkArguments('stream', { topic: one })
-    const { key, value } = sourceFormats(topic, this.id)
-    const all = [topic, ...more]
-    const topics = all.map(({ name }) => name)
-    const node = this.#builder.add(source, [], {
-      source: { topics, key, value, ...readingOf(all), internal: null, isGlobal: false },
-    })
-    return new Stream({ builder: this.#builder, node, key, value, isScattered: false })
+    return new Stream(this.#read(topic, readingOf([topic, ...more])))
   }
 
   /**
@@ -50,29 +44,9 @@ export class App {
   streamMatching<K, V>(pattern: RegExp, options: TopicOptions<K, V>): Stream<K, V> {
     checkArguments('streamMatching', { pattern, options })
     const { timeOf, startAt } = options as TopicOptions<unknown, unknown>
-    const { key, value } = sourceFormats(
-      { key: (options.key ?? text) as Format<K>, value: options.value },
-      this.id,
-    )
-    const node = this.#builder.add(source, [], {
-      source: {
-        topics: [],
-        pattern,
-        key,
-        value,
-        timeOf: () => timeOf,
-        startsAtLatest: () => startAt === 'latest',
-        internal: null,
-        isGlobal: false,
-      },
-    })
-    return new Stream({
-      builder: this.#builder,
-      node,
-      key,
-      value,
-      isScattered: false,
-    })
+    const formats = { key: (options.key ?? text) as Format<K>, value: options.value }
+    const reading = { topics: [], pattern, timeOf: () => timeOf, startsAtLatest: () => startAt === 'latest' }
+    return new Stream(this.#read(formats, reading))
   }
 
   /**
@@ -131,29 +105,37 @@ export class App {
     return new Reading(this.topology, options)
   }
 
+  #read<K, V>(formats: Pick<Topic<K, V>, 'key' | 'value'>, reading: SourceReading, isGlobal = false): Flow {
+    const { key, value } = sourceFormats(formats, this.id)
+    const node = this.#builder.add(source, [], {
+      source: { ...reading, key, value, internal: null, isGlobal },
+    })
+    return { builder: this.#builder, node, key, value, isScattered: false }
+  }
+
   #readTable<K, V>(topic: Topic<K, V>, isGlobal: boolean) {
     const builder = this.#builder
-    const { key, value } = sourceFormats(topic, this.id)
     if (topic.startAt === 'latest')
       throw new TypeError(`the table of '${topic.name}' needs all records; remove startAt: 'latest'`)
     builder.claim(topic.name)
-    const origin = builder.add(source, [], {
-      source: { topics: [topic.name], key, value, ...readingOf([topic]), internal: null, isGlobal },
-    })
-    const spec = builder.store(topic.name, 'key-value', key, value as Format<unknown>, {
+    const origin = this.#read(topic, readingOf([topic]), isGlobal)
+    const spec = builder.store(topic.name, 'key-value', origin.key!, origin.value!, {
       changelog: topic.name,
       isSourceTopic: true,
       timeOf: topic.timeOf,
     })
-    const node = builder.add(tableStore(spec), [origin], { name: topic.name })
-    return { flow: { builder, node, key, value, isScattered: false }, spec }
+    const node = builder.add(tableStore(spec), [origin.node], { name: topic.name })
+    return { flow: { ...origin, node }, spec }
   }
 }
 
-function readingOf<K, V>(topics: readonly Topic<K, V>[]): Pick<SourceTopics, 'timeOf' | 'startsAtLatest'> {
+type SourceReading = Pick<SourceTopics, 'topics' | 'pattern' | 'timeOf' | 'startsAtLatest'>
+
+function readingOf<K, V>(topics: readonly Topic<K, V>[]): SourceReading {
   const times = new Map<string, AnyTimeOf | undefined>(topics.map(({ name, timeOf }) => [name, timeOf]))
   const latest = new Set(topics.flatMap(({ name, startAt }) => (startAt === 'latest' ? [name] : [])))
-  return { timeOf: name => times.get(name), startsAtLatest: name => latest.has(name) }
+  const names = topics.map(({ name }) => name)
+  return { topics: names, timeOf: name => times.get(name), startsAtLatest: name => latest.has(name) }
 }
 
 /** Creates an application. Its id (`application.id`) names its consumer group and prefixes its internal topics. */

@@ -1,4 +1,5 @@
 import type { Header } from '@vivarium/kafka-client'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type CallHost, Calls } from './calls/calls.ts'
 import type { CallLimits } from './calls/limits.ts'
 import {
@@ -335,21 +336,13 @@ export class Task implements TaskContext {
   }
 
   store(spec: StoreSpec): StateStore {
-    let store = this.stores.get(spec.name)
-    if (store === undefined) {
-      store = new StateStore(spec, this.#engine, this.#host)
-      this.stores.set(spec.name, store)
-    }
-    return store
+    return getOrInsert(this.stores, spec.name, () => new StateStore(spec, this.#engine, this.#host))
   }
 
   view(node: Node): View {
-    let view = this.#views.get(node)
-    if (view === undefined) {
-      view = this.#nodes.has(node) ? node.operator.view!(this, node) : this.#host.globalView(node)
-      this.#views.set(node, view)
-    }
-    return view
+    return getOrInsert(this.#views, node, () =>
+      this.#nodes.has(node) ? node.operator.view!(this, node) : this.#host.globalView(node),
+    )
   }
 
   send(
@@ -399,12 +392,7 @@ export class Task implements TaskContext {
   }
 
   note(name: string): { value: number } {
-    let note = this.notes.get(name)
-    if (note === undefined) {
-      note = { value: this.#committedNotes.get(name) ?? -1 }
-      this.notes.set(name, note)
-    }
-    return note
+    return getOrInsert(this.notes, name, () => ({ value: this.#committedNotes.get(name) ?? -1 }))
   }
 
   onFlush(flush: () => void): void {

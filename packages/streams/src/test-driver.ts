@@ -5,7 +5,7 @@ import type { App } from './app.ts'
 import type { Table } from './dsl/table.ts'
 import { type Duration, toMs } from './duration.ts'
 import type { Topic } from './formats.ts'
-import { openReader, type TableReader } from './queries/reader.ts'
+import { notMaterialized, openReader, type TableReader } from './queries/reader.ts'
 import { changelogKey, idOfChangelogKey } from './state/changelog.ts'
 import { MemoryEngine } from './state/engine.ts'
 import { type RawRecord, Task, type TaskHost } from './task.ts'
@@ -175,10 +175,7 @@ export class TestDriver {
   table<K, V>(table: Table<K, V, null> | Table<K, V, never>): TableReader<K, V> {
     const { store } = table
     const task = this.#tasks.find(one => store !== null && one.task.stores.has(store.name))?.task
-    if (store === null || task === undefined)
-      throw new TypeError(
-        'this table is not materialized, so it cannot be queried; query the tables it is derived from, or materialize it with toTable',
-      )
+    if (store === null || task === undefined) throw new TypeError(notMaterialized)
     return openReader(task, store)
   }
 

@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { Fifo, sleep, type Timer } from '@vivarium/platform'
+import { Semaphore, sleep, type Timer } from '@vivarium/platform'
 import type { Attempt, CircuitBreaker } from './circuit-breaker.ts'
 import { type CallLimits, retryDelayMs } from './limits.ts'
 
@@ -19,25 +19,26 @@ export class Caller {
   readonly #timers: CallTimers
   readonly #breaker: CircuitBreaker | null
   readonly #stop = new AbortController()
-  /** Attempts that wait for a free slot. After a pause, more calls may be due than `concurrency` allows. */
-  readonly #queued = new Fifo<() => void>()
-  #running = 0
+  /** After a pause, more calls may be due than `concurrency` allows. */
+  readonly #slots: Semaphore
 
   constructor(limits: CallLimits, timers: CallTimers, breaker: CircuitBreaker | null) {
     this.#limits = limits
     this.#timers = timers
     this.#breaker = breaker
+    this.#slots = new Semaphore(limits.concurrency)
     setMaxListeners(0, this.#stop.signal)
   }
 
   /** Resolves with the first successful result, or rejects with the error of the last attempt. */
   async call(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
     const [breaker, { signal }] = [this.#breaker, this.#stop]
+    const once = () => this.#attempt(ask)
     let attempt: Attempt | null = null
     for (let retries = 0, pauses = 0, isRecordAtFault = false; ; ) {
       attempt = breaker?.begin(attempt) ?? null
       try {
-        const answer = await (breaker === null ? this.#attempt(ask) : this.#attemptWhenFree(ask))
+        const answer = await (breaker === null ? once() : this.#slots.run(once))
         breaker?.succeeded(attempt!)
         return answer
       } catch (error) {
@@ -66,18 +67,6 @@ export class Caller {
   stop(): void {
     this.#stop.abort()
     this.#breaker?.stop()
-  }
-
-  async #attemptWhenFree(ask: (signal: AbortSignal) => unknown): Promise<unknown> {
-    if (this.#running < this.#limits.concurrency) this.#running++
-    else await new Promise<void>(resolve => this.#queued.push(resolve))
-    try {
-      return await this.#attempt(ask)
-    } finally {
-      const next = this.#queued.shift()
-      if (next === undefined) this.#running--
-      else next()
-    }
   }
 
   /** Rejects at the timeout or when the calls are cancelled, even if the function ignores its signal. */

@@ -104,7 +104,7 @@ export interface Flow {
   readonly isScattered: boolean
 }
 
-const plainJson = json<unknown>()
+export const plainJson = json<unknown>()
 
 /** Keys of unknown format must be strings; others are rejected when they are written. */
 export const plainText = text as Format<unknown>

@@ -4,9 +4,10 @@ import { aggregateSessions } from '../operators/session.ts'
 import { aggregateSliding } from '../operators/sliding.ts'
 import { aggregateWindows } from '../operators/window-aggregate.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
+import type { Operator } from '../topology.ts'
 import type { FixedWindowSpec, SessionSpec, WindowSpec } from '../windows.ts'
 import { checkArguments } from './arguments.ts'
-import { type Flow, valueFormat } from './builder.ts'
+import { type Flow, plainJson, valueFormat } from './builder.ts'
 import { Cogrouped } from './cogrouped.ts'
 import { repartitionIfNeeded } from './repartition.ts'
 import type { Table } from './table.ts'
@@ -52,13 +53,13 @@ export class Grouped<K, V> {
   }
 
   aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<K, R, never> {
-    checkArguments('aggregate', { name }, { start: aggregation?.start, add: aggregation?.add })
+    checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
 
   /** Starts an aggregate to which other streams can contribute. */
   cogroup<R>(aggregation: Aggregation<K, V, R>): Cogrouped<K, R> {
-    checkArguments('cogroup', {}, { start: aggregation?.start, add: aggregation?.add })
+    checkArguments('cogroup', {}, requiredOf(aggregation))
     return new Cogrouped([{ flow: this.flow, add: aggregation.add }], aggregation)
   }
 
@@ -71,17 +72,7 @@ export class Grouped<K, V> {
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
-    const { builder } = this.flow
-    builder.claim(name)
-    const flow = repartitionIfNeeded(this.flow, name)
-    const spec = builder.store(
-      name,
-      'key-value',
-      flow.key!,
-      valueFormat({ ...flow, value: (value ?? null) as never }),
-    )
-    const node = builder.add(aggregate(spec, how), [flow.node], { name })
-    return builder.create.table({ builder, node, key: flow.key, value: spec.value, isScattered: false }, spec)
+    return aggregated(this.flow, name, value, spec => aggregate(spec, how))
   }
 }
 
@@ -106,19 +97,12 @@ export class WindowGrouped<K, V> {
   }
 
   aggregate<R>(name: string, aggregation: Aggregation<K, V, R>): Table<Windowed<K>, R, never> {
-    checkArguments('aggregate', { name }, { start: aggregation?.start, add: aggregation?.add })
+    checkArguments('aggregate', { name }, requiredOf(aggregation))
     return this.#aggregate(name, folding(aggregation), aggregation.value)
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<Windowed<K>, R, never> {
-    const { type, sizeMs } = this.#windows
-    const operator = type === 'sliding' ? aggregateSliding : aggregateWindows
-    const { flow, spec } = windowStore(this.#flow, this.#windows, name, value)
-    const node = flow.builder.add(operator(spec, this.#windows, how), [flow.node], { name })
-    return flow.builder.create.table(
-      { ...flow, node, key: windowed(flow.key!, sizeMs) as Format<unknown>, value: spec.value },
-      spec,
-    )
+    return aggregatedByWindow(this.#flow, this.#windows, name, value, how)
   }
 }
 
@@ -144,22 +128,13 @@ export class SessionGrouped<K, V> {
   }
 
   aggregate<R>(name: string, aggregation: SessionAggregation<K, V, R>): Table<Windowed<K>, R> {
-    checkArguments(
-      'aggregate',
-      { name },
-      { start: aggregation?.start, add: aggregation?.add, merge: aggregation?.merge },
-    )
+    checkArguments('aggregate', { name }, { ...requiredOf(aggregation), merge: aggregation?.merge })
     const merge = aggregation.merge as Folding['merge'] & {}
     return this.#aggregate(name, { ...folding(aggregation), merge }, aggregation.value)
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<Windowed<K>, R> {
-    const { flow, spec } = windowStore(this.#flow, this.#windows, name, value)
-    const node = flow.builder.add(aggregateSessions(spec, this.#windows, how), [flow.node], { name })
-    return flow.builder.create.table(
-      { ...flow, node, key: sessionKey(flow.key!) as Format<unknown>, value: spec.value },
-      spec,
-    )
+    return aggregatedByWindow(this.#flow, this.#windows, name, value, how)
   }
 }
 
@@ -177,11 +152,7 @@ export class GroupedTable<K, V> {
   }
 
   aggregate<R>(name: string, aggregation: TableAggregation<K, V, R>): Table<K, R, never> {
-    checkArguments(
-      'aggregate',
-      { name },
-      { start: aggregation?.start, add: aggregation?.add, subtract: aggregation?.subtract },
-    )
+    checkArguments('aggregate', { name }, { ...requiredOf(aggregation), subtract: aggregation?.subtract })
     const subtract = aggregation.subtract as Folding['subtract'] & {}
     return this.#aggregate(name, { ...folding(aggregation), subtract }, aggregation.value)
   }
@@ -196,42 +167,51 @@ export class GroupedTable<K, V> {
   }
 
   #aggregate<R>(name: string, how: Folding, value: Format<R> | undefined): Table<K, R, never> {
-    const { builder } = this.#flow
-    builder.claim(name)
-    const flow = repartitionIfNeeded(this.#flow, name, { isChange: true })
-    const spec = builder.store(
-      name,
-      'key-value',
-      flow.key!,
-      valueFormat({ ...flow, value: (value ?? null) as never }),
-    )
-    const node = builder.add(aggregateTable(spec, how), [flow.node], { name })
-    return builder.create.table({ ...flow, node, value: spec.value }, spec)
+    return aggregated(this.#flow, name, value, spec => aggregateTable(spec, how), { isChange: true })
   }
 }
 
-function windowStore(
+function aggregated<K, R>(
   from: Flow,
-  { type, sizeMs, advanceMs, retentionMs }: WindowSpec,
   name: string,
-  value: Format<never> | Format<unknown> | undefined | object,
-): { flow: Flow; spec: StoreSpec } {
-  from.builder.claim(name)
-  const flow = repartitionIfNeeded(from, name)
+  value: Format<R> | undefined,
+  operator: (spec: StoreSpec) => Operator,
+  options?: { isChange: boolean },
+): Table<K, R, never> {
+  const { builder } = from
+  const flow = repartitionIfNeeded(from, builder.claim(name), options)
+  const spec = builder.store(name, 'key-value', flow.key!, (value ?? plainJson) as Format<unknown>)
+  const node = builder.add(operator(spec), [flow.node], { name })
+  return builder.create.table({ ...flow, node, value: spec.value }, spec)
+}
+
+const windowOperators = { window: aggregateWindows, series: aggregateSliding, session: aggregateSessions }
+
+function aggregatedByWindow<K, R, Deleted extends null>(
+  from: Flow,
+  windows: WindowSpec,
+  name: string,
+  value: Format<R> | undefined,
+  how: Folding,
+): Table<Windowed<K>, R, Deleted> {
+  const { builder } = from
+  const { type, sizeMs, advanceMs, retentionMs } = windows
+  const flow = repartitionIfNeeded(from, builder.claim(name))
   const kind = type === 'session' ? 'session' : type === 'sliding' ? 'series' : 'window'
-  const spec = from.builder.store(
-    name,
-    kind,
-    flow.key!,
-    valueFormat({ ...flow, value: (value ?? null) as never }),
-    {
-      // A late record may still extend or merge a window that ended before all open ones.
-      retentionMs: kind === 'window' ? retentionMs : retentionMs + 2 * sizeMs + 2,
-      sizeMs,
-      advanceMs,
-    },
-  )
-  return { flow, spec }
+  const spec = builder.store(name, kind, flow.key!, (value ?? plainJson) as Format<unknown>, {
+    // A late record may still extend or merge a window that ended before all open ones.
+    retentionMs: kind === 'window' ? retentionMs : retentionMs + 2 * sizeMs + 2,
+    sizeMs,
+    advanceMs,
+  })
+  const node = builder.add(windowOperators[kind](spec, windows, how), [flow.node], { name })
+  const key = (kind === 'session' ? sessionKey(flow.key!) : windowed(flow.key!, sizeMs)) as Format<unknown>
+  return builder.create.table({ ...flow, node, key, value: spec.value }, spec)
+}
+
+/** The fields that every aggregation needs. A JavaScript program may pass none. */
+function requiredOf(aggregation: { start: unknown; add: unknown } | undefined) {
+  return { start: aggregation?.start, add: aggregation?.add }
 }
 
 const counting: Folding = { first: () => 1, add: result => (result as number) + 1 }

@@ -11,22 +11,16 @@ export function repartitionIfNeeded(
   name: string,
   options: { isChange?: boolean; partitions?: number | null; isForced?: boolean } = {},
 ): Flow {
+  const { isChange, partitions = null, isForced } = options
   const key = flow.key ?? plainText
-  if (!flow.isScattered && options.isForced !== true) return { ...flow, key }
+  if (!flow.isScattered && !isForced) return { ...flow, key }
   const { builder } = flow
   const topic = builder.internalTopic(name)
   const value = valueFormat(flow)
-  const write = options.isChange
-    ? writeChanges(topic, key, value)
-    : sink(topic, key, value, {}, 'repartition')
+  const write = isChange ? writeChanges(topic, key, value) : sink(topic, key, value, {}, 'repartition')
   builder.add(write, [flow.node], { name: `${name}-repartition`, sink: topic })
-  const read = internalSource(
-    topic,
-    key,
-    options.isChange ? changeFormat(value) : value,
-    options.partitions ?? null,
-  )
-  const node = builder.add(options.isChange ? readChanges : source, [], { source: read })
+  const read = internalSource(topic, key, isChange ? changeFormat(value) : value, partitions)
+  const node = builder.add(isChange ? readChanges : source, [], { source: read })
   return { builder, node, key, value, isScattered: false }
 }
 

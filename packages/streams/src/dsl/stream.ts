@@ -172,12 +172,8 @@ export class Stream<K, V> {
     formats: { key: WriteFormat<K>; value: WriteFormat<Exclude<V, null>> },
   ): void {
     checkArguments('toChosen', { choose, options: formats })
-    const operator = steps.sink(
-      choose,
-      formats.key as WriteFormat<unknown>,
-      formats.value as WriteFormat<unknown>,
-    )
-    this.flow.builder.add(operator, [this.flow.node], { sink: null })
+    const { key, value } = formats as Record<'key' | 'value', WriteFormat<unknown>>
+    this.flow.builder.add(steps.sink(choose, key, value), [this.flow.node], { sink: null })
   }
 
   /** Turns the stream into a table, in which each record is the new value of its key. `history`: as for `App.table`. */
@@ -292,19 +288,13 @@ export class Stream<K, V> {
     checkJoin(kind, name, other, how)
     const { builder } = this.flow
     builder.claim(name)
-    if (other instanceof GlobalTable) {
-      const [select, combine] = how as [never, never]
-      const operator = joinGlobalTable(kind as 'inner', select, combine)
-      const node = builder.add(operator, [this.flow.node, other.flow.node], { name })
-      return new Stream({ ...this.flow, node, value: null })
-    }
-    if (other instanceof Table) {
-      const left = repartitionIfNeeded(this.flow, name)
-      const node = builder.add(joinTable(kind as 'inner', how[0] as never), [left.node, other.flow.node], {
-        name,
-      })
-      return new Stream({ ...left, node, value: null })
-    }
+    const joined = (left: Flow, right: Flow, operator: Operator): Stream<K, R> =>
+      new Stream({ ...left, node: builder.add(operator, [left.node, right.node], { name }), value: null })
+    const [first, second] = how as [never, never]
+    if (other instanceof GlobalTable)
+      return joined(this.flow, other.flow, joinGlobalTable(kind as 'inner', first, second))
+    if (other instanceof Table)
+      return joined(repartitionIfNeeded(this.flow, name), other.flow, joinTable(kind as 'inner', first))
     const window = how[0] as Within
     const left = repartitionIfNeeded(this.flow, `${name}-left`)
     const right = repartitionIfNeeded(other.flow, `${name}-right`)
@@ -315,10 +305,7 @@ export class Stream<K, V> {
         ...(value === null ? {} : { value: bufferedFormat(value) }),
       })
     const stores = [store('this-join', left), store('other-join', right)] as const
-    const node = builder.add(joinStreams(stores, kind, window, how[1] as never), [left.node, right.node], {
-      name,
-    })
-    return new Stream({ ...left, node, value: null })
+    return joined(left, right, joinStreams(stores, kind, window, second))
   }
 }
 

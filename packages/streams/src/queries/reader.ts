@@ -97,11 +97,20 @@ export function openReader<K, V>(task: Task, spec: StoreSpec): TableReader<K, V>
       const found = entries(key, atMs === undefined ? {} : { fromMs: atMs, toMs: atMs })
       return found.length === 0 ? null : decode(found.at(-1)!)
     },
-    entries: (key, range) =>
-      entries(key, range).map(entry => {
-        const plain = keyOf(spec.key, entry.key)
-        const full = entry.window === null ? plain : { key: plain, ...entry.window }
-        return { key: full as K, value: decode(entry), timestampMs: entry.timestampMs }
-      }),
+    entries: (key, range) => entries(key, range).map(entry => decodeEntry<K, V>(spec, entry)),
   }
 }
+
+/** An entry with its key and value as objects. */
+export function decodeEntry<K, V>(
+  spec: StoreSpec,
+  { key, window, value, timestampMs }: Omit<StoredEntry, 'value'> & { value: Buffer | null },
+) {
+  const plain = keyOf(spec.key, key)
+  const full = window === null ? plain : ({ key: plain, ...window } satisfies Windowed<unknown>)
+  const decoded = value === null ? null : spec.value.deserialize(value, 0, value.length)
+  return { key: full as K, value: decoded as V, timestampMs }
+}
+
+export const notMaterialized =
+  'this table is not materialized, so it cannot be queried; query the tables it is derived from, or materialize it with toTable'

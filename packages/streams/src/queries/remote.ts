@@ -3,16 +3,21 @@ import { partitionOf } from '@vivarium/kafka-client/internal'
 import { backoff, sleep } from '@vivarium/platform'
 import { isLoopback } from '@vivarium/platform/internal/base'
 import type { Table } from '../dsl/table.ts'
-import type { Windowed } from '../formats.ts'
 import { advertisingFix } from '../runtime/membership.ts'
 import type { QueryClientOptions } from '../runtime/options.ts'
 import { idOfChangelogKey } from '../state/changelog.ts'
 import { bytesOf, type Id, idOf } from '../state/ids.ts'
-import { keyOf } from '../state/rows.ts'
 import type { StoreSpec } from '../state/store-spec.ts'
 import type { Topology } from '../topology.ts'
 import { queryServer } from './http-client.ts'
-import { type PlainKey, type ReadRange, type StoredEntry, windowOf } from './reader.ts'
+import {
+  decodeEntry,
+  notMaterialized,
+  type PlainKey,
+  type ReadRange,
+  type StoredEntry,
+  windowOf,
+} from './reader.ts'
 
 export interface Entry<K, V> {
   readonly key: K
@@ -62,13 +67,10 @@ export class Queries {
   }
 
   table<K, V>({ store }: Table<K, V>): RemoteTable<K, V> {
-    if (store === null)
-      throw new TypeError(
-        'this table is not materialized, so it cannot be queried; query the tables it is derived from, or materialize it with toTable',
-      )
+    if (store === null) throw new TypeError(notMaterialized)
     const entries = (key?: PlainKey<K>, range?: ReadRange) =>
       this.ask(store, key === undefined ? undefined : idOf(store.key.serialize(key)), range)
-    const decoded = (entry: StoredEntry) => decodeEntry(store, entry) as Entry<K, V>
+    const decoded = (entry: StoredEntry) => decodeEntry<K, V>(store, entry)
     return {
       get: async (key, { atMs } = {}) => {
         const found = await entries(key, atMs === undefined ? {} : { fromMs: atMs, toMs: atMs })
@@ -114,7 +116,7 @@ export class Queries {
         const id = idOfChangelogKey(spec, key)
         const plain = spec.kind === 'key-value' ? id : id.slice(8, spec.kind === 'window' ? undefined : -16)
         const window = spec.kind === 'key-value' ? null : windowOf(spec, id)
-        yield decodeEntry(spec, { key: plain, window, value, timestampMs }) as Entry<K, V | null>
+        yield decodeEntry<K, V | null>(spec, { key: plain, window, value, timestampMs })
       }
   }
 }
@@ -159,18 +161,4 @@ async function queryInstance(
 
 function loopbackHint(address: string): string {
   return isLoopback(address) ? `. ${advertisingFix}` : ''
-}
-
-/** An entry with its key and value as objects. */
-export function decodeEntry(
-  spec: StoreSpec,
-  { key, window, value, timestampMs }: Omit<StoredEntry, 'value'> & { value: Buffer | null },
-): Entry<unknown, unknown> {
-  const plain = keyOf(spec.key, key)
-  const full: unknown = window === null ? plain : ({ key: plain, ...window } satisfies Windowed<unknown>)
-  return {
-    key: full,
-    value: value === null ? null : spec.value.deserialize(value, 0, value.length),
-    timestampMs,
-  }
 }

@@ -11,8 +11,8 @@ import { bytesOf, idOf } from '../state/ids.ts'
 import { Access } from './access.ts'
 import { addressOf, ownAddress } from './addresses.ts'
 import { instanceMetrics } from './metrics.ts'
-import { type ReadRange, readEntries, type StoredEntry } from './reader.ts'
-import { decodeEntry, type Queries, type SentEntry } from './remote.ts'
+import { decodeEntry, type ReadRange, readEntries, type StoredEntry } from './reader.ts'
+import type { Queries, SentEntry } from './remote.ts'
 
 /** Maximum number of entries in a response under `/tables`. Queries between instances are not limited. */
 const maxEntries = 10_000
@@ -36,7 +36,7 @@ export class QueryServer {
     this.#access = new Access(options)
     const serve = (request: IncomingMessage, response: ServerResponse) =>
       this.#answer(request, response).catch((error: Error) =>
-        send(response, error instanceof URIError ? 400 : 503, 'text/plain', error.message),
+        send(response, error instanceof URIError ? 400 : 503, error.message),
       )
     this.#server = options.tls === undefined ? createServer(serve) : createTlsServer(options.tls, serve)
   }
@@ -67,8 +67,8 @@ export class QueryServer {
     if (method === 'OPTIONS') return void response.writeHead(204).end()
     const refusal = this.#access.refusalOf(headers)
     if (refusal?.status === 401) response.setHeader('www-authenticate', 'Bearer')
-    if (refusal !== null) return send(response, refusal.status, 'text/plain', refusal.message)
-    if (method !== 'GET') return send(response, 405, 'text/plain', 'only GET is supported')
+    if (refusal !== null) return send(response, refusal.status, refusal.message)
+    if (method !== 'GET') return send(response, 405, 'only GET is supported')
     const { pathname, searchParams } = new URL(url, 'http://localhost')
     const [kind, first = '', second] = pathname.split('/').slice(1).map(decodeURIComponent)
     const range = rangeOf(searchParams, kind === 'tasks' ? Number.POSITIVE_INFINITY : maxEntries)
@@ -81,8 +81,8 @@ export class QueryServer {
         return send(
           response,
           200,
-          'text/plain; version=0.0.4',
           [...prometheusText(instanceMetrics, this.#instance)].join(''),
+          'text/plain; version=0.0.4',
         )
       case 'tables':
         return this.#table(response, first, second, range)
@@ -92,7 +92,6 @@ export class QueryServer {
         return send(
           response,
           404,
-          'text/plain',
           'not found; the routes are /tables/NAME, /tables/NAME/KEY, /status, /topology and /metrics',
         )
     }
@@ -105,7 +104,7 @@ export class QueryServer {
     range: ReadRange,
   ): Promise<void> {
     const spec = this.#instance.topology.stores.find(store => store.name === name)
-    if (spec === undefined) return send(response, 404, 'text/plain', `there is no table '${name}'`)
+    if (spec === undefined) return send(response, 404, `there is no table '${name}'`)
     const id = key === undefined ? undefined : idOf(Buffer.from(key, 'utf8'))
     const entries = await this.#queries.ask(spec, id, range)
     return sendJson(
@@ -118,12 +117,7 @@ export class QueryServer {
     const running = this.#instance.tasks.running.get(id)
     const spec = running?.sub.stores.find(store => store.name === name)
     if (running === undefined || spec === undefined)
-      return send(
-        response,
-        503,
-        'text/plain',
-        `task ${id} is not on this instance, or its state is being restored`,
-      )
+      return send(response, 503, `task ${id} is not on this instance, or its state is being restored`)
     const wanted = key === null ? undefined : idOf(Buffer.from(key, 'base64url'))
     return sendJson(response, readEntries(running.task, spec, wanted, range).map(sentEntry))
   }
@@ -146,9 +140,9 @@ function rangeOf(query: URLSearchParams, max: number): ReadRange {
 }
 
 function sendJson(response: ServerResponse, body: unknown): void {
-  send(response, 200, 'application/json', JSON.stringify(body))
+  send(response, 200, JSON.stringify(body), 'application/json')
 }
 
-function send(response: ServerResponse, status: number, type: string, body: string): void {
+function send(response: ServerResponse, status: number, body: string, type = 'text/plain'): void {
   response.writeHead(status, { 'content-type': type, 'x-content-type-options': 'nosniff' }).end(body)
 }

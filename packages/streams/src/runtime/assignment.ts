@@ -19,6 +19,8 @@ export interface TaskAssignment {
   readonly warmup: string[]
 }
 
+type Assignee = Worker & TaskAssignment
+
 /** Maximum number of warm-up replicas at a time, because they slow down other tasks. */
 const maxWarmups = 2
 
@@ -32,21 +34,20 @@ export function assignTasks(
   standbyCount: number,
   isStateful: (task: string) => boolean,
 ): Map<string, TaskAssignment> {
-  const ordered = [...workers].sort((a, b) => (a.memberId < b.memberId ? -1 : 1))
-  const result = new Map<string, TaskAssignment>(
-    ordered.map(({ memberId }) => [memberId, { active: [], standby: [], warmup: [] }]),
-  )
-  const load = ({ memberId }: Worker) => result.get(memberId)!.active.length
+  const ordered = workers
+    .toSorted((a, b) => (a.memberId < b.memberId ? -1 : 1))
+    .map((worker): Assignee => ({ ...worker, active: [], standby: [], warmup: [] }))
   const least = Math.floor(tasks.length / ordered.length)
   let extra = tasks.length - least * ordered.length
   const free = new Set(tasks)
 
-  const give = (worker: Worker, task: string) => {
-    if (load(worker) === least) extra--
-    result.get(worker.memberId)!.active.push(task)
+  const give = (worker: Assignee, task: string) => {
+    if (worker.active.length === least) extra--
+    worker.active.push(task)
     free.delete(task)
   }
-  const hasRoom = (worker: Worker) => load(worker) < least || (load(worker) === least && extra > 0)
+  const hasRoom = (worker: Assignee) =>
+    worker.active.length < least || (worker.active.length === least && extra > 0)
 
   // When a worker must give up tasks, it first gives up those for which others are ready.
   const isReadyElsewhere = (task: string, { processId }: Worker) =>
@@ -58,33 +59,30 @@ export function assignTasks(
         if (free.has(task) && hasRoom(worker)) give(worker, task)
     }
   for (const task of [...free]) {
-    const worker = ordered.filter(hasRoom).reduce((a, b) => (load(b) < load(a) ? b : a))
+    const worker = ordered.filter(hasRoom).reduce((a, b) => (b.active.length < a.active.length ? b : a))
     give(worker, task)
   }
   const stateful = tasks.filter(isStateful)
-  waitForState(stateful, ordered, result)
-  for (const task of stateful) addStandbys(task, ordered, result, standbyCount)
-  return result
+  waitForState(stateful, ordered)
+  for (const task of stateful) addStandbys(task, ordered, standbyCount)
+  return new Map(
+    ordered.map(({ memberId, active, standby, warmup }) => [memberId, { active, standby, warmup }]),
+  )
 }
 
 /** Leaves tasks with workers that are ready for them, while their future owners warm up. */
-function waitForState(
-  tasks: readonly string[],
-  workers: readonly Worker[],
-  result: ReadonlyMap<string, TaskAssignment>,
-): void {
-  const of = ({ memberId }: Worker) => result.get(memberId)!
+function waitForState(tasks: readonly string[], workers: readonly Assignee[]): void {
   let warmups = 0
   for (const task of tasks) {
-    const next = workers.find(worker => of(worker).active.includes(task))!
+    const next = workers.find(worker => worker.active.includes(task))!
     const ready = workers.filter(worker => worker.ready.includes(task))
     if (ready.length === 0 || ready.some(({ processId }) => processId === next.processId)) continue
     const owner =
       ready.find(({ owned }) => owned.includes(task)) ??
-      ready.reduce((a, b) => (of(b).active.length < of(a).active.length ? b : a))
-    of(next).active.splice(of(next).active.indexOf(task), 1)
-    of(owner).active.push(task)
-    if (warmups++ < maxWarmups) of(next).warmup.push(task)
+      ready.reduce((a, b) => (b.active.length < a.active.length ? b : a))
+    next.active.splice(next.active.indexOf(task), 1)
+    owner.active.push(task)
+    if (warmups++ < maxWarmups) next.warmup.push(task)
   }
 }
 
@@ -92,27 +90,19 @@ function waitForState(
  * Puts standby replicas in other processes: preferably in other racks, then where the state already exists, then where there are the
  * fewest.
  */
-function addStandbys(
-  task: string,
-  workers: readonly Worker[],
-  result: ReadonlyMap<string, TaskAssignment>,
-  count: number,
-): void {
-  const of = ({ memberId }: Worker) => result.get(memberId)!
-  const holders = workers.filter(
-    worker => of(worker).active.includes(task) || of(worker).warmup.includes(task),
-  )
+function addStandbys(task: string, workers: readonly Assignee[], count: number): void {
+  const holders = workers.filter(worker => worker.active.includes(task) || worker.warmup.includes(task))
   for (let i = 0; i < count; i++) {
-    const rank = (worker: Worker) =>
+    const rank = (worker: Assignee) =>
       (isInRackOf(holders, worker) ? 2_000_000 : 0) +
       (worker.held.includes(task) || worker.owned.includes(task) ? 0 : 1_000_000) +
-      of(worker).standby.length
+      worker.standby.length
     const [best] = workers
       .filter(({ processId }) => holders.every(holder => holder.processId !== processId))
       .sort((a, b) => rank(a) - rank(b))
     if (best === undefined) return
     holders.push(best)
-    of(best).standby.push(task)
+    best.standby.push(task)
   }
 }
 

@@ -1,5 +1,5 @@
 import { Admin, type Cluster, errorCodes, ServerError } from '@vivarium/kafka-client'
-import { commitOffsets, offsetsOf } from '@vivarium/kafka-client/internal'
+import { commitOffsets, offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
 import type { Topology } from '../topology.ts'
 
 /**
@@ -12,19 +12,15 @@ export async function skipEarlierRecords(
   topology: Topology,
   isReadCommitted: boolean,
 ): Promise<void> {
+  const admin = new Admin(cluster)
   const groupId = topology.applicationId
   for (const { source } of topology.nodes) {
     const names = source?.topics.filter(name => source.startsAtLatest?.(name)) ?? []
     const topics = await Promise.all(names.map(name => cluster.topic(name)))
     for (const group of source?.pattern ? [topics] : topics.map(topic => [topic])) {
-      const partitions = group.flatMap(({ name, partitions: list }) =>
-        list.map((_, partition) => ({ topic: name, partition })),
-      )
-      if (
-        (await new Admin(cluster).listConsumerGroupOffsets(groupId, partitions, { requireStable: true }))
-          .length > 0
-      )
-        continue
+      const partitions = partitionsOf(group)
+      const committed = await admin.listConsumerGroupOffsets(groupId, partitions, { requireStable: true })
+      if (committed.length > 0) continue
       try {
         await commitOffsets(cluster, await offsetsOf(cluster, partitions, 'latest', isReadCommitted), {
           groupId,

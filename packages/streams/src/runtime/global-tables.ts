@@ -2,7 +2,7 @@ import type { Cluster } from '@vivarium/kafka-client'
 import { offsetsOf, PartitionReader, partitionsOf } from '@vivarium/kafka-client/internal'
 import { MemoryEngine } from '../state/engine.ts'
 import { Task, type TaskHost } from '../task.ts'
-import type { Node, View } from '../topology.ts'
+import type { Node } from '../topology.ts'
 
 /** The global tables of this instance. They are read before processing starts, and then kept up to date. */
 export class GlobalTables {
@@ -26,10 +26,6 @@ export class GlobalTables {
     this.#isReadCommitted = isReadCommitted
     this.#reader = new PartitionReader(cluster, { isReadCommitted, outOfRange: 'earliest' })
     this.task = new Task(nodes, 0, new MemoryEngine(), hostOf(cluster, warn))
-  }
-
-  view(node: Node): View {
-    return this.task.view(node)
   }
 
   /** Resolves when all existing records have been read. */
@@ -96,18 +92,14 @@ function hostOf({ clock }: Cluster, warn: (message: string) => void): TaskHost {
       return clock.wallMs()
     },
     warn: message => warn(`a global table ${message}`),
-    send: () => {
-      throw new Error('a global table cannot write records')
-    },
-    globalView: () => {
-      throw new Error('a global table cannot join with another table')
-    },
+    send: cannot('write records'),
+    globalView: cannot('join with another table'),
     wake: () => {},
-    retryAfter: waitForNothing,
-    timeoutAfter: waitForNothing,
+    retryAfter: cannot('make asynchronous calls'),
+    timeoutAfter: cannot('make asynchronous calls'),
   }
 }
 
-function waitForNothing(): never {
-  throw new Error('a global table cannot make asynchronous calls')
+const cannot = (action: string) => (): never => {
+  throw new Error(`a global table cannot ${action}`)
 }

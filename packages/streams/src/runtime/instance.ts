@@ -110,18 +110,8 @@ export class Instance {
         : staticId(topology.applicationId, options.instanceId)
     this.#producers = inherited?.producers ?? []
     this.#transactionalId = this.#isExactlyOnce ? `${topology.applicationId}-${this.#id}` : null
-    this.#output = new Output(
-      cluster,
-      this.#transactionalId === null
-        ? null
-        : {
-            transactionalId: this.#transactionalId,
-            transactionTimeoutMs: Math.min(
-              Math.max(transactionTimeoutMs, 2 * this.#commitEveryMs) + maxCallsMs(topology),
-              maxTransactionMs,
-            ),
-          },
-    )
+    const neededMs = Math.max(transactionTimeoutMs, 2 * this.#commitEveryMs) + maxCallsMs(topology)
+    this.#output = new Output(cluster, this.#transactionalId, Math.min(neededMs, maxTransactionMs))
     this.#folders = folders
     const onError = (error: Error) => this.#fail(error)
     this.#globals = new GlobalTables(cluster, topology.globalNodes, this.#isExactlyOnce, this.warn)
@@ -207,11 +197,8 @@ export class Instance {
     this.#isClosing = true
     this.#reader.wake()
     await this.#member.close()
-    if (
-      [...this.tasks.running.values()].some(
-        one => one.task.processed > 0 && one.uncommittedOffsets().length > 0,
-      )
-    )
+    const tasks = this.tasks.running.values()
+    if (tasks.some(one => one.task.processed > 0 && one.uncommittedOffsets().length > 0))
       this.warn(
         'the instance is closing without a final commit, so its most recent records will be processed again',
       )

@@ -1,7 +1,7 @@
 import { Admin, type Cluster, KafkaError, type NewTopic } from '@vivarium/kafka-client'
 import type { StoreSpec } from '../state/store-spec.ts'
 import { matching, type Topology } from '../topology.ts'
-import { planPartitions, TopologyError, taskCount } from './partitions.ts'
+import { checkExisting, planPartitions, TopologyError, taskCount } from './partitions.ts'
 
 const dayMs = 86_400_000
 const timeSetting = 'message.timestamp.type'
@@ -44,11 +44,7 @@ export async function prepareTopics(
       if (!spec.isSourceTopic)
         wanted.push({ name: spec.changelog, partitions, configs: changelogConfigs(spec) })
   }
-  for (const { name, partitions } of wanted)
-    if (existing.has(name) && existing.get(name) !== partitions)
-      throw new TopologyError(
-        `topic '${name}' has ${existing.get(name)} partitions and needs ${partitions}: its source topics have changed. Stop the application, delete '${name}' and start it again`,
-      )
+  for (const { name, partitions } of wanted) checkExisting(name, partitions, existing.get(name))
   const missing = wanted
     .filter(({ name }) => !existing.has(name))
     .map(topic => ({ ...topic, replicationFactor }))
@@ -82,25 +78,20 @@ export async function ensureCreateTime(
 ): Promise<void> {
   const changelogs = topology.stores.flatMap(spec => (spec.isSourceTopic ? [] : [spec.changelog]))
   const names = [...topology.repartitionTopics.map(({ name }) => name), ...changelogs]
-  await Promise.all(names.map(name => ensureCreateTimeOf(cluster, name, warn)))
-}
-
-async function ensureCreateTimeOf(
-  cluster: Cluster,
-  name: string,
-  warn: (message: string) => void,
-): Promise<void> {
-  const owner = { type: 'topic', name } as const
-  try {
-    const settings = await new Admin(cluster).describeConfigs(owner, [timeSetting])
-    if (settings.some(({ value }) => value === 'LogAppendTime'))
-      await new Admin(cluster).alterConfigs(owner, createTime)
-  } catch (error) {
-    if (!(error instanceof KafkaError)) throw error
-    warn(
-      `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there: ${error.message}`,
-    )
+  const admin = new Admin(cluster)
+  const ensure = async (name: string) => {
+    const owner = { type: 'topic', name } as const
+    try {
+      const settings = await admin.describeConfigs(owner, [timeSetting])
+      if (settings.some(({ value }) => value === 'LogAppendTime')) await admin.alterConfigs(owner, createTime)
+    } catch (error) {
+      if (!(error instanceof KafkaError)) throw error
+      warn(
+        `cannot verify that topic '${name}' preserves record timestamps, which windows need; set ${timeSetting}=CreateTime there: ${error.message}`,
+      )
+    }
   }
+  await Promise.all(names.map(ensure))
 }
 
 function changelogConfigs({ kind, retentionMs }: StoreSpec): Record<string, string> {

@@ -8,24 +8,17 @@ export class Lease {
   isStale = false
   /** Whether the state here has caught up, in this lease or the previous one. From then on it lags only a little. */
   hasCaughtUp: boolean
-  #isOver = false
+  isOver = false
   readonly #end = Promise.withResolvers<void>()
+  readonly ended = this.#end.promise
 
   constructor(role: Role, hasCaughtUp: boolean) {
     this.hasCaughtUp = hasCaughtUp
     this.role = role
   }
 
-  get isOver(): boolean {
-    return this.#isOver
-  }
-
-  get ended(): Promise<void> {
-    return this.#end.promise
-  }
-
   end(): void {
-    this.#isOver = true
+    this.isOver = true
     this.#end.resolve()
   }
 }

@@ -12,21 +12,6 @@ import type { Partitioning } from '../task-context.ts'
 import { changeKinds } from './changelog-writer.ts'
 import type { Outbox, RunningTask, Send } from './running-task.ts'
 
-interface Unpartitioned {
-  topic: string
-  partitioning: Exclude<Partitioning, number>
-  key: Uint8Array | null
-  value: Uint8Array | null
-  timestampMs: number
-  headers: readonly Header[]
-}
-
-/** Settings for exactly once: the transactional id, and the time after which brokers abort a transaction. */
-export interface TransactionSettings {
-  readonly transactionalId: string
-  readonly transactionTimeoutMs: number
-}
-
 const maxBufferedBytes = 32 * 1024 * 1024
 
 /**
@@ -35,23 +20,20 @@ const maxBufferedBytes = 32 * 1024 * 1024
  */
 export class Output {
   readonly #cluster: Cluster
-  readonly #settings: TransactionSettings | null
+  readonly #newProducer: () => Producer
   readonly #counts = new Map<string, number>()
   #producer: Producer
-  #unpartitioned: Unpartitioned[] = []
+  #unpartitioned: Parameters<Send>[] = []
   #roundRobin = 0
 
-  /** If `settings` is null, records and offsets are not written in transactions. */
-  constructor(cluster: Cluster, settings: TransactionSettings | null) {
+  /** Without a transactional id, records and offsets are not written in transactions. */
+  constructor(cluster: Cluster, transactionalId: string | null, transactionTimeoutMs: number) {
     this.#cluster = cluster
-    this.#settings = settings
+    this.#newProducer = () =>
+      transactionalId === null
+        ? new Producer(cluster)
+        : new TransactionalProducer(cluster, { transactionalId, transactionTimeoutMs })
     this.#producer = this.#newProducer()
-  }
-
-  #newProducer(): Producer {
-    return this.#settings === null
-      ? new Producer(this.#cluster)
-      : new TransactionalProducer(this.#cluster, this.#settings)
   }
 
   /** `topics`: output topics that are known in advance. */
@@ -80,8 +62,7 @@ export class Output {
     if (typeof partitioning === 'number')
       return this.#producer.add(topic, partitioning, key, value, timestampMs, headers)
     const count = this.#counts.get(topic)
-    if (count === undefined)
-      this.#unpartitioned.push({ topic, partitioning, key, value, timestampMs, headers })
+    if (count === undefined) this.#unpartitioned.push([topic, partitioning, key, value, timestampMs, headers])
     else this.#producer.add(topic, this.#choose(partitioning, count), key, value, timestampMs, headers)
   }
 
@@ -95,13 +76,7 @@ export class Output {
       send: (topic, partitioning, ...rest) => {
         const count = this.#counts.get(topic)
         // A partitioner that throws must do so while its record is being processed.
-        records.push([
-          topic,
-          count === undefined || typeof partitioning === 'number'
-            ? partitioning
-            : this.#choose(partitioning, count),
-          ...rest,
-        ])
+        records.push([topic, count === undefined ? partitioning : this.#choose(partitioning, count), ...rest])
       },
       release: () => {
         for (const record of records.splice(0)) this.send(...record)
@@ -120,10 +95,9 @@ export class Output {
     }
     if (this.#unpartitioned.length > 0) {
       const waiting = this.#unpartitioned
-      await this.#count([...new Set(waiting.map(({ topic }) => topic))])
+      await this.#count([...new Set(waiting.map(([topic]) => topic))])
       this.#unpartitioned = []
-      for (const { topic, partitioning, key, value, timestampMs, headers } of waiting)
-        this.send(topic, partitioning, key, value, timestampMs, headers)
+      for (const record of waiting) this.send(...record)
     }
     if (this.#producer.bufferedBytes > maxBufferedBytes) await this.#producer.flush()
   }
@@ -173,7 +147,8 @@ export class Output {
     }
   }
 
-  #choose(partitioning: Exclude<Partitioning, number>, count: number): number {
+  #choose(partitioning: Partitioning, count: number): number {
+    if (typeof partitioning === 'number') return partitioning
     if (partitioning === null) return this.#roundRobin++ % count
     return typeof partitioning === 'function' ? partitioning(count) : partitionOf(partitioning, count)
   }

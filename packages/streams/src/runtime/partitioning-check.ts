@@ -21,60 +21,53 @@ const minSamples = 16
 /**
  * Samples the keys of input topics, and warns when joined topics were written with different partitioners: equal keys then reach
  * different tasks and never match. Topics that share a partitioner join correctly, whichever it is.
+ * `isQueried`: queries look for a key in the partition where Java's partitioner puts it.
  */
-export class PartitioningCheck {
-  readonly #topology: Topology
-  readonly #isQueried: boolean
-  readonly #warn: (message: string) => void
-  readonly #evidence = new Map<string, Evidence>()
-  readonly #reported = new Set<string>()
+export function partitioningCheck(topology: Topology, isQueried: boolean, warn: (message: string) => void) {
+  const byTopic = new Map<string, Evidence>()
+  const reported = new Set<string>()
+  for (const { name } of topology.repartitionTopics)
+    byTopic.set(name, { fits: new Set(['java']), samples: minSamples })
 
-  /** `isQueried`: queries look for a key in the partition where Java's partitioner puts it. */
-  constructor(topology: Topology, isQueried: boolean, warn: (message: string) => void) {
-    this.#topology = topology
-    this.#isQueried = isQueried
-    this.#warn = warn
-    for (const { name } of topology.repartitionTopics)
-      this.#evidence.set(name, { fits: new Set(['java']), samples: minSamples })
-  }
-
-  sample(topic: string, partition: number, partitionCount: number, key: Uint8Array): void {
-    const evidence = this.#evidence.get(topic) ?? { fits: new Set(['java', 'librdkafka']), samples: 0 }
-    this.#evidence.set(topic, evidence)
+  function sample(topic: string, partition: number, partitionCount: number, key: Uint8Array): void {
+    const evidence = byTopic.get(topic) ?? { fits: new Set(['java', 'librdkafka']), samples: 0 }
+    byTopic.set(topic, evidence)
     const before = evidence.fits.size
     for (const name of evidence.fits)
       if (partitioners[name](key, partitionCount) !== partition) evidence.fits.delete(name)
-    if (++evidence.samples === minSamples || evidence.fits.size < before) this.#judge()
+    if (++evidence.samples === minSamples || evidence.fits.size < before) judge()
   }
 
-  #judge(): void {
-    const groups = copartitionedTopics(this.#topology)
-    for (const [topic, evidence] of this.#evidence) {
-      if (evidence.fits.has('java') || this.#reported.has(topic)) continue
+  function judge(): void {
+    const groups = copartitionedTopics(topology)
+    for (const [topic, evidence] of byTopic) {
+      if (evidence.fits.has('java') || reported.has(topic)) continue
       const partner = groups
         .flatMap(topics => (topics.includes(topic) ? topics : []))
-        .find(other => differs(this.#evidence.get(other), evidence))
-      if (partner !== undefined) this.#report(topic, evidence, `joins with '${partner}' miss results`)
+        .find(other => differs(byTopic.get(other), evidence))
+      if (partner !== undefined) report(topic, evidence, `joins with '${partner}' miss results`)
     }
-    if (!this.#isQueried) return
-    for (const { sources, stores } of this.#topology.subTopologies)
+    if (!isQueried) return
+    for (const { sources, stores } of topology.subTopologies)
       for (const topic of stores.length === 0 ? [] : sources.flatMap(({ source }) => source!.topics)) {
-        const evidence = this.#evidence.get(topic)
+        const evidence = byTopic.get(topic)
         if (evidence !== undefined && !evidence.fits.has('java'))
-          this.#report(topic, evidence, 'queries by key miss entries', `${topic} queries`)
+          report(topic, evidence, 'queries by key miss entries', `${topic} queries`)
       }
   }
 
-  #report(topic: string, { fits }: Evidence, effect: string, subject = topic): void {
-    if (this.#reported.has(subject)) return
-    this.#reported.add(subject)
+  function report(topic: string, { fits }: Evidence, effect: string, subject = topic): void {
+    if (reported.has(subject)) return
+    reported.add(subject)
     const cause = fits.has('librdkafka')
       ? 'They match the default partitioner of librdkafka (kcat, confluent-kafka for Python, Go and .NET): rewrite the topic with partitioner=murmur2_random'
       : "Its producers use a different partitioner, or partitions were added to it: rewrite the topic with Java's partitioner"
-    this.#warn(
+    warn(
       `the keys of topic '${topic}' are not in the partitions where Java's partitioner (murmur2) puts them, so ${effect}. ${cause}, or read it with stream(topic).repartition('name'), followed by toTable('name-table') for a table`,
     )
   }
+
+  return { sample }
 }
 
 /** Whether one topic definitely uses a known partitioner that the other does not. */

@@ -85,7 +85,7 @@ function checkEqual(topics: readonly string[], counts: ReadonlyMap<string, numbe
   )
 }
 
-function checkExisting(name: string, planned: number | undefined, existing: number | undefined): void {
+export function checkExisting(name: string, planned: number | undefined, existing: number | undefined): void {
   if (existing === undefined || planned === existing) return
   throw new TopologyError(
     `topic '${name}' has ${existing} partitions and needs ${planned}: its source topics have changed. Stop the application, delete '${name}' and start it again`,

@@ -251,13 +251,9 @@ export class RunningTask {
     return committed.some(
       entry =>
         entry.partition === this.partition &&
-        this.#reads(entry.topic) &&
+        this.queues.some(({ topic }) => topic === entry.topic) &&
         this.#committed.get(entry.topic) !== offsetText(entry),
     )
-  }
-
-  #reads(topic: string): boolean {
-    return this.queues.some(queue => queue.topic === topic)
   }
 }
 

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { type Engine, MemoryEngine } from '../state/engine.ts'
 import { type Identity, transientIdentity } from './identity.ts'
 
@@ -23,8 +24,6 @@ export class StateInMemory implements StateFolders {
   }
 
   async open(task: string): Promise<Engine> {
-    const engine = this.#engines.get(task) ?? new MemoryEngine()
-    this.#engines.set(task, engine)
-    return engine
+    return getOrInsert(this.#engines, task, () => new MemoryEngine())
   }
 }

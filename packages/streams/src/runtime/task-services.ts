@@ -7,7 +7,7 @@ import type { GlobalTables } from './global-tables.ts'
 import { partitionOfTask, subOf } from './membership.ts'
 import type { StartOptions, StreamsEvent } from './options.ts'
 import type { Output } from './output.ts'
-import { PartitioningCheck } from './partitioning-check.ts'
+import { partitioningCheck } from './partitioning-check.ts'
 import { deadLetterHeaders } from './record-errors.ts'
 import type { Send, TaskServices } from './running-task.ts'
 
@@ -32,7 +32,7 @@ export function taskServices(parts: Parts): (id: string) => TaskServices {
   if (!(maxCacheBytes >= 0)) throw new RangeError(`maxCacheBytes must be 0 or more, not ${maxCacheBytes}`)
   const maxAheadMs = maxTimestampAhead === undefined ? Number.POSITIVE_INFINITY : toMs(maxTimestampAhead)
   const warn = (message: string) => emit({ type: 'warning', message })
-  const check = new PartitioningCheck(topology, options.queries !== undefined, warn)
+  const check = partitioningCheck(topology, options.queries !== undefined, warn)
 
   const onRecordError = (error: RecordError, send: Send) => {
     const action = typeof onError === 'function' ? onError(error) : onError
@@ -60,7 +60,7 @@ export function taskServices(parts: Parts): (id: string) => TaskServices {
       },
       send,
       warn: message => warn(`task ${id} ${message}`),
-      globalView: node => globals.view(node),
+      globalView: node => globals.task.view(node),
       wake: parts.wake,
       retryAfter: (ms, task) => clock.after(ms, task),
       timeoutAfter: (ms, task) => clock.after(ms, task),

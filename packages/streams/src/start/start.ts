@@ -1,59 +1,38 @@
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
-import type { Table } from '../dsl/table.ts'
-import { Queries, type RemoteTable } from '../queries/remote.ts'
+import { Queries } from '../queries/remote.ts'
 import { QueryServer } from '../queries/server.ts'
 import { Instance } from '../runtime/instance.ts'
 import { sameAddressProblem } from '../runtime/membership.ts'
 import type { StartOptions } from '../runtime/options.ts'
 import { type StateFolders, StateInMemory } from '../runtime/state-folders.ts'
 import type { Topology } from '../topology.ts'
-import type { Running, TaskStatus } from './running.ts'
+import type { Running } from './running.ts'
 
 /** An application that runs in this thread. */
-class RunningInstance implements Running {
-  readonly done: Promise<void>
-  readonly #instance: Instance
-  readonly #queries: Queries
-  readonly #server: QueryServer | null
-
-  constructor(instance: Instance, queries: Queries, server: QueryServer | null) {
-    this.#instance = instance
+function runningOf(instance: Instance, queries: Queries, server: QueryServer | null): Running {
+  const close = async () => {
+    await instance.close()
+    server?.close()
+  }
+  return {
     // A separate promise, which counts as handled only if the user handles it.
-    this.done = instance.done.then(() => {})
-    this.#queries = queries
-    this.#server = server
-  }
-
-  get status(): TaskStatus {
-    const { running, restoring, standbys } = this.#instance.tasks
-    return { running: [...running.keys()].sort(), restoring: restoring.sort(), standby: standbys.sort() }
-  }
-
-  get address(): string | null {
-    return this.#instance.address
-  }
-
-  table<K, V>(table: Table<K, V>): RemoteTable<K, V> {
-    return this.#queries.table(table)
-  }
-
-  pause(): void {
-    this.#instance.isPaused = true
-  }
-
-  resume(): void {
-    this.#instance.isPaused = false
-  }
-
-  async close(): Promise<void> {
-    await this.#instance.close()
-    this.#server?.close()
-  }
-
-  [Symbol.asyncDispose](): Promise<void> {
-    return this.close()
+    done: instance.done.then(() => {}),
+    address: instance.address,
+    get status() {
+      const { running, restoring, standbys } = instance.tasks
+      return { running: [...running.keys()].sort(), restoring: restoring.sort(), standby: standbys.sort() }
+    },
+    table: table => queries.table(table),
+    pause() {
+      instance.isPaused = true
+    },
+    resume() {
+      instance.isPaused = false
+    },
+    close,
+    [Symbol.asyncDispose]: close,
   }
 }
 
@@ -73,7 +52,7 @@ export async function start(topology: Topology, options: StartOptions): Promise<
     }
     await instance.start()
     instance.done.catch(() => server?.close())
-    return new RunningInstance(instance, queries, server)
+    return runningOf(instance, queries, server)
   } catch (error) {
     server?.close()
     folders.identity.release()

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Id } from './ids.ts'
 import { SortedIds } from './sorted-ids.ts'
 
@@ -75,8 +76,7 @@ export class MemoryEngine implements Engine {
 
   commit({ changes, expired, marks }: Commit): void {
     for (const [store, entries] of changes) {
-      const map = this.#stores.get(store) ?? new SortedMap()
-      this.#stores.set(store, map)
+      const map = getOrInsert(this.#stores, store, () => new SortedMap())
       for (const [id, value] of entries) map.set(id, value)
     }
     for (const [store, before] of expired) this.#stores.get(store)?.dropBefore(before)
