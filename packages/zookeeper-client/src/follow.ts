@@ -1,5 +1,6 @@
+import { errorCode } from '@vivarium/zookeeper-protocol'
 import { abortable } from './abortable.ts'
-import { isOver, persist } from './persist.ts'
+import { ignore, isOver, persist } from './persist.ts'
 import type { ZooKeeper } from './zookeeper.ts'
 
 /**
@@ -35,5 +36,14 @@ export async function* follow<T>(
   } finally {
     stopListening()
     signal?.removeEventListener('abort', abort)
+  }
+}
+
+/** Returns the result of `read`. If the znode does not exist, returns null and watches for its creation. */
+export async function orMissing<T>(zk: ZooKeeper, path: string, watch: () => void, read: () => Promise<T>) {
+  for (;;) {
+    const found = await read().catch(ignore(errorCode.NONODE))
+    if (found !== undefined) return found
+    if ((await zk.exists(path, { watch })) === null) return null
   }
 }

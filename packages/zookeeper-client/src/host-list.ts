@@ -1,4 +1,5 @@
 import type { Address, Random } from '@vivarium/platform'
+import { splitList } from '@vivarium/platform/internal/base'
 import { pathProblem } from '@vivarium/zookeeper-protocol'
 
 const defaultPort = 2181
@@ -18,12 +19,8 @@ export function parseConnectString(text: string): ConnectString {
     const problem = pathProblem(chroot)
     if (problem !== null) throw new Error(`the chroot of the connect string ${text} is invalid: ${problem}`)
   }
-  const hosts = (slash === -1 ? text : text.slice(0, slash))
-    // Semicolons are accepted as separators, too.
-    .split(/[,;]/)
-    .map(entry => entry.trim())
-    .filter(entry => entry !== '')
-    .map(entry => parseHost(entry, text))
+  // Semicolons are accepted as separators, too.
+  const hosts = splitList(text.split('/')[0], /[,;]/).map(entry => parseHost(entry, text))
   if (hosts.length === 0)
     throw new Error(`the connect string "${text}" names no server (host:port,host:port…)`)
   return { hosts, chroot }

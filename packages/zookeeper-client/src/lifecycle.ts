@@ -63,77 +63,22 @@ export type Output =
   | { kind: 'fail-requests'; code: number }
   | { kind: 'state'; state: State }
 
-/**
- * The next phase for each phase and event. A missing pair does not compile. Events without a meaning in a phase do not change
- * it.
- */
-const transitions: Record<Phase, Record<Event['kind'], Phase>> = {
-  waiting: {
-    wake: 'dialling',
-    opened: 'waiting',
-    accepted: 'waiting',
-    refused: 'waiting',
-    lost: 'waiting',
-    'auth-refused': 'waiting',
-    close: 'closed',
-    'close-confirmed': 'waiting',
-  },
-  dialling: {
-    wake: 'dialling',
-    opened: 'handshaking',
-    accepted: 'dialling',
-    refused: 'dialling',
-    lost: 'waiting',
-    'auth-refused': 'dialling',
-    close: 'closed',
-    'close-confirmed': 'dialling',
-  },
+/** The next phase for each phase and event. Other events have no meaning in that phase, and do not change it. */
+const transitions: Record<Phase, Partial<Record<Event['kind'], Phase>>> = {
+  waiting: { wake: 'dialling', close: 'closed' },
+  dialling: { opened: 'handshaking', lost: 'waiting', close: 'closed' },
   handshaking: {
-    wake: 'handshaking',
-    opened: 'handshaking',
     accepted: 'connected',
     refused: 'expired',
     lost: 'waiting',
     'auth-refused': 'auth-failed',
     close: 'closed',
-    'close-confirmed': 'handshaking',
   },
-  connected: {
-    wake: 'connected',
-    opened: 'connected',
-    accepted: 'connected',
-    refused: 'connected',
-    lost: 'waiting',
-    'auth-refused': 'auth-failed',
-    close: 'closing',
-    'close-confirmed': 'connected',
-  },
-  closing: {
-    wake: 'closing',
-    opened: 'closing',
-    accepted: 'closing',
-    refused: 'closing',
-    lost: 'closed',
-    'auth-refused': 'closing',
-    close: 'closing',
-    'close-confirmed': 'closed',
-  },
-  expired: final('expired'),
-  'auth-failed': final('auth-failed'),
-  closed: final('closed'),
-}
-
-function final(phase: Phase): Record<Event['kind'], Phase> {
-  return {
-    wake: phase,
-    opened: phase,
-    accepted: phase,
-    refused: phase,
-    lost: phase,
-    'auth-refused': phase,
-    close: phase,
-    'close-confirmed': phase,
-  }
+  connected: { lost: 'waiting', 'auth-refused': 'auth-failed', close: 'closing' },
+  closing: { lost: 'closed', 'close-confirmed': 'closed' },
+  expired: {},
+  'auth-failed': {},
+  closed: {},
 }
 
 const states: Record<Phase, State> = {
@@ -242,16 +187,8 @@ export class Lifecycle {
 
   /** Checks all timeouts. `dueMs` is the time for which this call was planned. */
   tick(nowMs: number, dueMs: number): Output[] {
-    switch (this.#phase) {
-      case 'dialling':
-      case 'handshaking':
-      case 'closing':
-        return nowMs >= this.#deadlineMs ? this.step({ kind: 'lost', nowMs }) : []
-      case 'connected':
-        return this.#keepAlive(nowMs, nowMs - dueMs)
-      default:
-        return []
-    }
+    if (this.#phase === 'connected') return this.#keepAlive(nowMs, nowMs - dueMs)
+    return nowMs >= (this.nextTickMs ?? Infinity) ? this.step({ kind: 'lost', nowMs }) : []
   }
 
   #keepAlive(nowMs: number, lateMs: number): Output[] {
@@ -266,7 +203,7 @@ export class Lifecycle {
   step(event: Event): Output[] {
     const before = this.#phase
     const after = transitions[before][event.kind]
-    if (after === before) return []
+    if (after === undefined) return []
     const stateBefore = this.state
     this.#phase = after
     const outputs = this.#enter(before, event)

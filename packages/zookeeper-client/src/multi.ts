@@ -75,24 +75,20 @@ export function multiBody(
 
 function encodeOperation(operation: Operation, full: (path: string) => string): MultiOp {
   const path = full(operation.path)
+  if (operation.op === 'create') {
+    const { op, body } = creation(path, operation.data ?? null, operation)
+    return { type: op, body }
+  }
+  const target = { path, version: operation.version ?? -1 }
   switch (operation.op) {
-    case 'create': {
-      const { op, body } = creation(path, operation.data ?? null, operation)
-      return { type: op, body }
-    }
     case 'delete':
-      return { type: opCode.delete, body: encode(deleteRequest, { path, version: operation.version ?? -1 }) }
-    case 'setData': {
-      const data = asBuffer(operation.data)
+      return { type: opCode.delete, body: encode(deleteRequest, target) }
+    case 'check':
+      return { type: opCode.check, body: encode(checkVersionRequest, target) }
+    case 'setData':
       return {
         type: opCode.setData,
-        body: encode(setDataRequest, { path, data, version: operation.version ?? -1 }),
-      }
-    }
-    case 'check':
-      return {
-        type: opCode.check,
-        body: encode(checkVersionRequest, { path, version: operation.version ?? -1 }),
+        body: encode(setDataRequest, { ...target, data: asBuffer(operation.data) }),
       }
   }
 }

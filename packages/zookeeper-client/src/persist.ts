@@ -21,7 +21,14 @@ export function isCode(error: unknown, code: number): boolean {
   return error instanceof ZooKeeperError && error.code === code
 }
 
+/** Returns a handler for `catch` that turns this error into undefined, and rethrows others. */
+export function ignore(code: number): (error: unknown) => undefined {
+  return error => {
+    if (!isCode(error, code)) throw error
+  }
+}
+
 /** Whether the client will never be connected again. */
-export function isOver(zk: ZooKeeper): boolean {
+export function isOver(zk: Pick<ZooKeeper, 'state'>): boolean {
   return zk.state !== 'connecting' && zk.state !== 'connected'
 }

@@ -17,6 +17,7 @@ import type { State } from './lifecycle.ts'
 import { machine } from './machine.ts'
 import { asBuffer } from './multi.ts'
 import { checkOptionNames } from './option-names.ts'
+import { isOver } from './persist.ts'
 import { Session } from './session.ts'
 import type { SessionOptions, SessionSecret } from './session-options.ts'
 import { type ClientTls, overTls } from './tls.ts'
@@ -58,24 +59,20 @@ export interface ZooKeeperOptions {
 }
 
 const optionNames: Record<keyof ZooKeeperOptions, true> = {
-  ...{
-    connect: true,
-    sessionTimeoutMs: true,
-    session: true,
-    renewsSession: true,
-    readOnly: true,
-    hasExtensions: true,
-  },
-  ...{
-    auth: true,
-    sasl: true,
-    kerberos: true,
-    tls: true,
-    log: true,
-    network: true,
-    clock: true,
-    random: true,
-  },
+  connect: true,
+  sessionTimeoutMs: true,
+  session: true,
+  renewsSession: true,
+  readOnly: true,
+  hasExtensions: true,
+  auth: true,
+  sasl: true,
+  kerberos: true,
+  tls: true,
+  log: true,
+  network: true,
+  clock: true,
+  random: true,
 }
 
 function checkKerberos({ sasl, kerberos }: ZooKeeperOptions): void {
@@ -143,7 +140,7 @@ export abstract class SessionClient implements AsyncDisposable {
   #stateChanged(state: State): void {
     if (state === 'expired' && this.#renewsSession && !this.#isClosed)
       this.#session = this.#begin(null, this.#session.lastZxid)
-    this.#tellState(state)
+    for (const listener of [...this.#stateListeners]) guarded(() => listener(state))
   }
 
   // ---- the session ---------------------------------------------------------------------------------------------------
@@ -234,17 +231,14 @@ export abstract class SessionClient implements AsyncDisposable {
   close(): Promise<void> {
     this.#isClosed = true
     return new Promise(resolve => {
-      const isOver = (state: State) => state !== 'connecting' && state !== 'connected'
-      const stop = this.onState(state => {
-        if (!isOver(state)) return
-        stop()
-        resolve()
-      })
-      this.#session.close()
-      if (isOver(this.state)) {
+      const check = (state: State) => {
+        if (!isOver({ state })) return
         stop()
         resolve()
       }
+      const stop = this.onState(check)
+      this.#session.close()
+      check(this.state)
     })
   }
 
@@ -273,10 +267,6 @@ export abstract class SessionClient implements AsyncDisposable {
     if (type === null) return
     const path = this.own(event.path)
     for (const listener of this.watches.fire(type, path)) guarded(() => listener({ type, path, zxid }))
-  }
-
-  #tellState(state: State): void {
-    for (const listener of [...this.#stateListeners]) guarded(() => listener(state))
   }
 
   // ---- requests ------------------------------------------------------------------------------------------------------
@@ -323,8 +313,8 @@ export abstract class SessionClient implements AsyncDisposable {
       try {
         return await work()
       } catch (error) {
-        const isOver = this.#isClosed || this.#clock.monotonicMs() + pauseMs > deadlineMs
-        if (isOver || !(error instanceof ZooKeeperError) || !this.#canRepeat(error.code)) throw error
+        const isLast = this.#isClosed || this.#clock.monotonicMs() + pauseMs > deadlineMs
+        if (isLast || !(error instanceof ZooKeeperError) || !this.#canRepeat(error.code)) throw error
       }
       await sleep(this.#clock, pauseMs)
     }

@@ -15,7 +15,7 @@ import {
 } from '@vivarium/zookeeper-protocol'
 import { type Event, Lifecycle, type Output, type State } from './lifecycle.ts'
 import { framed, noBody, PendingRequests, type Settle } from './pending-requests.ts'
-import { QuorumSearch } from './quorum-search.ts'
+import { searchQuorum } from './quorum-search.ts'
 import { type SaslLogin, startSasl } from './sasl-login.ts'
 import type { SessionEvents, SessionOptions } from './session-options.ts'
 
@@ -53,13 +53,15 @@ export class Session {
   #timer: Timer | null = null
   #timerDueMs = Infinity
   readonly #requests = new PendingRequests()
-  readonly #search: QuorumSearch
-  #id = 0n
-  #password: Buffer = Buffer.alloc(16)
-  #isReadOnly = false
+  /** Stops the search for a server that accepts writes. */
+  #stopSearch = () => {}
+  id = 0n
+  password: Buffer = Buffer.alloc(16)
+  isReadOnly = false
   /** Whether other servers know the session. They do not if a read-only server created it. */
   #isSessionShared = false
-  #lastZxid = 0n
+  /** The newest transaction whose effects this client has seen. It never connects to a server that lacks it. */
+  lastZxid = 0n
   /** Reason why the last server could not be used, for error messages. */
   lastProblem: Error | null = null
 
@@ -67,24 +69,13 @@ export class Session {
     this.#options = options
     this.#events = events
     this.#lifecycle = new Lifecycle(options.hosts, options.sessionTimeoutMs)
-    this.#lastZxid = options.lastZxid
-    this.#search = new QuorumSearch(options.hosts, options.network, options.clock, host => {
-      this.leave(`${host.host}:${host.port} accepts writes again`, host)
-    })
+    this.lastZxid = options.lastZxid
     if (options.session !== null) {
-      this.#id = options.session.id
-      this.#password = options.session.password
+      this.id = options.session.id
+      this.password = options.session.password
       this.#isSessionShared = true
     }
     this.#carryOut(this.#lifecycle.start())
-  }
-
-  get id(): bigint {
-    return this.#id
-  }
-
-  get password(): Buffer {
-    return this.#password
   }
 
   get state(): State {
@@ -93,15 +84,6 @@ export class Session {
 
   get timeoutMs(): number {
     return this.#lifecycle.sessionTimeoutMs
-  }
-
-  get isReadOnly(): boolean {
-    return this.#isReadOnly
-  }
-
-  /** The newest transaction whose effects this client has seen. It never connects to a server that lacks it. */
-  get lastZxid(): bigint {
-    return this.#lastZxid
   }
 
   /** The current server, or null. */
@@ -170,34 +152,26 @@ export class Session {
   #carryOutOne(output: Output): void {
     switch (output.kind) {
       case 'wait':
-        this.#wait(output.minMs, output.maxMs)
-        break
+        return this.#wait(output.minMs, output.maxMs)
       case 'dial':
-        background(this.#dial(output.host, output.timeoutMs), error => {
+        return background(this.#dial(output.host, output.timeoutMs), error => {
           throw error
         })
-        break
       case 'present-session':
-        this.#presentSession()
-        break
+        return this.#presentSession()
       case 'resume':
-        this.#resume()
-        break
+        return this.#resume()
       case 'ping':
-        this.#send(specialXid.ping, opCode.ping, null)
-        break
+        return this.#send(specialXid.ping, opCode.ping, null)
       case 'close-session':
         this.#sendWaiting(Infinity)
-        this.#send(this.#requests.takeXid(), opCode.closeSession, null)
-        break
+        return this.#send(this.#requests.takeXid(), opCode.closeSession, null)
       case 'drop-connection':
-        this.#dropConnection()
-        break
+        return this.#dropConnection()
       case 'fail-requests':
-        this.#failAll(output.code)
-        break
+        return this.#failAll(output.code)
       case 'state':
-        this.#events.state(output.state)
+        return this.#events.state(output.state)
     }
   }
 
@@ -238,7 +212,7 @@ export class Session {
 
   #dropConnection(): void {
     this.#dialCount++
-    this.#search.stop()
+    this.#stopSearch()
     this.#pause?.cancel()
     this.#identitiesSent.takeAll()
     this.#login = null
@@ -253,7 +227,7 @@ export class Session {
     this.lastProblem = new Error(`${host}:${port}: ${reason.message}`, { cause: reason })
     if (this.#lifecycle.phase === 'connected') {
       this.#options.log.warn(
-        `Session 0x${formatZxid(this.#id)} lost the connection to ${host}:${port}: ${reason.message}; reconnecting`,
+        `Session 0x${formatZxid(this.id)} lost the connection to ${host}:${port}: ${reason.message}; reconnecting`,
       )
     } else {
       this.#options.log.debug(`Could not connect to ${host}:${port}: ${reason.message}`)
@@ -265,10 +239,10 @@ export class Session {
     const { sessionTimeoutMs, readOnly } = this.#options
     const body = encode(connectRequest, {
       protocolVersion: 0,
-      lastZxidSeen: this.#lastZxid,
+      lastZxidSeen: this.lastZxid,
       timeOut: sessionTimeoutMs,
-      sessionId: this.#isSessionShared ? this.#id : 0n,
-      passwd: this.#isSessionShared ? this.#password : Buffer.alloc(16),
+      sessionId: this.#isSessionShared ? this.id : 0n,
+      passwd: this.#isSessionShared ? this.password : Buffer.alloc(16),
       readOnly,
     })
     this.#write(framed(body.length, writer => writer.bytes(body)))
@@ -276,7 +250,7 @@ export class Session {
 
   #resume(): void {
     for (const identity of this.#identities) this.#sendIdentity(identity)
-    for (const { op, body } of this.#events.registrations(this.#lastZxid))
+    for (const { op, body } of this.#events.registrations(this.lastZxid))
       this.#send(specialXid.setWatches, op, body)
   }
 
@@ -305,7 +279,7 @@ export class Session {
       const { host, port } = this.#lifecycle.host
       this.lastProblem = new Error(`${host}:${port}: timeout (${phase})`)
       this.#options.log.warn(
-        `Session 0x${formatZxid(this.#id)} got no response from ${host}:${port} in time (${phase}); trying the next server`,
+        `Session 0x${formatZxid(this.id)} got no response from ${host}:${port} in time (${phase}); trying the next server`,
       )
     }
     this.#carryOut(outputs)
@@ -393,13 +367,13 @@ export class Session {
     const { host, port } = this.#lifecycle.host
     const { timeOut, sessionId, passwd, readOnly } = readConnectResponse(frame)
     if (timeOut <= 0) {
-      this.#options.log.warn(`Session 0x${formatZxid(this.#id)} has expired, according to ${host}:${port}`)
+      this.#options.log.warn(`Session 0x${formatZxid(this.id)} has expired, according to ${host}:${port}`)
       this.#apply({ kind: 'refused', nowMs })
       return
     }
-    this.#id = sessionId
-    this.#password = Buffer.from(passwd ?? Buffer.alloc(16))
-    this.#isReadOnly = readOnly
+    this.id = sessionId
+    this.password = Buffer.from(passwd ?? Buffer.alloc(16))
+    this.isReadOnly = readOnly
     this.#isSessionShared ||= !readOnly
     this.lastProblem = null
     this.#options.log.info(
@@ -431,7 +405,12 @@ export class Session {
     const nowMs = this.#options.clock.monotonicMs()
     this.#apply({ kind: 'accepted', nowMs, timeoutMs: this.#grantedTimeoutMs })
     if (this.#lifecycle.phase === 'connected') this.#sendWaiting()
-    if (this.#isReadOnly) this.#search.start(this.#lifecycle.host)
+    if (!this.isReadOnly) return
+    this.#stopSearch()
+    const others = this.#options.hosts.filter(host => host !== this.#lifecycle.host)
+    this.#stopSearch = searchQuorum(others, this.#options, host =>
+      this.leave(`${host.host}:${host.port} accepts writes again`, host),
+    )
   }
 
   /** The server has rejected the client's credentials, or the client the server's. Retrying would not help. */
@@ -444,18 +423,15 @@ export class Session {
   }
 
   #identityAnswer(err: number): void {
-    if (err === errorCode.OK) {
-      const identity = this.#identitiesSent.shift()
-      if (identity !== undefined) settleIdentity(identity, err)
-    } else {
-      this.#refused(`the server rejected its credentials (${errorName(err)})`)
-    }
+    if (err !== errorCode.OK) return this.#refused(`the server rejected its credentials (${errorName(err)})`)
+    const identity = this.#identitiesSent.shift()
+    if (identity !== undefined) settleIdentity(identity, err)
   }
 
   #answer(xid: number, zxid: bigint, err: number, reader: ByteReader): void {
     const { expectedXid } = this.#requests
     if (xid === expectedXid) {
-      if (zxid > this.#lastZxid) this.#lastZxid = zxid
+      if (zxid > this.lastZxid) this.lastZxid = zxid
       this.#requests.answer(err, reader)
     } else if (expectedXid === null && this.#lifecycle.phase === 'closing') {
       this.#apply({ kind: 'close-confirmed', nowMs: this.#options.clock.monotonicMs() })

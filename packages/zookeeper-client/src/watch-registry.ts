@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import {
   encode,
   eventType,
@@ -61,19 +62,10 @@ const maxBatchBytes = 128 * 1024
 
 /** The client's watches and their listeners. Paths do not include the chroot. */
 export class WatchRegistry {
-  readonly #listeners: Record<WatchKind, Map<string, Set<WatchListener>>> = {
-    data: new Map(),
-    exist: new Map(),
-    child: new Map(),
-    persistent: new Map(),
-    persistentRecursive: new Map(),
-  }
+  readonly #listeners = byKind(() => new Map<string, Set<WatchListener>>())
 
   add(kind: WatchKind, path: string, listener: WatchListener): void {
-    const ofKind = this.#listeners[kind]
-    const ofPath = ofKind.get(path)
-    if (ofPath === undefined) ofKind.set(path, new Set([listener]))
-    else ofPath.add(listener)
+    getOrInsert(this.#listeners[kind], path, () => new Set()).add(listener)
   }
 
   /** Removes one listener of a path, or all if `only` is null. Returns the removed listeners and the event for each. */
@@ -128,7 +120,7 @@ export class WatchRegistry {
         ? opCode.setWatches2
         : opCode.setWatches
     const requests: { op: number; body: Buffer }[] = []
-    let batch = emptyBatch()
+    let batch = byKind<string[]>(() => [])
     let batchBytes = 0
     const flush = () => {
       if (batchBytes === 0) return
@@ -144,7 +136,7 @@ export class WatchRegistry {
         op,
         body: op === opCode.setWatches2 ? encode(setWatches2, lists) : encode(setWatches, lists),
       })
-      batch = emptyBatch()
+      batch = byKind<string[]>(() => [])
       batchBytes = 0
     }
     for (const kind of kinds) {
@@ -165,6 +157,6 @@ function collect(from: Set<WatchListener> | undefined, into: Set<WatchListener>)
   if (from !== undefined) for (const listener of from) into.add(listener)
 }
 
-function emptyBatch(): Record<WatchKind, string[]> {
-  return { data: [], exist: [], child: [], persistent: [], persistentRecursive: [] }
+function byKind<T>(create: () => T): Record<WatchKind, T> {
+  return Object.fromEntries(kinds.map(kind => [kind, create()])) as Record<WatchKind, T>
 }

@@ -41,8 +41,9 @@ import {
   ZooKeeperError,
 } from '@vivarium/zookeeper-protocol'
 import { type CreateOptions, checkPath, creation } from './create.ts'
-import { follow } from './follow.ts'
+import { follow, orMissing } from './follow.ts'
 import { asBuffer, multiBody, multiResults, type Operation, type OperationResult } from './multi.ts'
+import { ignore, isCode } from './persist.ts'
 import { guarded, SessionClient, type ZooKeeperOptions } from './session-client.ts'
 import type { WatchKind, WatchListener } from './watch-registry.ts'
 
@@ -121,8 +122,7 @@ export class ZooKeeper extends SessionClient {
       const created = await this.request(op, path, body, reader => create2Response.read(reader))
       return { path: this.own(created.path), stat: created.stat }
     } catch (error) {
-      const isUnknown = error instanceof ZooKeeperError && error.code === errorCode.UNIMPLEMENTED
-      if (!isUnknown || op !== opCode.create2) throw error
+      if (!isCode(error, errorCode.UNIMPLEMENTED) || op !== opCode.create2) throw error
       this.#lacksCreate2 = true
       // After this answer, the server closes the connection, and it is uncertain whether it still reads requests from it.
       this.reconnect('ZooKeeper 3.4 does not support the request')
@@ -147,20 +147,15 @@ export class ZooKeeper extends SessionClient {
    */
   async createRecursive(path: string, data: Data = null, acl?: readonly Acl[]): Promise<void> {
     checkPath(path)
-    const options = acl === undefined ? {} : { acl }
-    const attempt = async (at: string, content: Data): Promise<void> => {
-      try {
-        await this.create(at, content, options)
-      } catch (error) {
-        if (!(error instanceof ZooKeeperError)) throw error
-        if (error.code === errorCode.NODEEXISTS) return
-        if (error.code !== errorCode.NONODE) throw error
-        await attempt(at.slice(0, at.lastIndexOf('/')) || '/', null)
-        // Another client may delete the parent again. Retry only once.
-        await this.create(at, content, options).catch(ignoreExisting)
-      }
+    const create = () => this.create(path, data, { acl }).catch(ignore(errorCode.NODEEXISTS))
+    try {
+      await create()
+    } catch (error) {
+      if (!isCode(error, errorCode.NONODE)) throw error
+      await this.createRecursive(path.slice(0, path.lastIndexOf('/')) || '/', null, acl)
+      // Another client may delete the parent again. Retry only once.
+      await create()
     }
-    await attempt(path, data)
   }
 
   /**
@@ -170,12 +165,8 @@ export class ZooKeeper extends SessionClient {
    */
   async delete(path: string, version = -1): Promise<void> {
     checkPath(path)
-    await this.request(
-      opCode.delete,
-      path,
-      encode(deleteRequest, { path: this.full(path), version }),
-      nothing,
-    )
+    const body = encode(deleteRequest, { path: this.full(path), version })
+    await this.request(opCode.delete, path, body, () => {})
   }
 
   /**
@@ -406,14 +397,10 @@ export class ZooKeeper extends SessionClient {
     checkPath(path)
     const isRecursive = mode === 'persistent-recursive'
     const code = isRecursive ? addWatchMode.persistentRecursive : addWatchMode.persistent
-    await this.request(
-      opCode.addWatch,
-      path,
-      encode(addWatchRequest, { path: this.full(path), mode: code }),
-      () => {
-        this.watches.add(isRecursive ? 'persistentRecursive' : 'persistent', path, listener)
-      },
-    )
+    const body = encode(addWatchRequest, { path: this.full(path), mode: code })
+    await this.request(opCode.addWatch, path, body, () => {
+      this.watches.add(isRecursive ? 'persistentRecursive' : 'persistent', path, listener)
+    })
   }
 
   /**
@@ -456,11 +443,8 @@ export class ZooKeeper extends SessionClient {
     path: string,
     options: { signal?: AbortSignal } = {},
   ): AsyncGenerator<{ data: Buffer | null; stat: Stat } | null, void, void> {
-    return follow(
-      this,
-      watch => this.#orMissing(path, watch, () => this.getData(path, { watch })),
-      options.signal,
-    )
+    const read = (watch: WatchListener) => this.getData(path, { watch })
+    return follow(this, watch => orMissing(this, path, watch, () => read(watch)), options.signal)
   }
 
   /**
@@ -474,24 +458,6 @@ export class ZooKeeper extends SessionClient {
     options: { signal?: AbortSignal } = {},
   ): AsyncGenerator<string[] | null, void, void> {
     const read = async (watch: WatchListener) => (await this.getChildren(path, { watch })).children
-    return follow(this, watch => this.#orMissing(path, watch, () => read(watch)), options.signal)
+    return follow(this, watch => orMissing(this, path, watch, () => read(watch)), options.signal)
   }
-
-  /** Returns the result of `read`. If the znode does not exist, returns null and watches for its creation. */
-  async #orMissing<T>(path: string, watch: WatchListener, read: () => Promise<T>): Promise<T | null> {
-    for (;;) {
-      try {
-        return await read()
-      } catch (error) {
-        if (!(error instanceof ZooKeeperError) || error.code !== errorCode.NONODE) throw error
-      }
-      if ((await this.exists(path, { watch })) === null) return null
-    }
-  }
-}
-
-function nothing(): void {}
-
-function ignoreExisting(error: unknown): void {
-  if (!(error instanceof ZooKeeperError) || error.code !== errorCode.NODEEXISTS) throw error
 }

@@ -1,8 +1,8 @@
 import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-protocol'
 import { abortable } from '../abortable.ts'
-import { persist } from '../persist.ts'
+import { ignore, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
-import { createBelowContainers, ensure, ignore, remove } from './queue-nodes.ts'
+import { createBelowContainers, ensure, remove } from './queue-nodes.ts'
 
 /**
  * Makes clients wait at `awaitBarrier` until `removeBarrier` is called.
@@ -49,27 +49,20 @@ export function enterDoubleBarrier(
   count: number,
   options: { signal?: AbortSignal } = {},
 ): Promise<void> {
-  return abortable(zk, enter(zk, path, name, count, options), options.signal)
-}
-
-async function enter(
-  zk: ZooKeeper,
-  path: string,
-  name: string,
-  count: number,
-  options: { signal?: AbortSignal },
-): Promise<void> {
-  const isThere = ignore(errorCode.NODEEXISTS)
-  await persist(zk, () => createBelowContainers(zk, `${path}/${name}`, null, 'ephemeral')).catch(isThere)
-  const { children } = await persist(zk, () => zk.getChildren(path))
-  if (children.includes('ready')) return
-  if (children.length >= count)
-    return persist(
-      zk,
-      async () => void (await zk.create(`${path}/ready`, null, { mode: 'ephemeral' })),
-    ).catch(isThere)
-  for await (const ready of zk.followData(`${path}/ready`, options)) if (ready !== null) return
-  throw interruption(path, options.signal)
+  const enter = async () => {
+    const isThere = ignore(errorCode.NODEEXISTS)
+    await persist(zk, () => createBelowContainers(zk, `${path}/${name}`, null, 'ephemeral')).catch(isThere)
+    const { children } = await persist(zk, () => zk.getChildren(path))
+    if (children.includes('ready')) return
+    if (children.length >= count)
+      return persist(
+        zk,
+        async () => void (await zk.create(`${path}/ready`, null, { mode: 'ephemeral' })),
+      ).catch(isThere)
+    for await (const ready of zk.followData(`${path}/ready`, options)) if (ready !== null) return
+    throw interruption(path, options.signal)
+  }
+  return abortable(zk, enter(), options.signal)
 }
 
 /** Why a wait has ended although the barrier is still there. */

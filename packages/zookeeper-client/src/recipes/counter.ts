@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
-import { isCode, persist } from '../persist.ts'
+import { ignore, isCode, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers } from './queue-nodes.ts'
 
@@ -20,7 +20,9 @@ export async function addToCounter(zk: ZooKeeper, path: string, amount: bigint):
       return value
     } catch (error) {
       if (isCode(error, errorCode.NONODE)) {
-        if (await create(zk, path, amount)) return BigInt.asIntN(64, amount)
+        // Another client may win the race.
+        const creating = createBelowContainers(zk, path, encode(amount), 'persistent')
+        if (await creating.catch(ignore(errorCode.NODEEXISTS))) return BigInt.asIntN(64, amount)
       } else if (!isCode(error, errorCode.BADVERSION)) throw error
     }
   }
@@ -32,23 +34,8 @@ export async function addToCounter(zk: ZooKeeper, path: string, amount: bigint):
  *     console.log(await readCounter(zk, '/counters/invoices'))
  */
 export async function readCounter(zk: ZooKeeper, path: string): Promise<bigint> {
-  try {
-    return decode((await persist(zk, () => zk.getData(path))).data)
-  } catch (error) {
-    if (isCode(error, errorCode.NONODE)) return 0n
-    throw error
-  }
-}
-
-/** Returns false if another client won the race. */
-async function create(zk: ZooKeeper, path: string, value: bigint): Promise<boolean> {
-  try {
-    await createBelowContainers(zk, path, encode(value), 'persistent')
-    return true
-  } catch (error) {
-    if (isCode(error, errorCode.NODEEXISTS)) return false
-    throw error
-  }
+  const found = await persist(zk, () => zk.getData(path)).catch(ignore(errorCode.NONODE))
+  return decode(found?.data ?? null)
 }
 
 function encode(value: bigint): Buffer {

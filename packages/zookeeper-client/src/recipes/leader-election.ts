@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 import { acquire, type Held } from './held.ts'
-import { inOrder, namesBelow } from './queue-nodes.ts'
+import { inOrder, namesBelow, predecessor } from './queue-nodes.ts'
 
 const kind = 'latch-'
 
@@ -25,10 +25,7 @@ export async function* leadershipOf(
   while (!signal?.aborted) {
     let term: Term
     try {
-      term = await acquire(zk, path, kind, { ...options, owner: candidate }, (names, own) => {
-        const sorted = inOrder(names, kind)
-        return sorted[sorted.indexOf(own) - 1] ?? null
-      })
+      term = await acquire(zk, path, kind, { ...options, owner: candidate }, predecessor(kind))
     } catch (error) {
       if (signal?.aborted) return
       throw error

@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 import { acquire, type Held, type WaitOptions } from './held.ts'
-import { inOrder } from './queue-nodes.ts'
+import { predecessor } from './queue-nodes.ts'
 
 const kind = 'lock-'
 
@@ -15,8 +15,5 @@ const kind = 'lock-'
  * Compatible with Curator's `InterProcessMutex`.
  */
 export function acquireLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
-  return acquire(zk, path, kind, options, (names, own) => {
-    const sorted = inOrder(names, kind)
-    return sorted[sorted.indexOf(own) - 1] ?? null
-  })
+  return acquire(zk, path, kind, options, predecessor(kind))
 }

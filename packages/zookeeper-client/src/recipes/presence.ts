@@ -43,9 +43,8 @@ export class Presence implements AsyncDisposable {
   }
 
   #next(): Promise<void> {
-    const next = this.#last.catch(() => {}).then(() => this.#write())
-    this.#last = next
-    return next
+    this.#last = this.#last.catch(() => {}).then(() => this.#write())
+    return this.#last
   }
 
   async #write(): Promise<void> {

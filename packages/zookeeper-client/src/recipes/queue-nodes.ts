@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { errorCode } from '@vivarium/zookeeper-protocol'
-import { isCode, isOver, persist } from '../persist.ts'
+import { ignore, isCode, isOver, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 
 // Znodes are laid out as in Apache Curator's recipes, so that Java and TypeScript programs can share them.
@@ -13,12 +13,8 @@ export async function createBelowContainers(
   mode: 'persistent' | 'persistent-sequential' | 'ephemeral' | 'ephemeral-sequential' | 'container',
 ): Promise<{ path: string; czxid: bigint }> {
   for (;;) {
-    try {
-      const created = await zk.create(path, data, { mode })
-      return { path: created.path, czxid: created.stat.czxid }
-    } catch (error) {
-      if (!isCode(error, errorCode.NONODE)) throw error
-    }
+    const created = await zk.create(path, data, { mode }).catch(ignore(errorCode.NONODE))
+    if (created !== undefined) return { path: created.path, czxid: created.stat.czxid }
     const parent = path.slice(0, path.lastIndexOf('/'))
     await createBelowContainers(zk, parent, null, 'container').catch(ignore(errorCode.NODEEXISTS))
   }
@@ -37,12 +33,6 @@ export async function remove(zk: ZooKeeper, path: string): Promise<void> {
     await persist(zk, () => zk.delete(path))
   } catch (error) {
     if (!isCode(error, errorCode.NONODE) && !isOver(zk)) throw error
-  }
-}
-
-export function ignore(code: number): (error: unknown) => void {
-  return error => {
-    if (!isCode(error, code)) throw error
   }
 }
 
@@ -88,12 +78,8 @@ export async function createQueueNode(
 
 /** Names of the children; an empty list if the parent does not exist. */
 export async function namesBelow(zk: ZooKeeper, parent: string): Promise<string[]> {
-  try {
-    return (await persist(zk, () => zk.getChildren(parent))).children
-  } catch (error) {
-    ignore(errorCode.NONODE)(error)
-    return []
-  }
+  const found = await persist(zk, () => zk.getChildren(parent)).catch(ignore(errorCode.NONODE))
+  return found?.children ?? []
 }
 
 /** Sorts queue nodes by their sequence numbers, which follow one of the `kinds` in their names. */
@@ -103,6 +89,14 @@ export function inOrder(names: readonly string[], ...kinds: readonly string[]): 
     return kind === undefined ? name : name.slice(name.lastIndexOf(kind) + kind.length)
   }
   return [...names].sort((a, b) => (numberOf(a) < numberOf(b) ? -1 : 1))
+}
+
+/** Returns the `blocker` of an exclusive holder: the node just before its own. */
+export function predecessor(...kinds: readonly string[]) {
+  return (names: readonly string[], own: string): string | null => {
+    const sorted = inOrder(names, ...kinds)
+    return sorted[sorted.indexOf(own) - 1] ?? null
+  }
 }
 
 /**
@@ -127,10 +121,7 @@ export async function awaitTurn(
 
 /** Waits until a znode has changed or been deleted. Also returns when the state of the client has changed. */
 async function untilChanged(zk: ZooKeeper, path: string, signal: AbortSignal | undefined): Promise<void> {
-  let wake = () => {}
-  const changed = new Promise<void>(resolve => {
-    wake = resolve
-  })
+  const { promise: changed, resolve: wake } = Promise.withResolvers<unknown>()
   const stopListening = zk.onState(wake)
   signal?.addEventListener('abort', wake)
   try {

@@ -1,5 +1,5 @@
 import { errorCode } from '@vivarium/zookeeper-protocol'
-import { isCode, persist } from '../persist.ts'
+import { ignore, persist } from '../persist.ts'
 import type { ZooKeeper } from '../zookeeper.ts'
 import { createBelowContainers, inOrder } from './queue-nodes.ts'
 
@@ -31,19 +31,14 @@ export async function* takeFromQueue(
   for await (const names of zk.followChildren(path, options))
     for (const name of inOrder(names ?? [], kind)) {
       if (options.signal?.aborted) return
-      const item = await take(zk, `${path}/${name}`)
-      if (item !== null) yield item
+      // Another client may win the race.
+      const item = await take(zk, `${path}/${name}`).catch(ignore(errorCode.NONODE))
+      if (item !== undefined) yield item
     }
 }
 
-/** Returns null if another client won the race. */
-async function take(zk: ZooKeeper, path: string): Promise<Buffer | null> {
-  try {
-    const { data } = await persist(zk, () => zk.getData(path))
-    await zk.delete(path)
-    return data ?? Buffer.alloc(0)
-  } catch (error) {
-    if (isCode(error, errorCode.NONODE)) return null
-    throw error
-  }
+async function take(zk: ZooKeeper, path: string): Promise<Buffer> {
+  const { data } = await persist(zk, () => zk.getData(path))
+  await zk.delete(path)
+  return data ?? Buffer.alloc(0)
 }

@@ -1,6 +1,6 @@
 import type { ZooKeeper } from '../zookeeper.ts'
 import { acquire, type Held, type WaitOptions } from './held.ts'
-import { inOrder } from './queue-nodes.ts'
+import { inOrder, predecessor } from './queue-nodes.ts'
 
 const reading = '__READ__'
 const writing = '__WRIT__'
@@ -25,8 +25,5 @@ export function acquireReadLock(zk: ZooKeeper, path: string, options: WaitOption
  *     await using lock = await acquireWriteLock(zk, '/locks/catalogue')
  */
 export function acquireWriteLock(zk: ZooKeeper, path: string, options: WaitOptions = {}): Promise<Held> {
-  return acquire(zk, path, writing, options, (names, own) => {
-    const sorted = inOrder(names, reading, writing)
-    return sorted[sorted.indexOf(own) - 1] ?? null
-  })
+  return acquire(zk, path, writing, options, predecessor(reading, writing))
 }
