@@ -102,7 +102,7 @@ export class RegistryNode {
       revoked: async () => {
         this.#elected = null
         this.#isLeader = false
-        await this.#last.catch(() => {})
+        await this.#last
       },
     }
     this.#election = new Election(this.#cluster, identity, this.#options, events, this.#log)
@@ -132,11 +132,8 @@ export class RegistryNode {
    * with a RegistryError.
    */
   write<T>(decide: (env: SchemaEnv) => Change<T>): Promise<WriteResult<T>> {
-    const done = this.#last.then(
-      () => this.#write(decide),
-      () => this.#write(decide),
-    )
-    this.#last = done
+    const done = this.#last.then(() => this.#write(decide))
+    this.#last = done.catch(() => {})
     return done
   }
 

@@ -33,17 +33,10 @@ function answerTo(node: RegistryNode, method: string, { pathname, searchParams }
   if (name === undefined || (method === 'POST') !== (version === undefined))
     throw new RegistryError(404, 'HTTP 404 Not Found')
   const subject = nameOf(qualifiedSubjectOf(decodeURIComponent(name)))
-  if (version !== undefined)
-    return versionOf(
-      env,
-      findVersion(
-        env.state,
-        subject,
-        version === 'latest' ? version : Number(version),
-        searchParams.has('deleted'),
-      ),
-      view,
-    )
+  if (version !== undefined) {
+    const wanted = version === 'latest' ? version : Number(version)
+    return versionOf(env, findVersion(env.state, subject, wanted, searchParams.has('deleted')), view)
+  }
   const given = givenSchema(JSON.parse(body))
   const found =
     versions === undefined

@@ -42,15 +42,10 @@ function subjectReads(env: SchemaEnv): Hono {
     .get('/:subject/versions', c => {
       checkExists(state, subjectIn(c), flag(c, 'deleted') || flag(c, 'deletedOnly'))
       const versions = state.versions(subjectIn(c))
-      if (flag(c, 'deletedAsNegative'))
-        return page(
-          c,
-          versions.map(one => (one.deleted ? -one.version : one.version)),
-        )
-      return page(
-        c,
-        versions.filter(visibleTo(c)).map(one => one.version),
-      )
+      const numbers = flag(c, 'deletedAsNegative')
+        ? versions.map(one => (one.deleted ? -one.version : one.version))
+        : versions.filter(visibleTo(c)).map(one => one.version)
+      return page(c, numbers)
     })
     .get('/:subject/metadata', c => {
       const [names, values] = [c.req.queries('key') ?? [], c.req.queries('value') ?? []]
@@ -100,13 +95,7 @@ function schemaReads(env: SchemaEnv): Hono {
         )
         .filter(one => ruleType === '' || rulesOf(one).some(({ type }) => type === ruleType))
       const view = viewIn(c)
-      return answer(
-        c,
-        paged(c, versions).map(one => ({
-          ...versionOf(env, one, view),
-          aliases: aliases.get(one.subject),
-        })),
-      )
+      return page(c, versions, one => ({ ...versionOf(env, one, view), aliases: aliases.get(one.subject) }))
     })
     .get('/types', c => answer(c, schemaTypes))
     .get('/ids/:id', c => {
@@ -118,12 +107,7 @@ function schemaReads(env: SchemaEnv): Hono {
     })
     .get('/ids/:id/schema', c => c.text(contentOf(env, byId(c), viewIn(c)).schema))
     .get('/ids/:id/subjects', c => page(c, [...new Set(usesOfId(c).map(({ subject }) => subject))]))
-    .get('/ids/:id/versions', c =>
-      page(
-        c,
-        usesOfId(c).map(({ subject, version }) => ({ subject, version })),
-      ),
-    )
+    .get('/ids/:id/versions', c => page(c, usesOfId(c), ({ subject, version }) => ({ subject, version })))
     .get('/guids/:guid', c => {
       const [found] = byGuid(c)
       if (found === undefined) throw errors.schemaNotFound(c.req.param('guid'))
@@ -194,8 +178,8 @@ function settingReads({ state, defaultLevel }: SchemaEnv): Hono {
     )
 }
 
-function page(c: Context, list: readonly unknown[]): Response {
-  return answer(c, paged(c, list))
+function page<T>(c: Context, list: readonly T[], shown: (item: T) => unknown = item => item): Response {
+  return answer(c, paged(c, list).map(shown))
 }
 
 /** Whether a response includes deleted versions, or only those. */

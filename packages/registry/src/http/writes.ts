@@ -14,14 +14,10 @@ export const offsetHeader = 'x-vivarium-offset'
 
 /** The write routes. Only the leader serves them. */
 export function writes(write: <T>(decide: (env: SchemaEnv) => Change<T>) => Promise<WriteResult<T>>): Hono {
-  const change = async <T>(
-    c: Context,
-    decide: (env: SchemaEnv) => Change<T>,
-    shown: (done: T) => unknown = done => done,
-  ) => {
+  const change = async <T>(c: Context, decide: (env: SchemaEnv) => Change<T>) => {
     const { answer: done, offset } = await write(decide)
     c.header(offsetHeader, String(offset))
-    return done === null ? c.body(null, 204) : answer(c, shown(done))
+    return done === null ? c.body(null, 204) : answer(c, done)
   }
   return new Hono()
     .post('/subjects/:subject/versions', async c => {
@@ -39,11 +35,11 @@ export function writes(write: <T>(decide: (env: SchemaEnv) => Change<T>) => Prom
     )
     .put('/config/:subject?', async c => {
       const config = configChange(await bodyOf(c))
-      return change(
-        c,
-        ({ state }) => changeConfig(state, ownerIn(c), config),
-        ({ compatibilityLevel: compatibility, ...others }) => ({ compatibility, ...others }),
-      )
+      return change(c, ({ state }) => {
+        const { records, answer: stored } = changeConfig(state, ownerIn(c), config)
+        const { compatibilityLevel: compatibility, ...others } = stored
+        return { records, answer: { compatibility, ...others } }
+      })
     })
     .delete('/config/:subject?', c =>
       change(c, ({ state, defaultLevel }) => removeConfig(state, ownerIn(c), defaultLevel)),

@@ -1,7 +1,7 @@
 import { errors, RegistryError } from '../errors.ts'
 import type { Incompatibility, Schema } from '../schemas/schema.ts'
 import { type Contract, propertyOf } from '../store/contracts.ts'
-import type { Level, StoredSchema } from '../store/records.ts'
+import type { Level, StoredConfig, StoredSchema } from '../store/records.ts'
 import type { Candidate } from './candidate.ts'
 import { parseStored, type SchemaEnv } from './schema-env.ts'
 
@@ -30,13 +30,7 @@ export function incompatibilitiesOf(
       )
       continue
     }
-    const found = differences(
-      schema,
-      previous,
-      stored.version,
-      level,
-      config.compatibilityPolicy === 'LENIENT',
-    )
+    const found = differences(schema, previous, stored.version, config)
     if (found.length > 0)
       return [...found, `{oldSchemaVersion: ${stored.version}}`, `{compatibility: '${level}'}`]
     if (!level.endsWith('_TRANSITIVE')) break
@@ -48,8 +42,7 @@ function differences(
   schema: Schema,
   previous: Schema,
   version: number,
-  level: Level,
-  isLenient: boolean,
+  { compatibilityLevel: level, compatibilityPolicy }: StoredConfig & { compatibilityLevel: Level },
 ): string[] {
   if (schema.type !== previous.type)
     return [
@@ -60,7 +53,7 @@ function differences(
     ]
   const check = (direction: string, reader: Schema, writer: Schema, head: string) =>
     level.startsWith(direction) || level.startsWith('FULL')
-      ? unreadable(reader, writer, isLenient).map(({ type, description }) =>
+      ? unreadable(reader, writer, compatibilityPolicy === 'LENIENT').map(({ type, description }) =>
           asText(type, `${head}: ${description}`),
         )
       : []

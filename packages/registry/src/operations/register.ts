@@ -51,14 +51,10 @@ export function alreadyRegistered(
 ): StoredSchema | null {
   const { state, defaultLevel } = env
   const active = state.activeVersions(sent.subject).filter(one => id === undefined || one.id === id)
-  if (typeof version === 'number')
-    return id === undefined
-      ? null
-      : findAmong(
-          env,
-          sent,
-          active.filter(one => one.version === version),
-        )
+  if (typeof version === 'number') {
+    const named = active.filter(one => one.version === version)
+    return id === undefined ? null : findAmong(env, sent, named)
+  }
   const versions = version === 'latest' ? active.slice(-1) : active
   const config = state.configFor(sent.subject, defaultLevel)
   const isAmended =

@@ -1,3 +1,4 @@
+import { getOrInsert } from '@vivarium/platform/internal/base'
 import { globalContext, nameOf, qualifiedSubjectOf, referredFrom } from '../subjects.ts'
 import { canonicalContract } from './contracts.ts'
 import { guidOf } from './guid.ts'
@@ -70,12 +71,10 @@ export class SchemaState {
     const guid = guidOf(schema)
     context.idsByGuid.set(guid, (context.idsByGuid.get(guid) ?? new Set<number>()).add(id))
     context.highestId = Math.max(context.highestId, id)
-    const versions = this.#subjects.get(subject) ?? new Map<number, StoredSchema>()
-    this.#subjects.set(subject, versions.set(version, schema))
+    getOrInsert(this.#subjects, subject, () => new Map()).set(version, schema)
     for (const { subject: used, version: of } of schema.references ?? []) {
       const key = `${referredFrom(subject, used)} ${of}`
-      const users = this.#users.get(key) ?? new Map<string, StoredSchema>()
-      this.#users.set(key, users.set(`${subject} ${version}`, schema))
+      getOrInsert(this.#users, key, () => new Map()).set(`${subject} ${version}`, schema)
     }
   }
 
@@ -99,9 +98,7 @@ export class SchemaState {
   }
 
   #context(name: string): Context {
-    const known = this.#contexts.get(name) ?? { byId: new Map(), idsByGuid: new Map(), highestId: 0 }
-    this.#contexts.set(name, known)
-    return known
+    return getOrInsert(this.#contexts, name, () => ({ byId: new Map(), idsByGuid: new Map(), highestId: 0 }))
   }
 
   /** All subjects with versions, deleted ones included, in the order of their names. */

@@ -1,6 +1,17 @@
 import { type Cluster, KafkaError, ServerError } from '@vivarium/kafka-client'
-import { errorCode, heartbeat, joinGroup, leaveGroup, syncGroup } from '@vivarium/kafka-protocol'
-import type { Log } from '@vivarium/platform'
+import {
+  type Api,
+  type Encodable,
+  errorCode,
+  type Field,
+  type Fields,
+  heartbeat,
+  type Infer,
+  joinGroup,
+  leaveGroup,
+  syncGroup,
+} from '@vivarium/kafka-protocol'
+import { type Log, sleep } from '@vivarium/platform'
 
 /** An instance's advertised address, in the format of Confluent's registry. */
 export interface Identity {
@@ -73,7 +84,8 @@ export class Election {
   #generationId = -1
   #isClosed = false
   #isInterrupted = false
-  #endPause: (() => void) | null = null
+  /** Ends the current pause early. */
+  #wakeUp = new AbortController()
 
   constructor(
     cluster: Cluster,
@@ -119,27 +131,20 @@ export class Election {
   /** Rejoins the group to trigger a new election. */
   restart(): void {
     this.#isInterrupted = true
-    this.#endPause?.()
+    this.#wakeUp.abort()
   }
 
   async #join(): Promise<Outcome | null> {
     const { groupId, sessionTimeoutMs } = this.#options
     const requestOptions = { lane: this.#lane, timeoutMs: sessionTimeoutMs + this.#cluster.requestTimeoutMs }
-    const joined = await this.#cluster.coordinator(
-      'group',
+    const joined = await this.#ask(joinGroup, requestOptions, {
       groupId,
-      joinGroup,
-      {
-        groupId,
-        sessionTimeoutMs,
-        rebalanceTimeoutMs: sessionTimeoutMs,
-        memberId: this.#memberId,
-        protocolType,
-        protocols: [{ name: protocolName, metadata: Buffer.from(JSON.stringify(this.#identity)) }],
-      },
-      answer => answer.errorCode,
-      requestOptions,
-    )
+      sessionTimeoutMs,
+      rebalanceTimeoutMs: sessionTimeoutMs,
+      memberId: this.#memberId,
+      protocolType,
+      protocols: [{ name: protocolName, metadata: Buffer.from(JSON.stringify(this.#identity)) }],
+    })
     if (joined.errorCode === errorCode.MEMBER_ID_REQUIRED) this.#memberId = joined.memberId
     if (!this.#isPartOf(joined.errorCode)) return null
     this.#memberId = joined.memberId
@@ -150,33 +155,21 @@ export class Election {
       ),
     )
     const assignments = joined.members.map(({ memberId }) => ({ memberId, assignment: outcome }))
-    const synced = await this.#cluster.coordinator(
-      'group',
-      groupId,
-      syncGroup,
-      { ...this.#membership(), protocolType, protocolName, assignments },
-      answer => answer.errorCode,
-      requestOptions,
-    )
+    const request = { ...this.#membership(), protocolType, protocolName, assignments }
+    const synced = await this.#ask(syncGroup, requestOptions, request)
     return this.#isPartOf(synced.errorCode) ? parse<Outcome>(synced.assignment) : null
   }
 
   /** Sends heartbeats until the next election, or until the group has removed this member. */
   async #heartbeatUntilRebalance(): Promise<void> {
     const { sessionTimeoutMs, heartbeatMs } = this.#options
+    const once = { timeoutMs: sessionTimeoutMs, retryForMs: 0 }
     this.#isInterrupted = false
     for (;;) {
       await this.#pause(heartbeatMs)
       if (this.#isClosed || this.#isInterrupted) return
       try {
-        const answer = await this.#cluster.coordinator(
-          'group',
-          this.#options.groupId,
-          heartbeat,
-          this.#membership(),
-          ({ errorCode: code }) => code,
-          { timeoutMs: sessionTimeoutMs, retryForMs: 0 },
-        )
+        const answer = await this.#ask(heartbeat, once, this.#membership())
         if (!this.#isPartOf(answer.errorCode)) return
       } catch (error) {
         // While the group is unreachable, the leader stays in office. If the others have elected a new one, the brokers fence
@@ -199,39 +192,35 @@ export class Election {
     return false
   }
 
+  #ask<Q extends Fields, R extends Fields & { errorCode: Field<number> }>(
+    api: Api<Q, R>,
+    options: Parameters<Cluster['coordinator']>[5],
+    request: Encodable<Infer<Q>>,
+  ): Promise<Infer<R>> {
+    const codeOf = (answer: Infer<R>) => (answer as { errorCode: number }).errorCode
+    return this.#cluster.coordinator('group', this.#options.groupId, api, request, codeOf, options)
+  }
+
   #membership() {
     return { groupId: this.#options.groupId, generationId: this.#generationId, memberId: this.#memberId }
   }
 
   #pause(ms: number): Promise<void> {
-    return new Promise(resolve => {
-      const end = () => {
-        timer.cancel()
-        this.#endPause = null
-        resolve()
-      }
-      const timer = this.#cluster.clock.after(ms, end)
-      this.#endPause = end
-    })
+    this.#wakeUp = new AbortController()
+    return sleep(this.#cluster.clock, ms, this.#wakeUp.signal)
   }
 
   /** Leaves the group, so that another instance can take over immediately. */
   close(): void {
     this.#isClosed = true
-    this.#endPause?.()
+    this.#wakeUp.abort()
   }
 
   async #leave(): Promise<void> {
     if (this.#memberId === '' || this.#cluster.isClosed) return
-    const { groupId } = this.#options
-    const memberId = this.#memberId
-    await this.#cluster
-      .coordinator('group', groupId, leaveGroup, { groupId, memberId }, answer => answer.errorCode, {
-        retryForMs: 1_000,
-        timeoutMs: 5_000,
-      })
-      // The group removes this member after the session timeout.
-      .catch(() => {})
+    const request = { groupId: this.#options.groupId, memberId: this.#memberId }
+    // If this fails, the group removes this member after the session timeout.
+    await this.#ask(leaveGroup, { retryForMs: 1_000, timeoutMs: 5_000 }, request).catch(() => {})
   }
 }
 

@@ -14,7 +14,8 @@ export class SchemaLog {
   readonly #apply: (record: SchemaRecord, timestampMs: number) => void
   readonly #log: Log
   readonly #waiting = new Set<{ offset: number; resolve: () => void }>()
-  #nextOffset = 0
+  /** The offset up to which all records have been applied. */
+  nextOffset = 0
 
   constructor(
     cluster: Cluster,
@@ -49,11 +50,6 @@ export class SchemaLog {
     })
   }
 
-  /** The offset up to which all records have been applied. */
-  get nextOffset(): number {
-    return this.#nextOffset
-  }
-
   /** Reads until the client is closed. `reached` waits until a given offset has been read. */
   async follow(): Promise<void> {
     const reader = new PartitionReader(this.#cluster, { outOfRange: 'earliest' })
@@ -74,7 +70,7 @@ export class SchemaLog {
           this.#log.warn(`${this.#topic} cannot be read, retrying: ${(error as Error).message}`)
           reader.add(
             topicPartition,
-            error instanceof DamagedRecordsError ? error.nextOffset : this.#nextOffset,
+            error instanceof DamagedRecordsError ? error.nextOffset : this.nextOffset,
           )
           await this.#cluster.pause(retryBackoffMs)
         }
@@ -84,17 +80,13 @@ export class SchemaLog {
   }
 
   #reach(offset: number): void {
-    this.#nextOffset = Math.max(this.#nextOffset, offset)
-    for (const one of this.#waiting)
-      if (one.offset <= this.#nextOffset) {
-        this.#waiting.delete(one)
-        one.resolve()
-      }
+    this.nextOffset = Math.max(this.nextOffset, offset)
+    for (const one of this.#waiting) if (one.offset <= this.nextOffset) one.resolve()
   }
 
   /** Resolves to true when all records before `offset` have been applied, and to false if that takes longer than `timeoutMs`. */
   async reached(offset: number, timeoutMs: number): Promise<boolean> {
-    if (this.#nextOffset >= offset) return true
+    if (this.nextOffset >= offset) return true
     const { promise, resolve } = Promise.withResolvers<void>()
     const one = { offset, resolve }
     this.#waiting.add(one)
@@ -102,7 +94,7 @@ export class SchemaLog {
     await promise
     timer.cancel()
     this.#waiting.delete(one)
-    return this.#nextOffset >= offset
+    return this.nextOffset >= offset
   }
 
   /** Returns the end offset of the topic. */

@@ -1,4 +1,4 @@
-import { isJsonObject } from '@vivarium/platform/internal/base'
+import { getOrInsert, isJsonObject } from '@vivarium/platform/internal/base'
 import { numberText } from '../json-values.ts'
 import { type AvroEnum, type AvroRecord, type AvroType, fullName, type NamedType, shown } from './model.ts'
 
@@ -50,8 +50,7 @@ export class Defaults {
   }
 
   #fitsRecord(type: AvroRecord, value: Readonly<Record<string, unknown>>): boolean {
-    const verdicts = this.#records.get(value) ?? new Map<AvroRecord, boolean>()
-    this.#records.set(value, verdicts)
+    const verdicts = getOrInsert(this.#records, value, () => new Map<AvroRecord, boolean>())
     const verdict =
       verdicts.get(type) ??
       type.fields.every(field =>

@@ -9,8 +9,6 @@ import {
   primitives,
 } from './model.ts'
 
-type Entries = (readonly [name: string, value: unknown])[]
-
 interface State {
   /** The types that have been defined. */
   readonly known: Set<NamedType>
@@ -27,56 +25,50 @@ export function avroText(type: AvroType, known: Iterable<NamedType> = [], { sort
 
 function written(type: AvroType, namespace: string, state: State): unknown {
   if (type.kind === 'union') return type.branches.map(branch => written(branch, namespace, state))
+  if (isNamed(type))
+    return state.known.has(type) ? nameWithin(type, namespace) : defined(type, namespace, state)
+  const attributes = ordered(type.attributes, state)
   if (type.kind === 'array' || type.kind === 'map') {
     const items = written(type.items, namespace, state)
-    return asObject([
-      ['type', type.kind],
-      [type.kind === 'array' ? 'items' : 'values', items],
-      ...ordered(type.attributes, state),
-    ])
+    return { type: type.kind, [type.kind === 'array' ? 'items' : 'values']: items, ...attributes }
   }
-  if (!isNamed(type))
-    return type.attributes.length === 0
-      ? type.kind
-      : asObject([['type', type.kind], ...ordered(type.attributes, state)])
-  if (state.known.has(type)) return nameWithin(type, namespace)
+  return type.attributes.length === 0 ? type.kind : { type: type.kind, ...attributes }
+}
+
+/** The order of the keys is Java's. JSON leaves out those that are undefined. */
+function defined(type: NamedType, namespace: string, state: State): unknown {
   state.known.add(type)
-  const entries: Entries = [
-    ['type', type.kind === 'record' && type.isError ? 'error' : type.kind],
-    ['name', type.name],
-  ]
-  if (type.namespace !== namespace) entries.push(['namespace', type.namespace])
-  if (type.doc !== undefined) entries.push(['doc', type.doc])
-  if (type.kind === 'record')
-    entries.push(['fields', type.fields.map(field => fieldText(field, type.namespace, state))])
-  if (type.kind === 'enum') {
-    entries.push(['symbols', type.symbols])
-    if (type.default !== undefined) entries.push(['default', type.default])
+  return {
+    type: type.kind === 'record' && type.isError ? 'error' : type.kind,
+    name: type.name,
+    namespace: type.namespace === namespace ? undefined : type.namespace,
+    doc: type.doc,
+    ...(type.kind === 'record' && { fields: type.fields.map(one => fieldText(one, type.namespace, state)) }),
+    ...(type.kind === 'enum' && { symbols: type.symbols, default: type.default }),
+    ...(type.kind === 'fixed' && { size: type.size }),
+    ...ordered(type.attributes, state),
+    aliases: aliasesOf(type, state),
   }
-  if (type.kind === 'fixed') entries.push(['size', type.size])
-  return asObject([...entries, ...ordered(type.attributes, state), ...aliasesOf(type, state)])
 }
 
 function fieldText(field: AvroField, namespace: string, state: State): unknown {
-  const entries: Entries = [
-    ['name', field.name],
-    ['type', written(field.type, namespace, state)],
-  ]
-  if (field.doc !== undefined) entries.push(['doc', field.doc])
-  if (field.default !== undefined) entries.push(['default', field.default])
-  if (field.order !== undefined && String(field.order).toLowerCase() !== 'ascending')
-    entries.push(['order', field.order])
-  if (field.aliases.length > 0)
-    entries.push(['aliases', state.sorted ? field.aliases.toSorted() : field.aliases])
-  return asObject([...entries, ...ordered(field.attributes, state)])
+  return {
+    name: field.name,
+    type: written(field.type, namespace, state),
+    doc: field.doc,
+    default: field.default,
+    order: String(field.order).toLowerCase() === 'ascending' ? undefined : field.order,
+    ...(field.aliases.length > 0 && { aliases: state.sorted ? field.aliases.toSorted() : field.aliases }),
+    ...ordered(field.attributes, state),
+  }
 }
 
-function aliasesOf({ aliases, namespace }: NamedType, { sorted }: State): Attributes {
+function aliasesOf({ aliases, namespace }: NamedType, { sorted }: State): string[] | undefined {
   const short = (alias: string) => {
     const dot = alias.lastIndexOf('.')
     return alias.slice(0, Math.max(0, dot)) === namespace ? alias.slice(dot + 1) : alias
   }
-  return aliases.length === 0 ? [] : [['aliases', (sorted ? aliases.toSorted() : aliases).map(short)]]
+  return aliases.length === 0 ? undefined : (sorted ? aliases.toSorted() : aliases).map(short)
 }
 
 function nameWithin(type: NamedType, namespace: string): string {
@@ -84,12 +76,7 @@ function nameWithin(type: NamedType, namespace: string): string {
   return isClear ? type.name : fullName(type)
 }
 
-function asObject(entries: Entries | Attributes): object {
-  return Object.fromEntries(entries)
-}
-
-function ordered(attributes: Attributes, { sorted }: State): Attributes {
-  return sorted && attributes.length > 0
-    ? Object.entries(sortedKeys(asObject(attributes)) as object)
-    : attributes
+function ordered(attributes: Attributes, { sorted }: State): object {
+  const object = Object.fromEntries(attributes)
+  return sorted ? (sortedKeys(object) as object) : object
 }

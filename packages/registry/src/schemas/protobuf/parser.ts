@@ -1,5 +1,6 @@
 import { create } from '@bufbuild/protobuf'
 import * as wkt from '@bufbuild/protobuf/wkt'
+import { pushTo } from '@vivarium/platform/internal/base'
 import {
   defaultJsonName,
   type Enum,
@@ -287,10 +288,7 @@ class Parser {
   }
 
   #add(owner: object, options: readonly WrittenOption[]): void {
-    if (options.length === 0) return
-    const all = this.#options.get(owner) ?? []
-    for (const option of options) all.push(option)
-    this.#options.set(owner, all)
+    for (const option of options) pushTo(this.#options, owner, option)
   }
 }
 
