@@ -55,6 +55,7 @@ export function rawBatch(
 
 const sound = [rawRecord({ offsetDelta: 0 }), rawRecord({ offsetDelta: 1 })]
 const two = Buffer.concat(sound)
+const withSecond = (damage: RawRecord) => Buffer.concat([sound[0]!, rawRecord({ offsetDelta: 1, ...damage })])
 const garbage = Buffer.from('this was never a record, nor anything compressed')
 
 /** Two records in the format of each compression codec. */
@@ -64,28 +65,16 @@ const contents: Readonly<Record<string, Buffer>> = {
   'more records than it says': Buffer.concat([two, rawRecord({ offsetDelta: 2 })]),
   'a byte after the last record': Buffer.concat([two, Buffer.alloc(1)]),
   'no records': Buffer.alloc(0),
-  'a record that is longer than it says': Buffer.concat([
-    sound[0]!,
-    rawRecord({ offsetDelta: 1, lengthError: -1 }),
-  ]),
+  'a record that is longer than it says': withSecond({ lengthError: -1 }),
   'a record that is shorter than it says': Buffer.concat([rawRecord({ lengthError: 1 }), sound[1]!]),
-  'a record that reaches past the end': Buffer.concat([
-    sound[0]!,
-    rawRecord({ offsetDelta: 1, lengthError: 50 }),
-  ]),
-  'a record of negative length': Buffer.concat([sound[0]!, rawRecord({ offsetDelta: 1, lengthError: -100 })]),
-  'a key that reaches past its record': Buffer.concat([
-    sound[0]!,
-    rawRecord({ offsetDelta: 1, keyLength: 1000 }),
-  ]),
+  'a record that reaches past the end': withSecond({ lengthError: 50 }),
+  'a record of negative length': withSecond({ lengthError: -100 }),
+  'a key that reaches past its record': withSecond({ keyLength: 1000 }),
   'a value that reaches past its record': Buffer.concat([rawRecord({ valueLength: 12 }), sound[1]!]),
-  'a negative number of headers': Buffer.concat([sound[0]!, rawRecord({ offsetDelta: 1, headerCount: -1 })]),
-  'more headers than there are': Buffer.concat([sound[0]!, rawRecord({ offsetDelta: 1, headerCount: 3 })]),
-  'a header without a key': Buffer.concat([
-    sound[0]!,
-    rawRecord({ offsetDelta: 1, headers: [[-1, '', 1, 'v']] }),
-  ]),
-  'offsets that do not follow each other': Buffer.concat([sound[0]!, rawRecord({ offsetDelta: 5 })]),
+  'a negative number of headers': withSecond({ headerCount: -1 }),
+  'more headers than there are': withSecond({ headerCount: 3 }),
+  'a header without a key': withSecond({ headers: [[-1, '', 1, 'v']] }),
+  'offsets that do not follow each other': withSecond({ offsetDelta: 5 }),
 }
 
 const codecs = ['none', 'gzip', 'snappy', 'lz4', 'zstd']

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import { createTopics, errorCode } from '@vivarium/kafka-protocol'
-import { type Clock, createLog, kafkaLayout } from '@vivarium/platform'
+import { type Clock, createLog, formatAddress, kafkaLayout } from '@vivarium/platform'
 import { nodeClock, nodeDisk, nodeNetwork, nodeRandom } from '@vivarium/platform/node'
 import { type TestCluster as Ensemble, startCluster } from '@vivarium/testing'
 import { BrokerChannels } from '../../broker/src/cluster/broker-channels.ts'
@@ -181,10 +181,7 @@ export class InspectableCluster implements AsyncDisposable {
   }
 
   get bootstrap(): string[] {
-    return [...this.brokers.keys()].map(id => {
-      const { host, port } = this.address(id)
-      return `${host}:${port}`
-    })
+    return [...this.brokers.keys()].map(id => formatAddress(this.address(id)))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

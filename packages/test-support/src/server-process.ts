@@ -13,13 +13,14 @@ export const sourceFlags: readonly string[] = [
 /** A server in its own process, for tests that need real signals, real files after `kill -9`, or Apache's servers. */
 export class ServerProcess {
   readonly #child: ChildProcess
-  #output = ''
+  /** The tail of the server's output. */
+  output = ''
 
   constructor(command: string, args: readonly string[], env: NodeJS.ProcessEnv = {}) {
     this.#child = spawn(command, args, { env: { ...process.env, ...env } })
     for (const stream of [this.#child.stdout!, this.#child.stderr!])
       stream.on('data', (chunk: Buffer) => {
-        this.#output = `${this.#output}${chunk}`.slice(-keptOutput)
+        this.output = `${this.output}${chunk}`.slice(-keptOutput)
       })
   }
 
@@ -31,11 +32,6 @@ export class ServerProcess {
   ): ServerProcess {
     const main = fileURLToPath(new URL(`../../${program}/src/main.ts`, import.meta.url))
     return new ServerProcess(process.execPath, [...sourceFlags, main, configFile], env)
-  }
-
-  /** The tail of the server's output. */
-  get output(): string {
-    return this.#output
   }
 
   get hasExited(): boolean {

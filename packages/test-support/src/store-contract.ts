@@ -84,10 +84,10 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
       const name = `source/${failing}`
       let step = 0
       const content = contentOf(large, () => assert.notEqual(step++, failing, 'the log was closed'))
-      const error = await failureOf(store.put(name, content))
+      const error = await store.put(name, content).catch((reason: Error) => reason)
       wasReached = step > failing
       if (wasReached) assert.match(error!.message, /the log was closed/)
-      await assertAbsentOrWhole(store, name, error === null)
+      await assertAbsentOrWhole(store, name, error === undefined)
     }
     for (const sizeBytes of [small.length - 1, small.length + 1]) {
       await assert.rejects(store.put('source/size', { ...contentOf(small), sizeBytes }))
@@ -165,13 +165,6 @@ export function storeContract(kind: string, open: () => StoreUnderTest | Promise
   }
 }
 
-function failureOf(task: Promise<unknown>): Promise<Error | null> {
-  return task.then(
-    () => null,
-    error => error,
-  )
-}
-
 async function assertAbsentOrWhole(store: ObjectStore, name: string, mustExist: boolean): Promise<void> {
   try {
     assert.ok(large.equals(await store.get(name, 0, large.length + 1)), `${name} is damaged`)
@@ -191,21 +184,17 @@ async function segmentIn(
   )
   for (let offset = 0, batch = new BatchCursor(batches); batch.next(); offset++) batch.assign(offset, 0)
   const segment = {
-    ...{
-      id: 'adh9f8BMS4anaUnD8KWfWg',
-      topic,
-      topicId: 'lZ6vvmajTWKDBUTV6SQAtQ',
-      partition: 0,
-      startOffset: 0,
-      endOffset: 2,
-    },
-    ...{
-      sizeBytes: batches.length,
-      maxTimestampMs: 1,
-      epochs: [{ epoch: 0, startOffset: 0 }],
-      brokerId: 1,
-      createdMs: 1,
-    },
+    id: 'adh9f8BMS4anaUnD8KWfWg',
+    topic,
+    topicId: 'lZ6vvmajTWKDBUTV6SQAtQ',
+    partition: 0,
+    startOffset: 0,
+    endOffset: 2,
+    sizeBytes: batches.length,
+    maxTimestampMs: 1,
+    epochs: [{ epoch: 0, startOffset: 0 }],
+    brokerId: 1,
+    createdMs: 1,
   }
   const none = Buffer.alloc(0)
   const indexes = {

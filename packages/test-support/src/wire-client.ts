@@ -1,4 +1,5 @@
 import { connect as connectSocket, type Socket } from 'node:net'
+import { text } from 'node:stream/consumers'
 import { ByteReader, ByteWriter, FrameDecoder } from '@vivarium/bytes'
 import {
   addWatchRequest,
@@ -27,6 +28,7 @@ import {
   watcherEvent,
   writeMultiRequest,
 } from '@vivarium/zookeeper-protocol'
+import { framed } from './fuzz/mutate.ts'
 
 export interface Reply {
   xid: number
@@ -50,7 +52,7 @@ export class WireClient implements AsyncDisposable {
   readonly #decoder = new FrameDecoder(64 * 1024 * 1024)
   readonly #frames: Buffer[] = []
   readonly #waiting: ((frame: Buffer | null) => void)[] = []
-  #isClosed = false
+  isClosed = false
   #xid = 0
   sessionId = 0n
   password: Buffer = Buffer.alloc(16)
@@ -71,7 +73,7 @@ export class WireClient implements AsyncDisposable {
     })
     socket.on('error', () => {})
     socket.on('close', () => {
-      this.#isClosed = true
+      this.isClosed = true
       for (const waiting of this.#waiting.splice(0)) waiting(null)
     })
   }
@@ -106,18 +108,12 @@ export class WireClient implements AsyncDisposable {
     return client
   }
 
-  get isClosed(): boolean {
-    return this.#isClosed
-  }
-
   sendBytes(bytes: Buffer): void {
     this.socket.write(bytes)
   }
 
   sendFrame(body: Buffer): void {
-    const length = Buffer.alloc(4)
-    length.writeInt32BE(body.length)
-    this.socket.write(Buffer.concat([length, body]))
+    this.socket.write(framed(body))
   }
 
   /** Sends a request without waiting for the reply. Returns its xid. */
@@ -133,7 +129,7 @@ export class WireClient implements AsyncDisposable {
   nextFrame(): Promise<Buffer | null> {
     const frame = this.#frames.shift()
     if (frame !== undefined) return Promise.resolve(frame)
-    if (this.#isClosed) return Promise.resolve(null)
+    if (this.isClosed) return Promise.resolve(null)
     return new Promise(resolve => this.#waiting.push(resolve))
   }
 
@@ -248,8 +244,5 @@ export async function fourLetterWord(port: number, word: string, timeoutMs = 30_
   socket.setTimeout(timeoutMs, () =>
     socket.destroy(new Error(`the server on port ${port} did not respond to ${word} within ${timeoutMs} ms`)),
   )
-  socket.end(word)
-  const chunks: Buffer[] = []
-  for await (const chunk of socket) chunks.push(chunk as Buffer)
-  return Buffer.concat(chunks).toString()
+  return text(socket.end(word))
 }

@@ -17,7 +17,8 @@ export class EmbeddedRegistry {
   readonly #clock: Clock
   readonly #protection: ClusterProtection | null
   #server: SchemaRegistryServer | null = null
-  #url = ''
+  /** The address for clients. It stays the same after a restart. */
+  url = ''
   #takeBack = () => {}
 
   constructor(bootstrapServers: readonly string[], clock: Clock, protection: ClusterProtection | null) {
@@ -26,17 +27,12 @@ export class EmbeddedRegistry {
     this.#protection = protection
   }
 
-  /** The address for clients. It stays the same after a restart. */
-  get url(): string {
-    return this.#url
-  }
-
   async start(): Promise<void> {
     // Loaded here, because most tests need no schemas.
     const { SchemaRegistryServer, settingsFor } = await import('@vivarium/registry')
     const protection = this.#protection
     const access = protection === null ? {} : adminSecurity(protection)
-    const port = this.#url === '' ? 0 : Number(new URL(this.#url).port)
+    const port = this.url === '' ? 0 : Number(new URL(this.url).port)
     const tls = protection === null ? null : identityOf(protection)
     const settings = {
       ...settingsFor({ bootstrapServers: this.#bootstrapServers, ...access }, [{ host, port, tls }]),
@@ -45,9 +41,9 @@ export class EmbeddedRegistry {
     const world = { clock: this.#clock, network: nodeNetwork, random: nodeRandom, log: silentLog }
     this.#server = new SchemaRegistryServer(settings, world)
     const [url] = await this.#server.start()
-    this.#url = url!
+    this.url = url!
     await this.#server.untilWritable()
-    this.#takeBack = announceRegistry(this.#url, request => this.#answer(request))
+    this.#takeBack = announceRegistry(this.url, request => this.#answer(request))
   }
 
   /** Serves the formats of `@vivarium/kafka-client`, whose synchronous requests block this thread. */

@@ -1,5 +1,6 @@
 import { FrameDecoder, MalformedBytesError } from '@vivarium/bytes'
 import { background, type Clock, sleep } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { FrameHeads } from './frame-heads.ts'
 
 /** A fault to inject into requests. With only a delay, requests are then served as usual. */
@@ -28,8 +29,7 @@ export class Faults {
   /** Adds a fault and returns a function that removes it. */
   add(request: string, fault: Fault): () => void {
     const entry = { ...fault, left: fault.times ?? Infinity }
-    const list = this.#byRequest.get(request) ?? []
-    this.#byRequest.set(request, [...list, entry])
+    pushTo(this.#byRequest, request, entry)
     return () => {
       entry.left = 0
     }
@@ -110,10 +110,7 @@ export class RequestGate {
   receive(chunk: Buffer): void {
     if (this.#isForeign) return this.#ends.toServer(chunk)
     try {
-      this.#requests.push(chunk, frame => {
-        if (this.#queue === null) this.#take(frame)
-        else this.#queue.push(frame)
-      })
+      this.#requests.push(chunk, frame => this.#take(frame))
     } catch (error) {
       if (!(error instanceof MalformedBytesError)) throw error
       this.#isForeign = true
@@ -139,6 +136,7 @@ export class RequestGate {
   }
 
   #take(frame: Buffer): void {
+    if (this.#queue !== null) return void this.#queue.push(frame)
     const request = this.#dialect.read(frame)
     this.#ends.seen(request.name)
     const fault = this.#faults.take(request.name)
@@ -172,10 +170,7 @@ export class RequestGate {
     }
     const queue: Buffer[] = this.#queue
     this.#queue = null
-    for (const next of queue) {
-      if (this.#queue === null) this.#take(next)
-      else (this.#queue as Buffer[]).push(next)
-    }
+    for (const next of queue) this.#take(next)
   }
   async #allAnswered(): Promise<void> {
     if (this.#unanswered > 0) await new Promise<void>(done => (this.#onAllAnswered = done))

@@ -132,23 +132,22 @@ class Port {
   readonly owner: string
   readonly address: Address
   readonly #network: Network
-  #listener: Listener | null
+  #listener: Listener | null = null
   #closing: Promise<void> = Promise.resolve()
   /** Connections that arrived before the server listened for the first time. */
   #early: Connection[] = []
   #onConnection: ((connection: Connection) => void) | null = null
 
-  private constructor(owner: string, network: Network, address: Address, listener: Listener | null) {
+  private constructor(owner: string, network: Network, address: Address) {
     this.owner = owner
     this.address = address
     this.#network = network
-    this.#listener = listener
   }
 
   /** Reserves a free port below the ephemeral port range, so that it is still free after a restart. */
   static async reserve(owner: string, network: Network): Promise<Port> {
     for (;;) {
-      const port = new Port(owner, network, { host, port: 10_000 + Math.floor(Math.random() * 15_000) }, null)
+      const port = new Port(owner, network, { host, port: 10_000 + Math.floor(Math.random() * 15_000) })
       try {
         await port.#listen()
         return port

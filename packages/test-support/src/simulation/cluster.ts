@@ -1,8 +1,10 @@
 import { KafkaBroker, readSettings } from '@vivarium/broker'
 import { AssertionError, createLog } from '@vivarium/platform'
 import type { World } from '@vivarium/simulator'
+import { during as untilFinished } from './during.ts'
 import { type Ensemble, ensembleOf } from './ensemble.ts'
 import type { SimulatedStore } from './remote-store.ts'
+import { SimulatedServer } from './server.ts'
 
 const keptLines = 2_000
 export const brokerPort = 9092
@@ -10,16 +12,8 @@ export const brokerPort = 9092
 export const exitMessage = 'The process exits'
 
 /** Runs a real broker on a simulated machine. */
-export class SimulatedBroker {
-  readonly id: number
-  readonly host: string
+export class SimulatedBroker extends SimulatedServer<KafkaBroker> {
   readonly settings: Readonly<Record<string, string | number>>
-  readonly #world: World
-  #broker: KafkaBroker | null = null
-  #boot: { isOver: boolean; isStarted: boolean } | null = null
-  readonly #lines: string[] = []
-  /** The error with which the broker exited, if any. */
-  failure: Error | null = null
   /** Called with each new broker before it starts. */
   onCreated: (broker: KafkaBroker) => void = () => {}
   /** Called with each error that it logs, including the one with which it exits. */
@@ -33,10 +27,8 @@ export class SimulatedBroker {
     settings: Readonly<Record<string, string | number>>,
     host = `10.0.3.${id}`,
   ) {
-    this.id = id
-    this.host = host
+    super(id, host, world)
     this.settings = settings
-    this.#world = world
     const lines = Object.entries({
       'broker.id': id,
       listeners: `PLAINTEXT://${this.host}:${brokerPort}`,
@@ -48,39 +40,30 @@ export class SimulatedBroker {
 
   /** The running broker; null while it is down. */
   get broker(): KafkaBroker | null {
-    return this.#broker
-  }
-
-  get isUp(): boolean {
-    return this.#boot !== null
+    return this.process?.server ?? null
   }
 
   /** Whether it has started and registered. */
   get isServing(): boolean {
-    return this.#boot?.isStarted === true
-  }
-
-  /** The last lines that the broker logged. */
-  get log(): string {
-    return this.#lines.join('')
+    return this.process?.isStarted === true
   }
 
   boot(): void {
     this.failure = null
-    const access = this.#world.machine(this.host).start()
+    const access = this.world.machine(this.host).start()
     const log = createLog({
       layout: ({ level, name, message, error }) => {
         if (error !== undefined) this.onError(message, error)
-        return `${this.#world.nowMs.toFixed(1)} ${level} ${name.split('.').at(-1)}: ${message}${error === undefined ? '' : `\n${error.stack}`}\n`
+        return `${this.world.nowMs.toFixed(1)} ${level} ${name.split('.').at(-1)}: ${message}${error === undefined ? '' : `\n${error.stack}`}\n`
       },
-      sink: line => this.#lines.push(line) > keptLines && this.#lines.shift(),
+      sink: line => this.lines.push(line) > keptLines && this.lines.shift(),
       wallMs: access.clock.wallMs,
       name: 'kafka.Kafka',
     })
-    const boot = { isOver: false, isStarted: false }
-    this.#boot = boot
+    this.process = {}
+    const { process } = this
     const end = (error: Error) => {
-      if (boot.isOver) return
+      if (this.process !== process) return
       log.error(exitMessage, error)
       if (error instanceof AssertionError || error instanceof TypeError) throw error
       this.failure = error
@@ -89,45 +72,29 @@ export class SimulatedBroker {
     }
     const start = async () => {
       const settings = await readSettings(access.disk, '/server.properties')
-      if (boot.isOver) return
+      if (this.process !== process) return
       const remoteStore = this.remoteStore?.from(access)
       const broker = new KafkaBroker(settings, { ...access, log, remoteStore }, end)
-      this.#broker = broker
+      process.server = broker
       this.onCreated(broker)
       await broker.start()
-      boot.isStarted = true
+      process.isStarted = true
     }
     start().catch(end)
   }
 
   /** Stops the broker gracefully: it hands over its partitions and closes its logs. */
   async shutDown(): Promise<void> {
-    const boot = this.#boot
-    if (this.#broker === null || boot === null) return
-    boot.isStarted = false
+    const { process } = this
+    if (process?.server === undefined) return
+    process.isStarted = false
     try {
-      await this.#broker.stop()
+      await process.server.stop()
     } catch (error) {
       // The disk has failed. As in main.ts, the process still exits.
       this.failure = error as Error
     }
-    if (!boot.isOver) this.kill()
-  }
-
-  kill(): void {
-    this.#end()
-    this.#world.machine(this.host).kill()
-  }
-
-  losePower(): void {
-    this.#end()
-    this.#world.machine(this.host).losePower()
-  }
-
-  #end(): void {
-    this.#broker = null
-    if (this.#boot !== null) this.#boot.isOver = true
-    this.#boot = null
+    if (this.process === process) this.kill()
   }
 }
 
@@ -192,12 +159,6 @@ export async function start({ world, ensemble, brokers }: SimulatedCluster): Pro
 }
 
 /** Advances the virtual time until a task has finished. Rejects after a minute, since a healthy cluster needs less. */
-export async function during<T>(world: World, what: string, task: Promise<T>): Promise<T> {
-  let isOver = false
-  const watched = task.finally(() => {
-    isOver = true
-  })
-  watched.catch(() => {})
-  await world.until(what, 60_000, () => isOver)
-  return watched
+export function during<T>(world: World, what: string, task: Promise<T>): Promise<T> {
+  return untilFinished(world, task, what)
 }

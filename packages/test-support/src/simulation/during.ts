@@ -2,13 +2,13 @@ import type { World } from '@vivarium/simulator'
 import { ZooKeeper, type ZooKeeperOptions } from '@vivarium/zookeeper-client'
 
 /** Advances virtual time until a task has finished. */
-export async function during<T>(world: World, task: Promise<T>): Promise<T> {
+export async function during<T>(world: World, task: Promise<T>, what = 'it is over'): Promise<T> {
   let isOver = false
   const watched = task.finally(() => {
     isOver = true
   })
   watched.catch(() => {})
-  await world.until('it is over', 60_000, () => isOver)
+  await world.until(what, 60_000, () => isOver)
   return watched
 }
 

@@ -3,64 +3,40 @@ import type { World } from '@vivarium/simulator'
 import { readSettings, ZooKeeperServer } from '@vivarium/zookeeper-server'
 // Loaded in advance, because the first server would otherwise wait for it in real time.
 import '../../../zookeeper-server/src/quorum/quorum-peer.ts'
+import { SimulatedServer } from './server.ts'
 
 const keptLines = 200
 
 /** A member of a simulated ensemble: the real server on a simulated machine. */
-export class Member {
-  readonly id: number
-  readonly host: string
-  readonly #world: World
-  #server: ZooKeeperServer | null = null
-  #boot: { isOver: boolean } | null = null
-  readonly #lines: string[] = []
-  /** The error that crashed its process. */
-  failure: Error | null = null
-
-  constructor(id: number, host: string, world: World) {
-    this.id = id
-    this.host = host
-    this.#world = world
-  }
-
+export class Member extends SimulatedServer<ZooKeeperServer> {
   /** Writes the configuration file, as an operator does. */
   configure(text: string): void {
-    const { disk } = this.#world.machine(this.host)
+    const { disk } = this.world.machine(this.host)
     disk.install('/zoo.cfg', text)
     disk.install('/data/myid', String(this.id))
   }
 
   get server(): ZooKeeperServer | null {
-    return this.#server
-  }
-
-  get isUp(): boolean {
-    return this.#boot !== null
+    return this.process?.server ?? null
   }
 
   get isServing(): boolean {
-    return this.#server !== null && this.#server.role !== null
-  }
-
-  /** The last lines that it has logged. */
-  get log(): string {
-    return this.#lines.join('')
+    return this.server !== null && this.server.role !== null
   }
 
   boot(): void {
     this.failure = null
-    const access = this.#world.machine(this.host).start()
+    const access = this.world.machine(this.host).start()
     const log = createLog({
       layout: zookeeperLayout(() => String(this.id)),
-      sink: line => this.#lines.push(line) > keptLines && this.#lines.shift(),
+      sink: line => this.lines.push(line) > keptLines && this.lines.shift(),
       wallMs: access.clock.wallMs,
       name: 'main',
     })
-    // Marks the end of a process that is killed while it reads its settings and has no server yet.
-    const boot = { isOver: false }
-    this.#boot = boot
+    this.process = {}
+    const { process } = this
     const end = (error: Error) => {
-      if (boot.isOver) return
+      if (this.process !== process) return
       log.error(error.message, error)
       if (error instanceof AssertionError) throw error
       this.failure = error
@@ -70,26 +46,10 @@ export class Member {
     const start = async () => {
       const settings = await readSettings(access.disk, '/zoo.cfg')
       const server = new ZooKeeperServer(settings, { ...access, log }, end)
-      this.#server = server
+      process.server = server
       await server.start()
     }
     start().catch(end)
-  }
-
-  kill(): void {
-    this.#end()
-    this.#world.machine(this.host).kill()
-  }
-
-  losePower(): void {
-    this.#end()
-    this.#world.machine(this.host).losePower()
-  }
-
-  #end(): void {
-    this.#server = null
-    if (this.#boot !== null) this.#boot.isOver = true
-    this.#boot = null
   }
 }
 

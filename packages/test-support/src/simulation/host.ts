@@ -15,9 +15,9 @@ export class Process {
   readonly site: Site
   /** Whether the program was asked to stop. */
   isStopping = false
+  readonly #stop = Promise.withResolvers<void>()
   /** Resolves when the program is asked to stop. */
-  readonly stopping: Promise<void>
-  #stop!: () => void
+  readonly stopping = this.#stop.promise
   /** Whether the program hangs, and will never exit on its own. */
   isHanging = false
   isKilled = false
@@ -29,15 +29,12 @@ export class Process {
     this.name = name
     this.address = address
     this.site = site
-    this.stopping = new Promise(resolve => {
-      this.#stop = resolve
-    })
     this.#access = site.world.machine(address).start()
   }
 
   stop(): void {
     this.isStopping = true
-    this.#stop()
+    this.#stop.resolve()
   }
 
   /** A client of this process. */
