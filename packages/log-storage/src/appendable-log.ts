@@ -195,7 +195,8 @@ export class AppendableLog extends ReadableLog {
         this.noteEpoch(batch.partitionLeaderEpoch, batch.baseOffset)
         if (this.#mustRollFor(batch, nowMs)) {
           handOver()
-          this.roll(batch.baseOffset)
+          // Crash recovery takes a gap between two new segments for a lost write, so a gap from compaction goes inside the segment.
+          this.roll(batch.lastOffset - this.logEndOffset < 2 ** 31 ? this.logEndOffset : batch.baseOffset)
         }
         this.#note(batch, nowMs)
         if (from === -1) from = batch.start
