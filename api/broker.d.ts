@@ -50,6 +50,7 @@ export interface Broker extends BrokerWorld {
     readonly transactions: TransactionCoordinator;
     readonly verification: TransactionVerification;
     readonly hanging: HangingTransactions;
+    readonly lastBackupMs: () => number;
     readonly channels: BrokerChannels;
     readonly controlChannels: BrokerChannels;
 }

@@ -92,6 +92,7 @@ export interface BrokerStatus {
     queuedMs?: number;
     certificateEndsMs?: number;
     lostLogs: number;
+    lastBackupMs?: number;
     remoteStalledSeconds?: number;
     remoteReadFailingSeconds?: number;
     orphanedSegments?: {

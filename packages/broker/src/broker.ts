@@ -82,6 +82,8 @@ export interface Broker extends BrokerWorld {
   readonly verification: TransactionVerification
   /** @internal */
   readonly hanging: HangingTransactions
+  /** @internal */
+  readonly lastBackupMs: () => number
   readonly channels: BrokerChannels
   /** For requests from and to the controller. */
   readonly controlChannels: BrokerChannels

@@ -45,6 +45,7 @@ import { MetadataCache } from './metadata/metadata-cache.ts'
 import { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import { BrokerMetrics } from './metrics/broker-metrics.ts'
 import { Listeners } from './network/listeners.ts'
+import { followLastBackup } from './recovery/last-backup.ts'
 import { FetchSessions } from './replication/fetch-sessions.ts'
 import { ReplicaManager } from './replication/replica-manager.ts'
 import { EarlyRequests } from './requests/early-requests.ts'
@@ -102,6 +103,8 @@ export class KafkaBroker implements Broker {
   readonly verification: TransactionVerification
   /** @internal */
   readonly hanging: HangingTransactions
+  /** @internal */
+  readonly lastBackupMs: () => number
   readonly controller: Controller
   readonly #openStore: (remote: RemoteStore) => Promise<ObjectStore>
   readonly #listeners: Listeners
@@ -170,6 +173,7 @@ export class KafkaBroker implements Broker {
     this.transactions = new TransactionCoordinator(this)
     this.verification = new TransactionVerification(this, id => this.transactions.partitionFor(id))
     this.hanging = new HangingTransactions(this)
+    this.lastBackupMs = followLastBackup(this.zookeeper, this.log)
     this.controller = new Controller(this)
     this.#crashDetector = new CrashDetector(this)
     this.#refutation = new Refutation(this, {

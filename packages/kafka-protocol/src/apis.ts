@@ -1,3 +1,4 @@
+import * as backupExtensions from './backup-extensions.ts'
 import * as brokerExtensions from './broker-extensions.ts'
 import * as extensions from './extensions.ts'
 import * as messages from './messages/index.ts'
@@ -11,7 +12,7 @@ export const apis: ReadonlyMap<number, Api> = new Map(
     .map(api => [api.key, api]),
 )
 
-const ownApis: readonly Api[] = Object.values({ ...extensions, ...brokerExtensions })
+const ownApis: readonly Api[] = Object.values({ ...extensions, ...brokerExtensions, ...backupExtensions })
 
 /** Also finds the requests that only Vivarium's brokers serve. */
 export function apiByKey(key: number): Api | null {

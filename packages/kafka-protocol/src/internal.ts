@@ -1,4 +1,10 @@
 // For Vivarium's own packages. Not part of the public API.
+
+export {
+  pauseCommits,
+  restoreOffsets,
+  restoreRecords,
+} from './backup-extensions.ts'
 export { checkReplicas, peerHeartbeat, resignReplicas, traceProducers } from './broker-extensions.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export { writeInt64 } from './record-batch/batch.ts'

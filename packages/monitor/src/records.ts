@@ -137,6 +137,8 @@ export interface BrokerStatus {
   certificateEndsMs?: number
   /** Partitions whose records were lost with a disk of the broker. */
   lostLogs: number
+  /** Time of the cluster's last complete backup. Missing if it has never had one. */
+  lastBackupMs?: number
   /** How long it has been unable to copy old segments to remote storage; missing if it has none, or does not report it. */
   remoteStalledSeconds?: number
   /** How long its reads from remote storage have been failing; missing likewise. */

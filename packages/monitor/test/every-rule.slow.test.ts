@@ -128,6 +128,7 @@ const scenes: Record<string, Scene> = {
   RequestsWait: brokers({ queuedMs: 800 }),
   RebalanceStorm: { groups: [{}], rebalancing: 0.1 },
   FollowerNotSynced: values({ quorum_size: 3, synced_followers: 1 }),
+  BackupTooOld: brokers({ lastBackupMs: startMs - 2 * dayMs }),
   CertificateExpires: values({ certificate_ends_ms: startMs + 20 * dayMs }),
   CertificateExpiresSoon: brokers({ certificateEndsMs: startMs + 3 * dayMs }),
   MemoryHigh: values({ event_loop_heap_used: 90, event_loop_heap_limit: 100 }),

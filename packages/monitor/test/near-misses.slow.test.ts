@@ -21,6 +21,7 @@ const scenes: Record<string, { scene: Scene; fires?: string }> = {
     scene: oneBroker({ certificateEndsMs: startMs + 21 * dayMs }),
     fires: 'CertificateExpires',
   },
+  'a daily backup': { scene: oneBroker({ lastBackupMs: startMs - dayMs }) },
   'a certificate that has ended': {
     scene: oneBroker({ certificateEndsMs: startMs - dayMs }),
     fires: 'CertificateExpiresSoon',

@@ -2,17 +2,13 @@ import { errorCode, restoreRemoteLog } from '@vivarium/kafka-protocol'
 import { sleep } from '@vivarium/platform'
 import { waitFor } from '../replication/purgatory.ts'
 import { handler } from '../requests/handler.ts'
-import type { Permission } from '../requests/permissions.ts'
 import { type Restore, RestoreError } from '../tiering/restorer.ts'
 import { refusalOfRemoteRequest, withTieredStorage } from './remote-requests.ts'
 
 const maxTimeoutMs = 60_000
 
 /** A restore can make the records of any topic readable under another name. */
-export const permission: Permission = {
-  needs: ['Alter Cluster'],
-  refuse: (_request, code) => ({ errorCode: code }),
-}
+export { permission } from './recovery-requests.ts'
 
 /** Fills an empty partition from remote storage. It succeeds when all in-sync replicas have the restored log. */
 export default withTieredStorage(

@@ -5,6 +5,7 @@ import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinato
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import { isSince35, type ReplicaManager } from '../replication/replica-manager.ts'
+import { CommitPause } from './commit-pause.ts'
 import type { ProducerTrace } from './hanging-verdicts.ts'
 import { type MarkerHost, TransactionMarkers } from './markers.ts'
 import type { ProducerIds } from './producer-ids.ts'
@@ -41,12 +42,16 @@ export class TransactionCoordinator {
   readonly #loadedMs = new WeakMap<StatePartition, number>()
   /** Number of transactions whose markers are written, but whose completion is not stored yet. */
   unstoredEnds = 0
+  #storingCommits = 0
+  /** @internal */
+  readonly commits: CommitPause
   #isStopped = false
 
   constructor(broker: TransactionHost) {
     this.#broker = broker
     this.#log = broker.log.named('kafka.coordinator.transaction.TransactionCoordinator')
     this.#markers = new TransactionMarkers(broker)
+    this.commits = new CommitPause(broker.clock, () => this.#isCommitting())
     const { values } = broker.settings
     this.#runtime = new CoordinatorRuntime(broker, this.#log, {
       topic: transactionTopic,
@@ -234,9 +239,18 @@ export class TransactionCoordinator {
     if (entry.isChanging) return errorCode.CONCURRENT_TRANSACTIONS
     const next = decision(entry.transaction, this.#broker.clock.wallMs())
     if (typeof next === 'number') return next
+    if (next.status === 'PrepareCommit' && this.commits.ended !== null)
+      return this.commits.ended.then(() => this.#change(id, decision))
     const code = await this.#store(statePartition, entry, next)
     if (code === errorCode.NONE && decide.isEnding(next)) this.#finish(statePartition, entry)
     return code
+  }
+
+  #isCommitting(): boolean {
+    for (const { state } of this.#runtime.loaded())
+      for (const { transaction } of state.entries.values())
+        if (transaction?.status === 'PrepareCommit') return true
+    return this.#storingCommits > 0
   }
 
   /** Resolves after the next change, or after `timeoutMs`. */
@@ -265,9 +279,11 @@ export class TransactionCoordinator {
   /** Writes the next state of an id, null to delete it. It takes effect when all in-sync replicas have it. */
   async #store(statePartition: StatePartition, entry: Entry, next: Transaction | null): Promise<number> {
     entry.isChanging = true
+    if (next?.status === 'PrepareCommit') this.#storingCommits++
     const records = [recordOf(entry.id, next, this.#broker.clock.wallMs(), this.#valueVersion)]
     const error = await this.#runtime.append(statePartition, buildBatch({ records })).settled
     entry.isChanging = false
+    if (next?.status === 'PrepareCommit') this.#storingCommits--
     if (error === errorCode.NONE) entry.transaction = next
     if (entry.transaction === null) statePartition.state.entries.delete(entry.id)
     for (const wake of entry.waiting) wake()

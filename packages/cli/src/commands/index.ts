@@ -49,7 +49,8 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       'Diagnose a cluster, a configuration or a data directory.',
       () => import('./doctor/doctor.ts'),
     ),
-    restore: entry('Restore a topic from remote storage.', () => import('./restore/restore.ts')),
+    backup: entry('Back up a running cluster; list and verify backups.', () => import('./backup.ts')),
+    restore: entry('Restore from a backup, or from remote storage.', () => import('./restore/restore.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

@@ -1,6 +1,5 @@
 import { createReadStream } from 'node:fs'
 import { createGunzip } from 'node:zlib'
-import { adler32 } from '@vivarium/zookeeper-server/files'
 import { ToolError } from '../tool/tool.ts'
 
 /** The file ended before the wanted bytes. */
@@ -11,16 +10,11 @@ export class EndOfFile extends Error {
 /** Maximum length that a file may claim for a field. Servers accept far less. */
 const maxFieldBytes = 256 * 1024 * 1024
 
-/**
- * Reads one of ZooKeeper's files from front to back, and keeps its checksum. Allocates memory only for bytes that exist in the
- * file.
- */
+/** Reads a transaction log from front to back. Allocates memory only for bytes that exist in the file. */
 export class ByteStream implements AsyncDisposable {
   readonly #source: AsyncIterator<Buffer>
   #chunks: Buffer[] = []
   #available = 0
-  /** Adler-32 of all bytes taken so far, or since it was last set to 1. */
-  checksum = 1
 
   private constructor(source: AsyncIterator<Buffer>) {
     this.#source = source
@@ -28,10 +22,6 @@ export class ByteStream implements AsyncDisposable {
 
   /** Opens a file. A `.gz` file is decompressed. */
   static open(path: string): ByteStream {
-    if (path.endsWith('.snappy'))
-      throw new ToolError(
-        `${path} is compressed with Snappy, which this tool cannot read. Fix: use a server with snapshot.compression.method=gz, or none`,
-      )
     const file = createReadStream(path, { highWaterMark: 256 * 1024 })
     const stream = path.endsWith('.gz') ? file.pipe(createGunzip()) : file
     if (stream !== file) file.on('error', error => stream.destroy(error))
@@ -49,9 +39,7 @@ export class ByteStream implements AsyncDisposable {
     const all = this.#chunks.length === 1 ? this.#chunks[0]! : Buffer.concat(this.#chunks)
     this.#chunks = length < all.length ? [all.subarray(length)] : []
     this.#available -= length
-    const taken = all.subarray(0, length)
-    this.checksum = adler32(taken, this.checksum)
-    return taken
+    return all.subarray(0, length)
   }
 
   async int(): Promise<number> {
@@ -66,10 +54,6 @@ export class ByteStream implements AsyncDisposable {
   async buffer(): Promise<Buffer | null> {
     const length = await this.int()
     return length === -1 ? null : this.take(length)
-  }
-
-  async string(): Promise<string> {
-    return (await this.buffer())?.toString() ?? ''
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -62,23 +62,14 @@ export function abortingContent(
   }: { startOffset: number; epochs: readonly EpochStart[]; timestampMs: number },
 ): SegmentContent {
   const transaction = Buffer.alloc(open.length * abortedEntryBytes)
-  const markers = open.map(
-    ({ id: producerId, epoch: producerEpoch, coordinatorEpoch, transactionStart }, at) => {
-      const lastOffset = startOffset + at
-      const lastStableOffset = open[at + 1]?.transactionStart ?? lastOffset + 1
-      const aborted = { producerId, firstOffset: transactionStart, lastOffset, lastStableOffset }
-      writeAborted(transaction, at * abortedEntryBytes, aborted)
-      const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch: Math.max(0, coordinatorEpoch) })
-      const marker = buildBatch({
-        records: [{ key: abortMarkerKey, value, timestampMs }],
-        ...{ producerId, producerEpoch, isTransactional: true, isControl: true },
-      })
-      const batch = new BatchCursor(marker)
-      batch.next()
-      batch.assign(lastOffset, epochs.at(-1)!.epoch)
-      return marker
-    },
-  )
+  const markers = open.map((producer, at) => {
+    const { id: producerId, transactionStart } = producer
+    const lastOffset = startOffset + at
+    const lastStableOffset = open[at + 1]?.transactionStart ?? lastOffset + 1
+    const aborted = { producerId, firstOffset: transactionStart, lastOffset, lastStableOffset }
+    writeAborted(transaction, at * abortedEntryBytes, aborted)
+    return abortMarker(producer, lastOffset, epochs.at(-1)!.epoch, timestampMs)
+  })
   return {
     batches: contentOf(Buffer.concat(markers)),
     indexes: {
@@ -89,4 +80,22 @@ export function abortingContent(
       transaction,
     },
   }
+}
+
+/** The batch that aborts a producer's open transaction. */
+export function abortMarker(
+  producer: ActiveProducer,
+  offset: number,
+  leaderEpoch: number,
+  timestampMs: number,
+): Buffer {
+  const value = encodeStored(endTxnMarker, 0, { coordinatorEpoch: Math.max(0, producer.coordinatorEpoch) })
+  const marker = buildBatch({
+    records: [{ key: abortMarkerKey, value, timestampMs }],
+    ...{ producerId: producer.id, producerEpoch: producer.epoch, isTransactional: true, isControl: true },
+  })
+  const batch = new BatchCursor(marker)
+  batch.next()
+  batch.assign(offset, leaderEpoch)
+  return marker
 }

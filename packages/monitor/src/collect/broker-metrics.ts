@@ -9,6 +9,7 @@ export type Measured = Pick<
   | 'fetchMs'
   | 'queuedMs'
   | 'lostLogs'
+  | 'lastBackupMs'
   | 'remoteStalledSeconds'
   | 'remoteReadFailingSeconds'
   | 'orphanedSegments'
@@ -22,6 +23,7 @@ export const unmeasured: Measured = { produceMs: null, lostLogs: 0 }
 
 const names = {
   lostLogs: 'vivarium_log_lost',
+  lastBackup: 'vivarium_last_backup_timestamp_seconds',
   remoteStall: 'vivarium_remote_storage_stalled_seconds',
   remoteReadsFailing: 'vivarium_remote_storage_read_failing_seconds',
   orphans: 'vivarium_remote_storage_orphaned_segments',
@@ -74,7 +76,9 @@ export class BrokerMetrics {
     const orphanedSegments = byTopic(names.orphans)
     const failingTopics = this.#failingTopics(byTopic(failedWrites), nowMs)
     const faults = readFaults(lines)
+    const lastBackupMs = 1000 * (single(names.lastBackup) ?? 0)
     return {
+      ...(lastBackupMs > 0 && { lastBackupMs }),
       ...(faults.length > 0 && { faults }),
       ...(remoteStalledSeconds !== undefined && { remoteStalledSeconds }),
       ...(remoteReadFailingSeconds !== undefined && { remoteReadFailingSeconds }),

@@ -42,8 +42,23 @@ function certificates(view: View, days: number, notBelow = Number.NEGATIVE_INFIN
 const renew =
   'Issue a new certificate and replace the old one. Brokers reload it without a restart; see docs/security.md.'
 
-/** Rules that warn ahead of a failure: certificate expiry, disk space and heap usage. */
+/** Rules that warn ahead of a failure: old backups, certificate expiry, disk space and heap usage. */
 export const upkeepRules: readonly Rule[] = [
+  rule({
+    name: 'BackupTooOld',
+    when: 'the cluster has been backed up before, but not in the last `hours` hours',
+    severity: 'warning',
+    forSeconds: 60,
+    thresholds: { hours: 26 },
+    advice:
+      'Check the output of the job that runs vivarium backup; see docs/backup.md. If backups have ended on purpose, delete the znode /admin/last_backup.',
+    find: (view, { hours }) => {
+      const lastMs = Math.max(0, ...(view.brokers?.brokers ?? []).map(broker => broker.lastBackupMs ?? 0))
+      const age = (view.wallMs - lastMs) / 3_600_000
+      if (lastMs === 0 || age <= hours) return []
+      return [{ labels: {}, value: Math.floor(age), summary: `The last backup is ${inWords(age)} old` }]
+    },
+  }),
   rule({
     name: 'CertificateExpires',
     when: 'a certificate expires in less than `days` days, but not in less than `notBelowDays` days',

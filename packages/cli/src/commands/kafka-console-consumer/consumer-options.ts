@@ -3,9 +3,9 @@ import { clientProperties, milliseconds, warnOfUnused } from '../../kafka-tools/
 import { type ClientSecurity, clientSecurity } from '../../kafka-tools/client-security.ts'
 import { earliest, latest } from '../../kafka-tools/offsets.ts'
 import { type CommonOption, type Options, UsageError } from '../../tool/options.ts'
+import { timeOfSince } from '../../tool/since.ts'
 import { formatterProperties, jsonPrinter, RecordPrinter } from './record-printer.ts'
 import { RecordTemplate } from './record-template.ts'
-import { timeOfSince } from './since.ts'
 
 export const spec = {
   name: 'kafka-console-consumer',

@@ -1,3 +1,4 @@
+import { megabytes } from '../../backup/common.ts'
 import type { PartitionPlan, Plan, Wishes } from './plan.ts'
 import type { Lineage } from './remote-logs.ts'
 
@@ -65,10 +66,6 @@ function summaryOf({
   const newest =
     maxTimestampMs < 0 || Number.isNaN(time.getTime()) ? '' : `, newest record ${time.toISOString()}`
   return `offsets ${startOffset} to ${endOffset - 1}, ${counted(segmentCount, 'segment')}, ${megabytes(sizeBytes)}, leader epoch ${leaderEpoch}${newest}`
-}
-
-export function megabytes(sizeBytes: number): string {
-  return `${(sizeBytes / 1e6).toFixed(1)} MB`
 }
 
 function counted(count: number, noun: string): string {

@@ -1,22 +1,28 @@
 import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { dryRunNotice, inParallel, megabytes } from '../../backup/common.ts'
+import { explain } from '../../backup/options.ts'
 import type { CommandIo } from '../../io.ts'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import { failureText, isFailure } from '../../kafka-tools/server-error.ts'
 import { splitList } from '../../kafka-tools/words.ts'
-import { UsageError } from '../../tool/options.ts'
+import { type Options, UsageError } from '../../tool/options.ts'
 import { type Given, tool } from '../../tool/tool.ts'
+import { backupOptions, restoreFromBackup } from './from-backup.ts'
 import { type PartitionPlan, type Plan, planRestore, type Wishes } from './plan.ts'
 import { restore } from './remote-logs.ts'
-import { describePartition, headingOf, megabytes } from './report.ts'
+import { describePartition, headingOf } from './report.ts'
 
 const spec = {
   name: 'vivarium restore',
-  about: 'Restore a topic from remote storage, after its disks were lost.',
+  about: 'Restore a cluster or some topics from a backup, or a topic from remote storage.',
   defaultCluster: 'local',
   misuseExitCode: 2,
   options: {
     ...clusterOptions,
-    topic: { argument: '<topic>', about: 'The topic whose segments to restore. It need not exist any more.' },
+    topic: {
+      argument: '<topic>',
+      about: 'The topic to restore, or with --backup a list of them. It need not exist any more.',
+    },
     to: {
       argument: '<topic>',
       about: 'Restore into this topic instead. It is created if it does not exist.',
@@ -33,18 +39,17 @@ const spec = {
       argument: '<count>',
       about: 'Replication factor of a new topic; default: that of the source, or the broker’s default.',
     },
+    ...backupOptions,
   },
   examples: [
-    'vivarium restore --topic orders --dry-run',
+    'vivarium restore --backup /mnt/backups --dry-run',
     'vivarium restore --topic orders --execute',
-    'vivarium restore --topic orders --to orders-restored --execute',
+    'vivarium restore --backup /mnt/backups --topic orders --to orders-restored --execute',
   ],
   notes:
     'Only empty partitions are filled, so stop their producers first. Offsets are kept. No existing object is changed.',
 } as const
 
-/** Number of partitions that are restored concurrently. */
-const concurrency = 4
 const progressEveryMs = 5_000
 const newTopicConfigs = {
   'remote.storage.enable': 'true',
@@ -55,17 +60,24 @@ const newTopicConfigs = {
 
 /** Plans a restore, and has the partition leaders execute it. */
 export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
-  const wishes = wishesIn(options)
   const replicationFactor = options.integer('replication-factor', { min: 1, max: 32_767 })
   const isDryRun = options.has('dry-run')
   if (isDryRun === options.has('execute')) throw new UsageError('Pass either --dry-run or --execute')
+  const isBackup = options.has('backup')
+  const [misplaced] = (options as Options).among(
+    isBackup ? ['partitions', 'topic-id', 'leader-epoch'] : Object.keys(backupOptions),
+  )
+  if (misplaced !== undefined)
+    throw new UsageError(`--${misplaced} cannot be used ${isBackup ? 'with' : 'without'} --backup`)
+  if (isBackup) return restoreFromBackup(options, io, out).catch(explain)
+  const wishes = wishesIn(options)
   return withCluster(options, io, async cluster => {
     const plan = await planRestore(cluster, wishes)
     const nameOf = ({ partition }: PartitionPlan) => `${wishes.target}-${partition}`
     out.text(headingOf(wishes, plan))
     if (out.isJson) for (const warning of plan.warnings) io.stderr.write(`Warning: ${warning}\n`)
     for (const one of plan.partitions) out.text(describePartition(nameOf(one), one))
-    out.text(isDryRun ? '\nThis was a dry run. To restore, replace --dry-run with --execute.\n' : '\n')
+    out.text(isDryRun ? `\n${dryRunNotice}` : '\n')
     const outcomes = isDryRun
       ? new Map<PartitionPlan, Outcome>()
       : await execute(cluster, wishes, plan, { replicationFactor, io })
@@ -133,10 +145,6 @@ async function execute(
       return { status: 'failed', problem: failureText(error) }
     }
   }
-  const work = async () => {
-    for (let next = pending.shift(); next !== undefined; next = pending.shift())
-      outcomes.set(next, await restoreOne(next))
-  }
-  await Promise.all(Array.from({ length: concurrency }, work))
+  await inParallel(pending, async one => outcomes.set(one, await restoreOne(one)))
   return outcomes
 }

@@ -1,0 +1,17 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { pauseCommits } from '@vivarium/kafka-protocol/internal'
+import { handler } from '../requests/handler.ts'
+import { forOwnTools } from './recovery-requests.ts'
+
+export { permission } from './recovery-requests.ts'
+
+/** The response says which part of `__transaction_state` it covers, so that a backup can prove that it has paused every coordinator. */
+export default forOwnTools(
+  handler(pauseCommits, [0, 0], async ({ pauseId, isPaused }, _context, { transactions }) => {
+    const { commits } = transactions
+    // A partition that is loaded during the pause may still have markers to write.
+    const { statePartitions } = transactions.trace(new Set())
+    const isInTime = isPaused ? await commits.pause(pauseId) : commits.resume(pauseId)
+    return { errorCode: isInTime ? errorCode.NONE : errorCode.REQUEST_TIMED_OUT, statePartitions }
+  }),
+)

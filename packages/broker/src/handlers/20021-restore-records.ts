@@ -1,0 +1,62 @@
+import { BatchCursor, CorruptBatchError, errorCode } from '@vivarium/kafka-protocol'
+import { restoreRecords } from '@vivarium/kafka-protocol/internal'
+import { LogError } from '@vivarium/log-storage'
+import { abortMarker } from '@vivarium/log-storage/internal'
+import type { Partition } from '../replication/partition.ts'
+import { waitFor } from '../replication/purgatory.ts'
+import { handler } from '../requests/handler.ts'
+import { forOwnTools } from './recovery-requests.ts'
+
+export { permission } from './recovery-requests.ts'
+
+const timeoutMs = 15_000
+/** The index of a segment has 31 bits for the distance from its base offset. */
+const maxLeadingGap = 2 ** 30
+
+/** Fills a partition from a backup. With `max.message.bytes=0` nothing else can append, so all records in the log are the backup's. */
+export default forOwnTools(
+  handler(restoreRecords, [0, 0], async (request, _context, { replicas, metadata, clock }) => {
+    const partition = replicas.partition(metadata.topicName(request.topicId) ?? '', request.partition)
+    if (partition === null || !partition.isSureLeader) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
+    const { log, leaderEpoch } = partition
+    const isDeposed = () => !partition.isLeader || partition.leaderEpoch !== leaderEpoch
+    const refuse = (errorMessage: string) => ({ errorCode: errorCode.INVALID_REQUEST, errorMessage })
+    if (log.config.maxMessageBytes !== 0) return refuse('The topic is open to producers')
+    if (log.reserve?.isFull) return refuse('The disk is full. Enlarge it, and run the restore again')
+    if (log.logEndOffset < request.restoredOffset)
+      return refuse('Restored records were lost. Run the restore again')
+    try {
+      const first = new BatchCursor(request.batches)
+      const isFar =
+        log.sizeBytes === 0 && first.next() && first.baseOffset > request.logStartOffset + maxLeadingGap
+      const startOffset = isFar ? first.baseOffset : request.logStartOffset
+      if (log.sizeBytes === 0 && log.logEndOffset < startOffset)
+        await log.truncateFullyAndStartAt(startOffset)
+      if (isDeposed()) return { errorCode: errorCode.NOT_LEADER_OR_FOLLOWER }
+      log.noteEpoch(leaderEpoch, log.logEndOffset)
+      replicas.led.beforeAppend(partition)
+      append(partition, request.batches)
+      for (const producer of request.isLast ? log.producers.active() : [])
+        if (producer.transactionStart >= 0)
+          append(partition, abortMarker(producer, log.logEndOffset, leaderEpoch, clock.wallMs()))
+      await (request.isLast ? log.flush() : log.written())
+    } catch (error) {
+      if (error instanceof CorruptBatchError) return refuse(error.message)
+      if (!(error instanceof LogError)) throw error
+      return { errorCode: error.code, errorMessage: error.message }
+    }
+    const { logEndOffset } = log
+    partition.advance(clock.monotonicMs())
+    partition.wake()
+    const isOver = () => isDeposed() || partition.highWatermark >= logEndOffset
+    if (!(await waitFor(partition, isOver, { clock, timeoutMs })))
+      return { errorCode: errorCode.REQUEST_TIMED_OUT }
+    return { errorCode: isDeposed() ? errorCode.NOT_LEADER_OR_FOLLOWER : errorCode.NONE, logEndOffset }
+  }),
+)
+
+function append({ log, leaderEpoch }: Partition, batches: Buffer): void {
+  for (const batch = new BatchCursor(batches); batch.next(); )
+    if (!batch.isLegacy) batch.assign(batch.baseOffset, leaderEpoch)
+  log.appendAsFollower(batches)
+}

@@ -1,0 +1,16 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
+import { handler } from '../requests/handler.ts'
+import { forOwnTools } from './recovery-requests.ts'
+
+export { permission } from './recovery-requests.ts'
+
+/** Offsets are stored by topic name, so those of a deleted topic are refused while another one has its name. */
+export default forOwnTools(
+  handler(restoreOffsets, [0, 0], async ({ groupId, topic, topicId, offsets }, _context, broker) => {
+    if ((broker.metadata.topic(topic)?.topicId ?? topicId) !== topicId)
+      return { errorCode: errorCode.TOPIC_ALREADY_EXISTS }
+    const commits = offsets.map(offset => ({ ...offset, topic, leaderEpoch: -1 }))
+    return { errorCode: await broker.groups.commit(groupId, commits) }
+  }),
+)

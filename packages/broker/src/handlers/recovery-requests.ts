@@ -1,0 +1,13 @@
+import type { Service } from '../requests/handler.ts'
+import type { Permission } from '../requests/permissions.ts'
+
+/** These requests concern the records of every topic. */
+export const permission: Permission = {
+  needs: ['Alter Cluster'],
+  refuse: (_request, code) => ({ errorCode: code }),
+}
+
+/** Hides a request from Apache's clients, which would list it as unknown. */
+export function forOwnTools(service: Service): Service {
+  return { ...service, isAnnounced: (_broker, software) => software === 'vivarium' }
+}

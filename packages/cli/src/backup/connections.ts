@@ -1,0 +1,43 @@
+import { readClusterId } from '@vivarium/broker/internal'
+import { paths } from '@vivarium/broker/metadata'
+import type { Cluster } from '@vivarium/kafka-client'
+import type { Throttle } from '@vivarium/log-storage'
+import { acquireLock } from '@vivarium/zookeeper-client/recipes'
+import { ToolError } from '../tool/tool-error.ts'
+import { ifMissing, type Reporter } from './common.ts'
+import type { Repository } from './repository.ts'
+import type { SnapshotClient } from './znode-snapshot.ts'
+
+/** Everything that a backup or a restore talks to, real or simulated. */
+export interface Connections {
+  readonly cluster: Cluster
+  /** A client without the brokers' chroot, because applications keep their znodes outside of it. */
+  readonly zk: SnapshotClient
+  readonly chroot: string
+  readonly repository: Repository
+  readonly throttle: Throttle
+  readonly reporter: Reporter
+}
+
+/** Longer than the session of a run that was killed. */
+const lockTimeoutMs = 30_000
+
+/** Rejects unless the brokers use this ensemble. */
+export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise<string> {
+  await cluster.refresh([])
+  const znode = await zk.retry(() => zk.getData(chroot + paths.clusterId)).catch(ifMissing)
+  const id = znode && readClusterId(znode.data)
+  if (id !== null && id === cluster.clusterId) return id
+  throw new ToolError(
+    `The brokers belong to cluster ${cluster.clusterId}, but --zookeeper has ${id ?? 'none'}. Fix: pass their zookeeper.connect, with its chroot`,
+  )
+}
+
+/** Allows one backup or restore of a cluster at a time. */
+export function lockCluster({ zk, chroot }: Connections) {
+  const path = `${chroot}/admin/backup_lock`
+  return acquireLock(zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
+    if (error.name !== 'TimeoutError') throw error
+    throw new ToolError(`Another backup or restore of this cluster is running: it holds the lock ${path}`)
+  })
+}

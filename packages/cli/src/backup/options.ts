@@ -1,0 +1,115 @@
+import { resolve } from 'node:path'
+import { DirectoryStore, persistent, S3Store, Throttle, withPrefix } from '@vivarium/log-storage'
+import { nodeClock, nodeDisk } from '@vivarium/platform/node'
+import { errorCode, ZooKeeperError } from '@vivarium/zookeeper-client'
+import type { CommandIo } from '../io.ts'
+import { connect, zooKeeperOptions } from '../kafka-tools/client-properties.ts'
+import { type Options, UsageError } from '../tool/options.ts'
+import { chosenProfile } from '../tool/profiles.ts'
+import { ToolError } from '../tool/tool-error.ts'
+import { zooKeeperAccess } from '../zookeeper-access.ts'
+import { megabytes, type Reporter } from './common.ts'
+import type { Connections } from './connections.ts'
+import { Repository } from './repository.ts'
+import { SnapshotClient } from './znode-snapshot.ts'
+
+export const placeOptions = {
+  backup: { argument: '<place>', about: 'Where the backups are: a directory, or s3://bucket/prefix.' },
+  's3-endpoint': {
+    argument: '<url>',
+    about: 'Address of an S3-compatible service. Credentials and region come from the AWS configuration.',
+  },
+} as const
+
+export const ensembleOptions = {
+  zookeeper: { argument: '<host:port,…/chroot>', about: 'ZooKeeper servers to connect to.' },
+  ...zooKeeperOptions,
+} as const
+
+type PlaceOption = keyof typeof placeOptions
+type EnsembleOption = keyof typeof ensembleOptions | 'cluster'
+
+const progressEveryMs = 2_000
+
+export function reporterOn({ stderr }: CommandIo): Reporter {
+  return {
+    warn: message => stderr.write(`Warning: ${message}\n`),
+    progress(verb, totalBytes) {
+      let [doneBytes, reportedMs] = [0, performance.now()]
+      return bytes => {
+        doneBytes += bytes
+        if (performance.now() - reportedMs < progressEveryMs) return
+        reportedMs = performance.now()
+        stderr.write(
+          `${verb} ${megabytes(doneBytes)}${doneBytes > totalBytes ? '' : ` of ${megabytes(totalBytes)}`}\n`,
+        )
+      }
+    },
+  }
+}
+
+export async function openRepository(options: Options<PlaceOption>): Promise<Repository> {
+  const place = options.filled('backup') ?? options.required('backup')
+  if (!place.includes('://')) return new Repository(new DirectoryStore(nodeDisk, resolve(place)))
+  const [, bucket, prefix] = /^s3:\/\/([^/]+)\/*(.*?)\/*$/.exec(place) ?? []
+  if (bucket === undefined)
+    throw new UsageError(`--backup takes a directory or s3://bucket/prefix, not ${place}`)
+  const endpoint = options.url('s3-endpoint') ?? process.env.AWS_ENDPOINT_URL ?? null
+  const region = endpoint === null ? null : (process.env.AWS_REGION ?? 'us-east-1')
+  const settings = {
+    bucket,
+    region,
+    endpoint,
+    usesPathStyle: endpoint !== null,
+    storageClass: null,
+    accessKey: null,
+  }
+  const store = await S3Store.open(settings).catch((error: Error) => {
+    throw new ToolError(error.message.replace('rsm.config.storage.s3.bucket.name', '--backup'))
+  })
+  return new Repository(withPrefix(persistent(store, nodeClock), prefix ? `${prefix}/` : ''))
+}
+
+/** Connects to the ensemble of `--zookeeper`, or of the named or local cluster. The client ignores the chroot. */
+async function openEnsemble(
+  options: Options<EnsembleOption>,
+): Promise<{ zk: SnapshotClient; chroot: string }> {
+  const profile = options.has('zookeeper')
+    ? {}
+    : await chosenProfile(options.value('cluster')).catch(error =>
+        error instanceof ToolError ? null : Promise.reject(error),
+      )
+  const address = profile?.zookeeper ?? options.required('zookeeper')
+  const [, connect = '', chroot = ''] = /^([^/]*)(.*?)\/?$/.exec(address) ?? []
+  const access = await zooKeeperAccess(options.value('zk-tls-config-file') ?? profile?.zkTlsConfigFile)
+  const zk = new SnapshotClient({ connect, renewsSession: true, ...access })
+  await zk.connected(15_000).catch(error => zk.close().then(() => Promise.reject(error)))
+  return { zk, chroot }
+}
+
+export async function openConnections(
+  options: Options<PlaceOption | EnsembleOption | 'bootstrap-server' | 'command-config' | 'throttle'>,
+  io: CommandIo,
+  defaultThrottle: number,
+): Promise<Connections & AsyncDisposable> {
+  const bytesPerSecond =
+    options.integer('throttle', { min: 1, max: Number.MAX_SAFE_INTEGER }) ?? defaultThrottle
+  const repository = await openRepository(options)
+  const cluster = await connect(options.required('bootstrap-server'), options.value('command-config'), io)
+  const { zk, chroot } = await openEnsemble(options).catch(error =>
+    cluster.close().then(() => Promise.reject(error)),
+  )
+  return {
+    ...{ cluster, zk, chroot, repository, reporter: reporterOn(io) },
+    throttle: new Throttle(nodeClock, () => bytesPerSecond),
+    [Symbol.asyncDispose]: () => zk.close().then(() => cluster.close()),
+  }
+}
+
+/** Turns failures of ZooKeeper, disks and buckets into messages for the user. Bugs keep their stack. */
+export function explain(error: Error): never {
+  if (error instanceof ToolError || error instanceof UsageError || error instanceof TypeError) throw error
+  const isDenied = error instanceof ZooKeeperError && error.code === errorCode.NOAUTH
+  const fix = '. Fix: use credentials with all permissions on this znode, or back up with --exclude-znode'
+  throw new ToolError(error.message + (isDenied ? fix : ''))
+}

@@ -1,0 +1,253 @@
+import assert from 'node:assert/strict'
+import { cp, mkdtemp, readdir, readFile, rm, stat, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { basename, join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { Admin, Cluster, Producer, TransactionalProducer } from '@vivarium/kafka-client'
+import { readShareGroupState, writeShareGroupState } from '@vivarium/kafka-protocol'
+import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { pack, unpack } from '../../../test-support/src/packed-folder.ts'
+import { until } from '../../../test-support/src/until.ts'
+import { startCluster } from '../../../testing/src/index.ts'
+import { runCommand } from '../run-command.ts'
+import { readAll } from './stage.ts'
+
+const fixture = new URL('../fixtures/backup-1.json.gz', import.meta.url)
+const readOnly = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
+const brokerSettings = {
+  'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
+  'super.users': 'User:ANONYMOUS',
+}
+
+async function open(more = {}) {
+  const servers = await startCluster({ brokerSettings, ...more })
+  const cluster = new Cluster({ bootstrapServers: servers.bootstrapServers })
+  const zk = await ZooKeeper.connect(servers.zookeeperConnect.split('/')[0]!)
+  const brokers = ['--bootstrap-server', servers.bootstrapServers.join()]
+  return {
+    ...{ servers, cluster, zk, admin: new Admin(cluster) },
+    run: (name: string, place: string, line = '') =>
+      runCommand(name, [
+        ...brokers,
+        '--zookeeper',
+        servers.zookeeperConnect,
+        '--backup',
+        place,
+        ...line.split(' ').filter(Boolean),
+      ]),
+    [Symbol.asyncDispose]: () => Promise.all([zk.close(), cluster.close()]).then(() => servers.stop()),
+  }
+}
+type Site = Awaited<ReturnType<typeof open>>
+
+function ok({ exitCode, stdout, stderr }: Awaited<ReturnType<typeof runCommand>>): string {
+  assert.equal(exitCode, 0, stderr)
+  return stdout
+}
+
+const recordsOf = async ({ cluster }: Site, topic: string) =>
+  (await readAll(cluster, topic)).map(
+    one => `${one.partition}@${one.offset} ${one.timestampMs} ${one.key}=${one.value} ${one.headers}`,
+  )
+
+/** Everything that clients can see of the data that `before` creates. */
+async function survey(site: Site) {
+  const { cluster, admin, zk } = site
+  const topics = [
+    { topicId: (await cluster.topic('orders')).topicId, partitions: [{ partition: 0, leaderEpoch: -1 }] },
+  ]
+  const shared = (await cluster.any(readShareGroupState, { groupId: 'packers', topics })).results[0]!
+    .partitions[0]!
+  const znodeOf = async (path: string) => [
+    (await zk.getData(path)).data?.toString('hex') ?? null,
+    (await zk.getAcl(path)).acl,
+  ]
+  await until(async () => (await admin.describeAcls()).length === 2, 'the ACLs are missing')
+  return {
+    records: await recordsOf(site, 'orders'),
+    configs: (await admin.describeConfigs({ type: 'topic', name: 'orders' })).flatMap(one =>
+      one.isOwn ? `${one.name}=${one.value}` : [],
+    ),
+    offsets: await admin.listConsumerGroupOffsets('billing'),
+    shared: [shared.startOffset, shared.stateBatches],
+    acls: (await admin.describeAcls()).map(acl => JSON.stringify(acl)).sort(),
+    users: await admin.describeUserScramCredentials(),
+    quotas: await admin.describeClientQuotas(),
+    znodes: await Promise.all(
+      ['/app', '/app/null', '/app/empty', '/app/queue/job-0000000002', '/config/shop'].map(znodeOf),
+    ),
+  }
+}
+
+let source: Site
+let folder: string
+let place: string
+
+before(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'backup-'))
+  place = join(folder, 'first', 'place')
+  source = await open()
+  const { cluster, admin, zk } = source
+  await admin.createTopics([
+    { name: 'orders', partitions: 3, configs: { 'retention.ms': '-1', 'max.message.bytes': '5000' } },
+  ])
+  const at = { topic: 'orders', partition: 0 }
+  await new Producer(cluster, { compression: 'gzip' }).send([
+    { ...at, key: 'a', value: 'ä', timestampMs: 1_000, headers: [['trace', '1']] },
+    { ...at, key: null, value: '' },
+    { ...at, key: 'a', value: null },
+  ])
+  const producer = new TransactionalProducer(cluster, { transactionalId: 'shop' })
+  await producer.send([{ ...at, partition: 1, value: 'committed' }])
+  await producer.sendOffsets([{ ...at, offset: 1, metadata: 'note' }], { groupId: 'billing' })
+  await producer.commit()
+  await producer.send([{ ...at, partition: 1, value: 'open' }])
+  await producer.sendOffsets([{ ...at, offset: 2 }], { groupId: 'billing' })
+  await admin.alterConsumerGroupOffsets('ahead', [{ ...at, offset: 99 }])
+  await admin.alterShareGroupOffsets('packers', [{ ...at, offset: 1 }])
+  const stateBatches = [{ firstOffset: 2, lastOffset: 2, deliveryState: 2, deliveryCount: 1 }]
+  const partitions = [{ partition: 0, stateEpoch: -1, leaderEpoch: -1, startOffset: 1, stateBatches }]
+  await cluster.any(writeShareGroupState, {
+    groupId: 'packers',
+    topics: [{ topicId: (await cluster.topic('orders')).topicId, partitions }],
+  })
+  for (const pattern of ['literal', 'prefixed'])
+    ok(
+      await runCommand(
+        'kafka-acls',
+        `--bootstrap-server ${source.servers.bootstrapServers} --add --allow-principal User:anna --operation Read --topic orders --resource-pattern-type ${pattern}`.split(
+          ' ',
+        ),
+      ),
+    )
+  await admin.alterUserScramCredentials('anna', 'secret')
+  await admin.alterClientQuotas({ user: 'bob', 'client-id': 'a/b' }, { producer_byte_rate: 1_000 })
+  for (const [path, data] of [
+    ['/app', Buffer.from([0, 255])],
+    ['/app/null', null],
+    ['/app/empty', ''],
+    ['/app/queue', ''],
+    ['/config/shop', 'own'],
+  ] as const)
+    await zk.create(path, data)
+  for (const mode of ['ephemeral', 'ephemeral', 'persistent'] as const)
+    await zk.create('/app/queue/job-', 'x', { mode: `${mode}-sequential` })
+  await zk.setAcl('/app', readOnly)
+  assert.match(ok(await source.run('backup', place)), /is complete; topics: 1 .*\n.*holds credentials/)
+  await producer.abort()
+  // A new format version adds a fixture. Existing ones never change.
+  if (process.env.NEW_FIXTURE)
+    await writeFile(fixture, await pack(join(folder, 'first'), await survey(source)), { flag: 'wx' })
+})
+
+after(async () => {
+  await source[Symbol.asyncDispose]()
+  await rm(folder, { recursive: true })
+})
+
+test('a whole cluster is restored under another chroot, and clients continue', async () => {
+  await using ensemble = await startCluster({ brokers: 0 })
+  await using target = await open({ zookeeper: `${ensemble.zookeeperConnect}/kafka` })
+  const znodes = await ensemble.znodes()
+  assert.match(
+    ok(await target.run('restore', place, '--dry-run')),
+    /create topic orders.*groups: 3.*dry run/s,
+  )
+  assert.deepEqual(await ensemble.znodes(), znodes)
+  ok(await target.run('restore', place, '--execute'))
+  assert.deepEqual(await survey(target), await survey(source))
+  assert.equal((await target.admin.listConsumerGroupOffsets('ahead'))[0]!.offset, 3)
+  await target.zk.create('/app/queue/job-', '', { mode: 'persistent-sequential' })
+  assert.deepEqual((await target.zk.getChildren('/app/queue')).children.sort(), [
+    'job-0000000002',
+    'job-0000000003',
+  ])
+  // This producer has the id and the sequence numbers of the restored batch.
+  await new Producer(target.cluster).send(
+    [0, 0, 0, 1].map(partition => ({ topic: 'orders', partition, value: 'new' })),
+  )
+  assert.equal((await recordsOf(target, 'orders')).length, 8)
+  assert.match(
+    (await target.run('restore', place, '--execute')).stderr,
+    /Nothing was restored.\nTopic orders exists/,
+  )
+  assert.match((await target.run('backup', place)).stderr, /has the backups of cluster/)
+})
+
+test('a backup of format version 1 restores whole', async () => {
+  const expected = await unpack(await readFile(fixture), join(folder, 'old'))
+  await using target = await open()
+  await target.admin.createTopics([{ name: 'orders', partitions: 3 }])
+  ok(await target.run('restore', join(folder, 'old', 'place'), '--execute'))
+  assert.deepEqual(await survey(target), expected)
+})
+
+test('every file is private, and damage to any of them is named before anything is written', async () => {
+  const copy = join(folder, 'damaged')
+  await cp(place, copy, { recursive: true })
+  assert.match(ok(await runCommand('backup', ['verify', '--backup', copy])), /is intact/)
+  for (const name of await readdir(place, { recursive: true })) {
+    const info = await stat(join(place, name))
+    if (process.platform !== 'win32') assert.equal(info.mode & 0o077, 0, name)
+    if (info.isDirectory()) continue
+    const [file, bytes] = [join(copy, name), await readFile(join(place, name))]
+    for (const damaged of [
+      bytes.map((byte, at) => (at === 12 ? byte ^ 1 : byte)),
+      bytes.subarray(0, -1),
+      null,
+    ]) {
+      await (damaged === null ? rm(file) : writeFile(file, damaged))
+      const { exitCode, stderr } = await (damaged === null
+        ? source.run('restore', copy, '--topic orders --to never --execute')
+        : runCommand('backup', ['verify', '--backup', copy]))
+      assert.ok(
+        exitCode === 1 && (stderr.includes(basename(name)) || stderr.includes('incomplete backup')),
+        `${name}: ${stderr}`,
+      )
+    }
+    await writeFile(file, bytes)
+  }
+  await writeFile(join(copy, 'vivarium-backup.json'), '{"version":2}')
+  assert.match((await source.run('restore', copy, '--execute')).stderr, /has format version 2/)
+  await rm(join(copy, 'vivarium-backup.json'))
+  assert.match((await source.run('backup', copy)).stderr, /has files in backups/)
+  assert.deepEqual(await source.admin.listTopics(), ['orders'])
+})
+
+const stateOf = async (topic: string) => [
+  await recordsOf(source, topic),
+  (await source.admin.listConsumerGroupOffsets('billing', [{ topic, partition: 0 }])).map(
+    ({ offset }) => offset,
+  ),
+  (await source.admin.describeConfigs({ type: 'topic', name: topic }, ['max.message.bytes']))[0]!.value,
+]
+
+test('a topic is restored under a new name', async () => {
+  ok(await source.run('restore', place, '--topic orders --to copy --execute'))
+  assert.deepEqual(await stateOf('copy'), await stateOf('orders'))
+})
+
+test('later backups copy only what is new, and pruning removes what none of the rest needs', async () => {
+  const pruned = join(folder, 'pruned')
+  const backUp = async (line: string) =>
+    JSON.parse(ok(await source.run('backup', pruned, `--json ${line}`)))[0]
+  await source.servers.createTopic('gone')
+  await source.servers.produce('gone', ['x'])
+  const first = await backUp('')
+  await source.admin.deleteTopics(['gone'])
+  const second = await backUp('--keep-last 1 --keep-within 1d')
+  assert.deepEqual([second.copiedBytes, second.pruned], [0, []])
+  assert.deepEqual((await backUp('--keep-last 2')).pruned, [first.id])
+  assert.equal(JSON.parse(ok(await runCommand('backup', ['list', '--json', '--backup', pruned]))).length, 2)
+  ok(await runCommand('backup', ['verify', '--backup', pruned, '--backup-id', second.id]))
+  assert.ok(!(await readdir(pruned, { recursive: true })).some(name => /gone.*\.log$/.test(name)))
+})
+
+test('a znode that cannot be read fails the backup, unless it is excluded', async () => {
+  await source.zk.create('/private', 'x', {
+    acl: [{ perms: 31, id: { scheme: 'digest', id: 'other:hash' } }],
+  })
+  assert.match((await source.run('backup', join(folder, 'denied'))).stderr, /\/private.*--exclude-znode/)
+  ok(await source.run('backup', join(folder, 'denied'), '--exclude-znode /private'))
+  await source.zk.delete('/private')
+})

@@ -1,0 +1,66 @@
+import assert from 'node:assert/strict'
+import { mkdtempDisposable } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { test } from 'node:test'
+import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { startCluster, type TestCluster } from '../../../testing/src/index.ts'
+import { runCommand } from '../run-command.ts'
+
+async function copy(source: TestCluster, target: TestCluster, onBackup = () => {}): Promise<void> {
+  await using folder = await mkdtempDisposable(join(tmpdir(), 'backup-'))
+  const run = async (
+    name: string,
+    { bootstrapServers, zookeeperConnect }: TestCluster,
+    ...more: string[]
+  ) => {
+    const addresses = ['--bootstrap-server', bootstrapServers.join(), '--zookeeper', zookeeperConnect]
+    const { exitCode, stderr } = await runCommand(name, [...addresses, '--backup', folder.path, ...more])
+    assert.equal(exitCode, 0, stderr)
+  }
+  await run('backup', source).finally(onBackup)
+  await run('restore', target, '--execute')
+}
+
+test('a running registry serves the restored schemas, and continues their ids', async () => {
+  await using source = await startCluster({ schemaRegistry: true })
+  await using target = await startCluster({ schemaRegistry: true })
+  const register = async ({ schemaRegistry }: TestCluster, type: string) => {
+    const request = {
+      method: 'POST',
+      headers: { 'content-type': 'application/json' },
+      body: JSON.stringify({ schema: `"${type}"` }),
+    }
+    return (
+      (await (await fetch(`${schemaRegistry}/subjects/${type}/versions`, request)).json()) as { id: number }
+    ).id
+  }
+  for (const type of ['int', 'long']) await register(source, type)
+  await copy(source, target)
+  assert.deepEqual([await register(target, 'string'), await register(target, 'long')], [3, 2])
+})
+
+test('a busy queue of znodes is backed up with its counter', async () => {
+  await using source = await startCluster()
+  await using target = await startCluster()
+  await using zk = await ZooKeeper.connect(source.zookeeperConnect)
+  await zk.create('/queue')
+  const job = { op: 'create', path: '/queue/job-', mode: 'persistent-sequential' } as const
+  const size = Number(process.env.ZNODES ?? 2_000)
+  const waiting: string[] = []
+  while (waiting.length < size)
+    waiting.push(...(await zk.multi(Array(500).fill(job))).map(({ path }) => path))
+  let isBusy = true
+  const work = async () => {
+    while (isBusy) waiting.push((await zk.multi([job, { op: 'delete', path: waiting.shift()! }]))[0]!.path)
+  }
+  const workers = Array.from({ length: 8 }, work)
+  await copy(source, target, () => {
+    isBusy = false
+  })
+  await Promise.all(workers)
+  await using restored = await ZooKeeper.connect(target.zookeeperConnect)
+  await restored.multi([job])
+  const numbers = (await restored.getChildren('/queue')).children.sort().map(name => Number(name.slice(4)))
+  assert.deepEqual([numbers.length, numbers.at(-1)! - numbers[0]!], [size + 1, size])
+})

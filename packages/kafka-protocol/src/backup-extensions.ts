@@ -1,0 +1,43 @@
+import { api, array, bool, bytes, int16, int32, int64, string, uuid } from './schema.ts'
+
+// The requests of `vivarium backup` and `restore`. ApiVersions lists them only for Vivarium's own client.
+
+const outcome = {
+  throttleTimeMs: int32(),
+  errorCode: int16(),
+  errorMessage: string({ nullableSince: 0, default: null }),
+}
+const offsets = array({ partition: int32(), offset: int64(), metadata: string() })
+
+/**
+ * Pauses or resumes a coordinator's commits. A pause succeeds once all earlier commits have their markers, and times out after half a
+ * second. A resumption succeeds only if that pause has lasted until then.
+ */
+export const pauseCommits = api(
+  { key: 20_020, name: 'PauseCommits', versions: [0, 0], flexibleFrom: 0 },
+  { pauseId: int32(), isPaused: bool() },
+  { ...outcome, statePartitions: array({ index: int32(), leaderEpoch: int32() }) },
+)
+
+/** Appends batches with their own offsets to a topic that is closed to producers. Idempotent. */
+export const restoreRecords = api(
+  { key: 20_021, name: 'RestoreRecords', versions: [0, 0], flexibleFrom: 0 },
+  {
+    topicId: uuid(),
+    partition: int32(),
+    logStartOffset: int64(),
+    /** The log end offset in the previous response. */
+    restoredOffset: int64(),
+    batches: bytes(),
+    /** Aborts the transactions that are open after these batches. */
+    isLast: bool(),
+  },
+  { ...outcome, logEndOffset: int64() },
+)
+
+/** Like OffsetCommit, but the group may have members, and the topic need not exist yet. */
+export const restoreOffsets = api(
+  { key: 20_022, name: 'RestoreOffsets', versions: [0, 0], flexibleFrom: 0 },
+  { groupId: string(), topic: string(), topicId: uuid(), offsets },
+  outcome,
+)

@@ -1,0 +1,6 @@
+// For Vivarium's own packages. Not part of the public API.
+export { contentOf } from './remote/object-store.ts'
+export { objectEndings, objectName, segmentOfManifest } from './remote/remote-segment.ts'
+export { abortMarker } from './remote/restored-segments.ts'
+export { epochIndex } from './remote/segment-indexes.ts'
+export { readIndexes } from './remote/segment-objects.ts'
