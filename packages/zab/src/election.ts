@@ -47,7 +47,7 @@ export interface ElectionEffects {
   decided(vote: Vote, state: PeerState): void
   /**
    * A better candidate has appeared. This server was elected while that voter was unreachable, and now the others may follow it.
-   * If this server has no followers yet, it should start a new election.
+   * Or the server that this one has elected now votes for another. Unless leader and follower are connected, start a new election.
    */
   betterCandidateAppeared(): void
 }
@@ -174,8 +174,10 @@ export class Election {
   #heardCandidacyLate(n: Notification): void {
     this.#answer(n.sender)
     const isLeading = this.#state === peerState.LEADING
-    if (isLeading && this.#skipped.has(n.sender) && this.#isBetter(n, this.#vote))
-      this.#effects.betterCandidateAppeared()
+    const isDecisive = isLeading
+      ? this.#skipped.has(n.sender)
+      : n.sender === this.#vote.leader && n.leader !== n.sender && n.round >= this.#round
+    if (isDecisive && this.#isBetter(n, this.#vote)) this.#effects.betterCandidateAppeared()
   }
 
   #receivedCandidacy(n: Notification, nowMs: number): void {

@@ -201,3 +201,14 @@ test('a server outside the ensemble gets one reply within an interval', () => {
   assert.equal(hear(9n, 9n, { zxid: 9n }), '9: 1')
   assert.equal(hear(9n, 9n, { zxid: 9n }), '')
 })
+
+test('a follower learns that the server which it has elected now votes for another', () => {
+  const { election, decisions, hear } = candidate()
+  hear(2n, 2n)
+  election.elapse(200)
+  hear(2n, 2n)
+  hear(3n, 3n)
+  assert.deepEqual(decisions, ['2 followed'])
+  hear(2n, 3n)
+  assert.deepEqual(decisions, ['2 followed', 'better'])
+})

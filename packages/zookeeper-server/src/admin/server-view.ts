@@ -33,6 +33,8 @@ export class ServerView implements AdminView {
     const { peer } = this.#parts
     if (this.isServing()) return []
     if (peer === null) return ['The server is loading its database.']
+    if (peer.refusal !== null) return [peer.refusal]
+    if (peer.isChangingLeader) return []
     return [peer.missingQuorum ?? 'The server is electing a leader, or syncing with it.']
   }
 
@@ -41,6 +43,7 @@ export class ServerView implements AdminView {
     const full = (this.#parts.fullDirectories ?? []).map(
       path => `The disk of ${path} is full. The server exits when its reserve is used up.`,
     )
+    if (this.#parts.peer?.refusal) return [...full, this.#parts.peer.refusal]
     if (this.#parts.peer?.isDamaged !== true) return full
     return [
       ...full,

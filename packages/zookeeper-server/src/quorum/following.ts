@@ -1,5 +1,5 @@
 import { MalformedBytesError } from '@vivarium/bytes'
-import { assert, backoff, Fifo, formatAddress, type Quantiles, type Timer } from '@vivarium/platform'
+import { assert, backoff, Fifo, formatAddress, type Quantiles, sleep } from '@vivarium/platform'
 import { Learner, LearnerError, type Sid, type Work } from '@vivarium/zab'
 import { encode, formatZxid, learnerInfo, packetType, type QuorumPacket } from '@vivarium/zookeeper-protocol'
 import { type Configuration, configurationIn, parseConfiguration } from '../members/configuration.ts'
@@ -10,6 +10,7 @@ import type { LogListener } from '../storage/txn-log.ts'
 import { decodeEntry, type Entry } from '../tree/txn.ts'
 import { connectToAny } from './addresses.ts'
 import type { EpochFiles } from './epoch-files.ts'
+import type { HistoryGuard } from './history/history-guard.ts'
 import { concernsMembers, entryOf, fromLeader, nextLeaderIn } from './leader-packets.ts'
 import type { Master } from './masters.ts'
 import type { MemberContext } from './member.ts'
@@ -28,6 +29,10 @@ const endOfSnapshot = 'BenWasHere'
 export class Following implements Upstream, LogListener {
   readonly #context: MemberContext
   readonly #epochs: EpochFiles
+  readonly #guard: HistoryGuard
+  /** Whether this server claims to be empty, so that the leader sends a snapshot. */
+  readonly #wantsSnapshot: boolean
+  readonly #leader: Sid
   /** Received transactions that are not committed yet. */
   readonly #decoded = new Fifo<Entry>()
   readonly #learner: Learner
@@ -35,8 +40,8 @@ export class Following implements Upstream, LogListener {
   /** Serves the clients, once this server is synchronised with its leader. */
   #forwarding: Forwarding | null = null
   #stream: PeerStream | null = null
-  #timer: Timer | null = null
-  #isStopped = false
+  /** Ends the attempts to connect. */
+  readonly #givingUp = new AbortController()
   /** The leader's configuration, which is committed when the leader begins to serve. */
   #configuration: Configuration | null = null
   /** Observers that are connected to this server; null if it accepts none. */
@@ -52,15 +57,19 @@ export class Following implements Upstream, LogListener {
   /** Whether the database in memory differs from the disk, because a SNAP or TRUNC was interrupted. */
   #isDatabaseTorn = false
 
-  constructor(context: MemberContext, epochs: EpochFiles) {
+  constructor(context: MemberContext, epochs: EpochFiles, guard: HistoryGuard, leader: Sid) {
     this.#context = context
     this.#epochs = epochs
+    this.#guard = guard
+    this.#leader = leader
+    // A refused history may grow to the zxid of this one, and an empty DIFF would not show the difference.
+    this.#wantsSnapshot = guard.doubted === leader || guard.refusal !== null
     this.#isObserver = context.own.isObserver
     const { database, clients } = context
     const own = {
       acceptedEpoch: epochs.accepted,
       currentEpoch: epochs.current,
-      lastZxid: database.lastLoggedZxid,
+      lastZxid: this.#wantsSnapshot ? 0n : database.lastLoggedZxid,
       needsDatabase: context.needsDatabase,
     }
     this.#learner = new Learner(own, !this.#isObserver, {
@@ -153,6 +162,8 @@ export class Following implements Upstream, LogListener {
         const isLeaving =
           membership.isDynamic && concernsMembers(packet) && (await this.#followMembers(packet))
         const received = fromLeader(packet)
+        if (received.kind === 'diff' || received.kind === 'trunc' || received.kind === 'snap')
+          this.#checkSync(received)
         // Do not log a transaction that cannot be applied: the server could not start from that log again.
         if (received.kind === 'proposal' || received.kind === 'inform') {
           const decoded = decodeEntry(received.entry as Buffer)
@@ -172,6 +183,18 @@ export class Following implements Upstream, LogListener {
         if (isLeaving) throw new Error('changes proposed in reconfig')
       }
     }
+  }
+
+  #checkSync({ kind, zxid }: { kind: string; zxid: bigint }): void {
+    this.#guard.doubted = null
+    this.#guard.checkEnd(zxid)
+    if (this.#wantsSnapshot && kind !== 'snap')
+      throw new LearnerError(`the leader sent ${kind} instead of a snapshot`)
+  }
+
+  /** The elected server has voted for another, so it will not open its port. */
+  betterCandidateAppeared(): void {
+    this.#givingUp.abort()
   }
 
   /**
@@ -234,16 +257,15 @@ export class Following implements Upstream, LogListener {
         if (pauseMs < connectRetryMs) log.named('Learner').debug(text)
         else log.named('Learner').warn(text)
         const areRetriesExhausted = nowMs - startedMs >= maxConnectAttempts * connectRetryMs
-        if (areRetriesExhausted || nowMs >= deadlineMs || this.#isStopped) throw error
-        await new Promise<void>(resolve => {
-          this.#timer = clock.after(pauseMs, resolve)
-        })
+        if (areRetriesExhausted || nowMs >= deadlineMs) throw error
+        await sleep(clock, pauseMs, this.#givingUp.signal)
+        if (this.#givingUp.signal.aborted) throw error
       }
     }
   }
 
   async #carryOut(work: Work, stream: PeerStream): Promise<void> {
-    const { database, log } = this.#context
+    const { database, log, stats } = this.#context
     const learnerLog = log.named('Learner')
     switch (work.kind) {
       case 'persist-accepted-epoch':
@@ -262,17 +284,26 @@ export class Following implements Upstream, LogListener {
       case 'restore':
         learnerLog.info(`Getting a snapshot from leader 0x${formatZxid(work.zxid)}`)
         this.#isDatabaseTorn = true
-        await database.restore(work.zxid, stream)
+        await this.#guard.checkSnapshot(() => database.restore(work.zxid, stream))
         await this.#readEndOfSnapshot(stream)
         return
       case 'adopt-history': {
+        const { digestMismatches } = stats
         for (const { zxid, entry } of work.committed) {
-          if (!work.afterRestore) database.append(zxid, entry as Buffer, null)
           database.applyTentatively(entry as Buffer)
           this.#takeDecoded(zxid)
         }
         if (work.afterRestore) await database.saveSnapshot()
-        else await database.flush()
+        else if (stats.digestMismatches === digestMismatches) {
+          for (const { zxid, entry } of work.committed) database.append(zxid, entry as Buffer, null)
+          await database.flush()
+        } else {
+          this.#isDatabaseTorn = true
+          this.#guard.doubted = this.#leader
+          throw new LearnerError(
+            'the leader’s transactions do not fit this server’s tree: asking for a snapshot',
+          )
+        }
         this.#isDatabaseTorn = false
         this.#context.databaseNeeded(false)
         await this.#epochs.setCurrent(work.epoch)
@@ -300,8 +331,7 @@ export class Following implements Upstream, LogListener {
 
   /** Leaves the leader. Keeps uncommitted transactions in the log, because a quorum may have them. */
   async stop(reason: string): Promise<void> {
-    this.#isStopped = true
-    this.#timer?.cancel()
+    this.#givingUp.abort()
     this.#stream?.close(new Error(reason))
     const { clients, database } = this.#context
     clients.end(reason)

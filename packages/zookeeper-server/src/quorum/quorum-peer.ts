@@ -33,6 +33,7 @@ import { CannotListen } from './addresses.ts'
 import { Elections, stateNames, type Voter } from './election/elections.ts'
 import { EpochFiles } from './epoch-files.ts'
 import { Following } from './following.ts'
+import { HistoryGuard } from './history/history-guard.ts'
 import { Leading, noProposals, type ProposalSizes } from './leading.ts'
 import { mastersUnder } from './masters.ts'
 import { type MemberContext, memberLimits } from './member.ts'
@@ -85,6 +86,10 @@ export class QuorumPeer implements Voter {
   /** Index of the observer master to try first. It differs between observers. */
   #masterTurn: number
   #lostQuorumAtMs: number
+  readonly #guard: HistoryGuard
+  /** Whether this server has served clients in its current role, and until when in an earlier one. */
+  #hasServed = false
+  #servedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(
     world: ServerWorld,
@@ -98,6 +103,7 @@ export class QuorumPeer implements Voter {
     this.#role = role
     this.#settings = settings
     this.#database = role.database
+    this.#guard = new HistoryGuard(world, role.database)
     this.#stats = role.stats
     this.#clients = clients
     this.#onFailure = onFailure
@@ -129,6 +135,7 @@ export class QuorumPeer implements Voter {
 
   async start(): Promise<void> {
     this.#epochs = await this.#openEpochs()
+    await this.#guard.open()
     this.#clients.shareLimit(this.membership.currentRule.voters.size)
     this.#showMembers()
     try {
@@ -151,6 +158,7 @@ export class QuorumPeer implements Voter {
     await this.#current?.stop('shutdown of this server')
     await this.#elections.stop()
     await this.membership.written()
+    await this.#guard.close()
   }
 
   async #run(): Promise<void> {
@@ -164,6 +172,8 @@ export class QuorumPeer implements Voter {
       else await this.#follow(this.#elections.leader)
       this.#current = null
       this.#lostQuorumAtMs = this.#clock.monotonicMs()
+      if (this.#hasServed) this.#servedUntilMs = this.#lostQuorumAtMs
+      this.#hasServed = false
       // Before voting, store everything that is in memory.
       await this.#database.flush()
     }
@@ -233,7 +243,7 @@ export class QuorumPeer implements Voter {
   }
 
   betterCandidateAppeared(): void {
-    if (this.#current instanceof Leading) this.#current.betterCandidateAppeared()
+    this.#current?.betterCandidateAppeared()
   }
 
   // ---- members ----------------------------------------------------------------------------------------------------------------
@@ -360,6 +370,8 @@ export class QuorumPeer implements Voter {
       established: epoch => {
         if (this.#isDamaged) this.#replaced()
         this.#failedSyncs = 0
+        this.#hasServed = true
+        this.#guard.joined()
         this.#elections.epochEstablished(epoch)
         this.#showMembers()
         const unavailableMs = this.#clock.monotonicMs() - this.#lostQuorumAtMs
@@ -392,7 +404,7 @@ export class QuorumPeer implements Voter {
     const leader = peerOf(committed, leaderSid) ?? peerOf(lastSeen, leaderSid)
     if (leader === null)
       throw new Error(`Server ${leaderSid} was elected leader but is not in the configuration`)
-    const following = new Following(this.#context(), this.#epochs!)
+    const following = new Following(this.#context(), this.#epochs!, this.#guard, leaderSid)
     this.#current = following
     const role = this.#own.isObserver ? 'observing' : 'following'
     try {
@@ -442,6 +454,24 @@ export class QuorumPeer implements Voter {
   /** Explains why there is no leader; null if enough servers are up to elect one. */
   get missingQuorum(): string | null {
     return this.#elections.missing
+  }
+
+  /**
+   * Why this server refuses its leader; null if it does not.
+   * @internal
+   */
+  get refusal(): string | null {
+    return this.#guard.refusal
+  }
+
+  /**
+   * Whether this server has just lost its leader, and enough servers are up to elect the next.
+   * @internal
+   */
+  get isChangingLeader(): boolean {
+    const { tickMs, syncLimit } = memberLimits(this.#settings)
+    const isRecent = this.#hasServed || this.#clock.monotonicMs() - this.#servedUntilMs < syncLimit * tickMs
+    return isRecent && !this.#isStopped && this.missingQuorum === null
   }
 
   /** Whether some data on disk is corrupt and has not been replaced yet. */

@@ -1,4 +1,4 @@
-import { basename, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { assert, background, Fifo, type Log, type Quantiles } from '@vivarium/platform'
 import { counterOf, formatZxid } from '@vivarium/zookeeper-protocol'
 import type { ServerSettings } from '../settings.ts'
@@ -41,6 +41,13 @@ export class Database {
   readonly watches: Watches = new Watches()
   /** Global sessions and their timeouts, as replicated. */
   sessions = new Map<bigint, number>()
+  /** @internal */
+  onCommit: (zxid: bigint) => void = () => {}
+  /**
+   * Whether the files that the leader's database is about to replace are renamed instead of deleted.
+   * @internal
+   */
+  keepsReplacedFiles = false
   /** The newest committed transactions (`commitLogCount`). */
   readonly #committed = new Fifo<CommittedTxn>()
   readonly #world: ServerWorld
@@ -206,6 +213,7 @@ export class Database {
   /** Applies a committed transaction to the tree and the sessions, and triggers watches. */
   apply(decoded: Entry, entry: Buffer): Applied {
     const applied = this.#apply(decoded, entry)
+    this.onCommit(decoded.header.zxid)
     this.#snapshotIfDue()
     return applied
   }
@@ -296,6 +304,7 @@ export class Database {
       // The older logs are this server's own history, which may differ from the leader's. They must never be sent to a learner.
       await this.#removeLogs()
       await this.#removeSnapshotsAfter(this.tree.lastProcessedZxid)
+      this.keepsReplacedFiles = false
       this.#isRestored = false
       this.#isAbandoned = false
       this.#damage = null
@@ -309,8 +318,14 @@ export class Database {
 
   async #removeLogs(): Promise<void> {
     const { disk } = this.#world
-    for (const file of await listFiles(disk, this.#folders.logs, 'log')) await disk.remove(file.path)
+    for (const file of await listFiles(disk, this.#folders.logs, 'log')) await this.#discard(file.path)
     await disk.syncDirectory(this.#folders.logs)
+  }
+
+  #discard(path: string): Promise<void> {
+    const { disk } = this.#world
+    if (!this.keepsReplacedFiles) return disk.remove(path)
+    return disk.rename(path, join(dirname(path), `replaced.${basename(path)}`))
   }
 
   /** Resolves when no snapshot is being written. Errors go to the caller that began the snapshot. */
@@ -437,7 +452,7 @@ export class Database {
     const newer = (await listFiles(disk, this.#folders.snapshots, 'snapshot')).filter(
       file => file.zxid > zxid,
     )
-    for (const file of newer) await disk.remove(file.path)
+    for (const file of newer) await this.#discard(file.path)
     if (newer.length > 0) await disk.syncDirectory(this.#folders.snapshots)
   }
 
@@ -447,6 +462,7 @@ export class Database {
     await this.#txnLog.close()
     this.tree.reset()
     await this.#recover()
+    if (this.#isRestored) this.#fuzzyTxns = 0
     this.#isRestored = false
   }
 

@@ -3,6 +3,7 @@ import { opCode } from '@vivarium/zookeeper-protocol'
 import { Clients } from '../../src/clients/clients.ts'
 import { Membership } from '../../src/members/membership.ts'
 import { EpochFiles } from '../../src/quorum/epoch-files.ts'
+import { HistoryGuard } from '../../src/quorum/history/history-guard.ts'
 import { SessionTracker } from '../../src/sessions/session-tracker.ts'
 import { Database } from '../../src/storage/database.ts'
 import { TxnLog } from '../../src/storage/txn-log.ts'
@@ -43,6 +44,10 @@ export const plantedBugs: Record<string, () => void> = {
           void save.call(this).catch(() => {})
         },
     ),
+  'takes the snapshot of a leader with another history': () =>
+    replace(HistoryGuard.prototype, 'checkSnapshot', () => restore => restore()),
+  'truncates committed transactions for a leader with another history': () =>
+    replace(HistoryGuard.prototype, 'checkEnd', () => () => {}),
   'never saves a database': () => replace(Database.prototype, 'saveSnapshot', () => nothing),
   'forgets the epoch it has promised': () => replace(EpochFiles.prototype, 'setAccepted', () => nothing),
   'forgets the epoch it has joined': () => replace(EpochFiles.prototype, 'setCurrent', () => nothing),

@@ -6,6 +6,7 @@ import { type Ensemble, ensembleOf, type Member } from '../../../test-support/sr
 import { Requests } from '../../src/clients/requests.ts'
 import { zxidIn } from '../../src/storage/file-names.ts'
 import { paths, SimulatedClient } from './client.ts'
+import { ownZnodes, runEmptyMajority } from './empty-majority.ts'
 import { checkHistory } from './history.ts'
 import { membersIn, Operator } from './operator.ts'
 
@@ -47,6 +48,10 @@ Requests.prototype.committed = function (this: Requests, xid, code, applied, zxi
  * decides. Then all faults end, and every member must have all acknowledged writes in the guaranteed order.
  */
 export async function live(seed: number, faults: Faults = {}): Promise<Outcome> {
+  if (seed % 53 === 52) {
+    const { steps } = await runEmptyMajority(seed, { epochs: seed % 4, foreignZnodes: (seed % 7) * 4 })
+    return { steps, events: new Set(), acknowledged: ownZnodes }
+  }
   const world = new World(seed)
   const events = new Set<string>()
   const voters = seed % 4 === 0 ? 5 : 3
@@ -84,6 +89,7 @@ export async function live(seed: number, faults: Faults = {}): Promise<Outcome> 
     const isRepaired = ({ log }: Member) => log.includes('this server votes again')
     const members = await recover(world, ensemble, operator, disks, change, clients, work)
     check(members, clients)
+    for (const { log } of members) assert.doesNotMatch(log, /Refusing to follow/)
     if (members.some(isRepaired)) events.add('a damaged member is whole again')
   } catch (error) {
     const logs = ensemble.members.map(({ id, log }) => `---- server ${id}\n${log}`).join('\n')

@@ -1,0 +1,115 @@
+import { join } from 'node:path'
+import { backoff, type Timer } from '@vivarium/platform'
+import { LearnerError, type Sid } from '@vivarium/zab'
+import { counterOf, epochOf, formatZxid } from '@vivarium/zookeeper-protocol'
+import type { Database } from '../../storage/database.ts'
+import type { ServerWorld } from '../../world.ts'
+import { CommittedZnodes } from './committed-znodes.ts'
+
+/** The first commits are stored promptly, because without them a young ensemble has no history to defend. */
+const storeBackoff = { initialMs: 2, maxMs: 5_000 }
+
+/**
+ * Refuses leaders that lack committed history. Zab assumes that there are none, but a majority of servers with empty disks elects one.
+ * A log does not show how much of it is committed, so the file `committedZxid` keeps a lower bound. Apache's servers ignore it.
+ */
+export class HistoryGuard {
+  /** Why the last leader was refused; null once this server has joined one. */
+  refusal: string | null = null
+  /** A leader whose transactions did not fit this server's tree. It is asked for a snapshot, which can be compared. */
+  doubted: Sid | null = null
+  readonly #world: ServerWorld
+  readonly #database: Database
+  readonly #path: string
+  #committed = 0n
+  #stores = 0
+  #timer: Timer | null = null
+  #storing: Promise<void> = Promise.resolve()
+
+  constructor(world: ServerWorld, database: Database) {
+    this.#world = world
+    this.#database = database
+    this.#path = join(database.folders.snapshots, 'committedZxid')
+  }
+
+  async open(): Promise<void> {
+    const { disk, log } = this.#world
+    const text = (await disk.stat(this.#path)) === null ? '0' : String(await disk.readFile(this.#path))
+    if (/^[0-9a-f]{1,16}$/.test(text)) this.#committed = BigInt(`0x${text}`)
+    else log.warn(`${this.#path} is not a zxid, and will be replaced`)
+    this.#database.onCommit = zxid => this.#note(zxid)
+  }
+
+  async close(): Promise<void> {
+    this.#database.onCommit = () => {}
+    if (this.#timer !== null) this.#store()
+    await this.#storing
+  }
+
+  /** Call when this server begins to serve: its whole tree is committed then. */
+  joined(): void {
+    this.refusal = null
+    this.doubted = null
+    this.#note(this.#database.tree.lastProcessedZxid)
+  }
+
+  #note(zxid: bigint): void {
+    this.#committed = zxid
+    this.#timer ??= this.#world.clock.after(backoff(storeBackoff, this.#stores++), () => this.#store())
+  }
+
+  #store(): void {
+    const { disk, log } = this.#world
+    this.#timer?.cancel()
+    this.#timer = null
+    this.#storing = this.#storing
+      .then(() => disk.replaceFile(this.#path, formatZxid(this.#committed)))
+      .catch((error: Error) => log.warn(`Could not write ${this.#path}: ${error.message}`))
+  }
+
+  /** Only a standalone server writes in epoch 0. */
+  get #wasStandalone(): boolean {
+    return epochOf(this.#database.lastLoggedZxid) === 0n
+  }
+
+  get #committedZxid(): bigint {
+    const last = this.#database.lastLoggedZxid
+    if (this.#wasStandalone) return last
+    // A leader proposes only after it has committed all earlier epochs.
+    const proven = counterOf(last) === 0n ? 0n : last - counterOf(last)
+    return proven > this.#committed ? proven : this.#committed
+  }
+
+  /** Throws a LearnerError if the leader's history ends too early, at `zxid`. */
+  checkEnd(zxid: bigint): void {
+    if (zxid >= this.#committedZxid) return
+    this.#refuseFor(new CommittedZnodes(this.#database.tree, this.#committedZxid).missingAfter(zxid))
+  }
+
+  /** Runs `restore`, which replaces the tree in memory with the leader's. Rejects with a LearnerError if that must not be stored. */
+  async checkSnapshot(restore: () => Promise<void>): Promise<void> {
+    const { tree } = this.#database
+    const own = new CommittedZnodes(tree, this.#committedZxid)
+    const wasStandalone = this.#wasStandalone
+    await restore()
+    this.#refuseFor(own.missingIn(tree))
+    if (!own.areAllGoneIn(tree)) return
+    if (wasStandalone) this.#refuseFor('all znodes from the time as a standalone server')
+    // Clients may have deleted them all while this server was down, but nothing proves that.
+    this.#world.log.warn('The leader has none of this server’s znodes: keeping the old files as replaced.*')
+    this.#database.keepsReplacedFiles = true
+  }
+
+  #refuseFor(missing: string | null): void {
+    if (missing === null) return
+    const { snapshots, logs } = this.#database.folders
+    const refusal =
+      `Refusing to follow a leader that lacks committed data: ${missing}. The other servers have another history, probably because ` +
+      'they started with empty disks. Fix: to keep this server’s data, leave it running, stop the others, move their version-2 ' +
+      'directories away, and start them one by one, each after the previous one is ready. To discard it, stop this server and move ' +
+      `${[...new Set([snapshots, logs])].join(' and ')} away`
+    if (refusal !== this.refusal) this.#world.log.named('Learner').error(refusal)
+    this.refusal = refusal
+    throw new LearnerError(`the leader lacks ${missing}`)
+  }
+}
