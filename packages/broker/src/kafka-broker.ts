@@ -16,10 +16,11 @@ import {
   type Random,
 } from '@vivarium/platform'
 import { ZooKeeperError, errorCode as zooKeeperErrorCode } from '@vivarium/zookeeper-client'
-import { notReadyBecause, type Phase, problemsOf } from './admin/condition.ts'
+import { type Phase, problemsOf, Readiness } from './admin/condition.ts'
 import { brokerMetrics, type ProcessUse } from './admin/metrics.ts'
 import { stoppingProgress } from './admin/stopping.ts'
 import type { Broker, BrokerWorld } from './broker.ts'
+import { awaitReplicas } from './cluster/await-replicas.ts'
 import { BrokerChannels } from './cluster/broker-channels.ts'
 import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
@@ -113,6 +114,9 @@ export class KafkaBroker implements Broker {
   readonly #directories: readonly DirectorySetting[]
   readonly #locks: FileLock[] = []
   #registration: BrokerRegistration | null = null
+  readonly #readiness = new Readiness(this)
+  /** The reason why a graceful shutdown does not move the leaders yet. */
+  #shutdownDelay: string | null = null
   #id: number
   #clusterId = ''
   #isStarted = false
@@ -221,13 +225,16 @@ export class KafkaBroker implements Broker {
 
   /** Reasons why the broker is not ready for clients. Empty if it is. */
   notReadyBecause(): string[] {
-    if (this.#isStopped && this.#isStarted) return [stoppingProgress(this)]
-    return notReadyBecause(this.#phase, this)
+    if (this.#shutdownDelay !== null) return [`The broker is shutting down: ${this.#shutdownDelay}.`]
+    if (this.#isStopped) return [this.#isStarted ? stoppingProgress(this) : 'The broker is shutting down.']
+    if (!this.#isStarted)
+      return ['The broker is starting: it is loading its logs or registering in ZooKeeper.']
+    return [...this.#registration!.problems, ...this.#readiness.reasons()]
   }
 
   /** Describes each problem that an operator should look at. */
   problems(): string[] {
-    return this.#isStarted ? problemsOf(this) : []
+    return this.#isStarted ? [...this.#registration!.problems, ...problemsOf(this)] : []
   }
 
   /** Resolves when the broker is registered and accepts requests. Rejects with an error that tells the operator what to fix. */
@@ -311,7 +318,11 @@ export class KafkaBroker implements Broker {
     await this.features.start()
     const ports = await this.#listeners.start()
     const { losses } = this.replicas
-    const registration = new BrokerRegistration(this, { ports, mayLackRecords: () => losses.exist })
+    const registration = new BrokerRegistration(this, {
+      ports,
+      mayLackRecords: () => losses.exist,
+      onTaken: () => losses.assume(this.settings.logDirs),
+    })
     this.#registration = registration
     losses.onNoted = () =>
       background(registration.update(), error =>
@@ -393,7 +404,14 @@ export class KafkaBroker implements Broker {
     this.#isStopped = true
     const log = this.log.named('kafka.server.KafkaServer')
     log.info(`[KafkaServer id=${this.#id}] shutting down`)
-    if (this.settings.values['controlled.shutdown.enable']) await handOver(this)
+    this.#registration?.announceShutdown()
+    if (this.settings.values['controlled.shutdown.enable']) {
+      await awaitReplicas(this, text => {
+        this.#shutdownDelay = text
+      })
+      this.#shutdownDelay = null
+      await handOver(this)
+    }
     await this.#close()
     log.info(`[KafkaServer id=${this.#id}] shut down completed`)
   }

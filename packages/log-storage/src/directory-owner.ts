@@ -43,7 +43,7 @@ export async function checkOwner(
     throw new LogDirectoryError(
       path,
       `it belongs to cluster ${owner.clusterId}, but the ensemble in zookeeper.connect holds cluster ${clusterId}`,
-      'check zookeeper.connect; a broker must not bring data from another cluster',
+      'if ZooKeeper has lost its data, mount its volumes again or restore its dataDir from a backup; otherwise check zookeeper.connect. Do not delete meta.properties: the topics are defined only in ZooKeeper',
     )
   }
 }

@@ -45,6 +45,11 @@ export interface Disk {
    * `timeoutMs`. Missing where calls do not compete for threads.
    */
   isolated?(timeoutMs: number): FileAccess
+  /**
+   * Device and inode, in which a copy differs from its original.
+   * @internal
+   */
+  fileId?(path: string): Promise<string>
 }
 
 /** The basic operations of a Disk. */

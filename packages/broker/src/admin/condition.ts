@@ -4,22 +4,52 @@ import { diskProblems } from './disk-faults.ts'
 /** The broker's lifecycle phase. */
 export type Phase = 'starting' | 'running' | 'stopping'
 
-/** Reasons why the broker is not ready for clients. Empty if it is. */
-export function notReadyBecause(phase: Phase, { zookeeper, earlyRequests }: Broker): string[] {
-  if (phase === 'starting')
-    return ['The broker is starting: it is loading its logs or registering in ZooKeeper.']
-  if (phase === 'stopping') return ['The broker is shutting down.']
-  const reasons: string[] = []
-  if (!zookeeper.isConnected) reasons.push('The broker has lost its connection to ZooKeeper.')
-  if (!earlyRequests.isClusterKnown)
-    reasons.push('No controller has sent the cluster metadata to the broker yet, so clients have to wait.')
-  return reasons
+/** Decides whether a running broker is ready: whether clients can use it, and a rolling restart may go on to the next. */
+export class Readiness {
+  readonly #broker: Broker
+  /** The broker epoch in which it has caught up. From then on, failures of other servers do not make it unready. */
+  #caughtUpEpoch: number | null = null
+
+  constructor(broker: Broker) {
+    this.#broker = broker
+  }
+
+  /** Reasons why the broker is not ready. Empty if it is. */
+  reasons(): string[] {
+    const { zookeeper, earlyRequests, epoch } = this.#broker
+    if (zookeeper.mustHaveExpired) return ['The broker has lost its connection to ZooKeeper.']
+    if (!earlyRequests.isClusterKnown)
+      return ['No controller has sent the cluster metadata to the broker yet, so clients have to wait.']
+    const reasons = this.#caughtUpEpoch === epoch ? [] : catchingUp(this.#broker)
+    if (reasons.length === 0) this.#caughtUpEpoch = epoch
+    return reasons
+  }
+}
+
+/** Ignores replicas that cannot catch up, because they or their leaders are offline, and those that a reassignment is adding. */
+function catchingUp({ id, metadata, replicas }: Broker): string[] {
+  let behind = 0
+  for (const {
+    topic,
+    partition,
+    leader,
+    isr,
+    replicas: assigned,
+    offlineReplicas,
+  } of metadata.partitions()) {
+    if (!assigned.includes(id) || isr.includes(id) || offlineReplicas.includes(id)) continue
+    if (metadata.isAlive(leader) && !replicas.partition(topic, partition)?.state.adding.includes(id)) behind++
+  }
+  return behind === 0
+    ? []
+    : [`Replicas on this broker that are outside the ISR and have to catch up: ${behind}.`]
 }
 
 /** Describes the problems that an operator should look at. The broker keeps running. */
-export function problemsOf({ zookeeper, replicas, tiered, hanging, sharing }: Broker): string[] {
-  const problems: string[] = []
-  if (!zookeeper.isConnected) problems.push('The connection to ZooKeeper is lost.')
+export function problemsOf(broker: Broker): string[] {
+  const { zookeeper, replicas, tiered, hanging, sharing } = broker
+  const problems = catchingUp(broker)
+  if (!zookeeper.isConnected) problems.push(zookeeper.dataLoss ?? 'The connection to ZooKeeper is lost.')
   for (const { path, failure, damaged } of replicas.directories()) {
     if (failure !== null) problems.push(`The log directory ${path} has failed: ${failure.message}`)
     else if (damaged.length > 0)

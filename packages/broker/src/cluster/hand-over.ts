@@ -1,10 +1,13 @@
 import { controlledShutdown, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
+import { stayingBrokers } from './await-replicas.ts'
 
 const requestVersion = 3
 /** Maximum backoff between controlled shutdown requests. */
 const maxBackoffMs = 1000
+const reconnectMs = 2000
+const pollMs = 50
 
 /**
  * Controlled shutdown, the first step of a graceful shutdown: asks the controller to move leadership of this broker's partitions to
@@ -12,7 +15,7 @@ const maxBackoffMs = 1000
  * this retries as often as the settings allow, or as long as leaders keep moving.
  */
 export async function handOver(broker: Broker): Promise<void> {
-  const { settings, clock, zookeeper, metadata } = broker
+  const { settings, clock, zookeeper } = broker
   const log = broker.log.named('kafka.server.KafkaServer')
   const name = `[KafkaServer id=${broker.id}]`
   const backoffMs = settings.values['controlled.shutdown.retry.backoff.ms']
@@ -21,6 +24,9 @@ export async function handOver(broker: Broker): Promise<void> {
   let fewest = leadersToMove(broker)
   let hasWarned = false
   while (broker.epoch >= 0 && clock.monotonicMs() < endMs) {
+    // A restart of a ZooKeeper server interrupts the connection only briefly.
+    for (let waitedMs = 0; !zookeeper.isConnected && waitedMs < reconnectMs; waitedMs += pollMs)
+      await sleep(clock, pollMs)
     if (!zookeeper.isConnected) {
       return log.warn(`${name} is stopping without a controlled shutdown: ZooKeeper is unreachable`)
     }
@@ -28,19 +34,24 @@ export async function handOver(broker: Broker): Promise<void> {
     if (problem === null) return log.info(`${name} Controlled shutdown request returned successfully`)
     if (!hasWarned) log.warn(`${name} has not moved its partition leaders yet: ${problem}`)
     hasWarned = true
-    // There is no other broker that could take over.
-    if (metadata.liveBrokers().length <= 1) return
+    const staying = await stayingBrokers(broker)
     const left = leadersToMove(broker)
+    // There is no other broker that could take over.
+    if (staying.size === 0 || (left > 0 && leadersToMove(broker, id => staying.has(id)) === 0)) return
     if (left < fewest) endMs = clock.monotonicMs() + maxWaitMs
     fewest = Math.min(fewest, left)
     await sleep(clock, Math.min(maxBackoffMs, backoffMs))
   }
 }
 
-/** How many partitions this broker leads that have other replicas. */
-export function leadersToMove({ replicas }: Broker): number {
+/** How many partitions this broker leads that have a replica on a possible successor. */
+export function leadersToMove(
+  { id, replicas }: Broker,
+  isSuccessor = (other: number) => other !== id,
+): number {
   let count = 0
-  for (const { isLeader, state } of replicas.partitions()) if (isLeader && state.replicas.length > 1) count++
+  for (const { isLeader, state } of replicas.partitions())
+    if (isLeader && state.replicas.some(isSuccessor)) count++
   return count
 }
 

@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { randomUuid } from '@vivarium/kafka-protocol'
-import { type Clock, ConfigError, type Disk, type Log, sleep } from '@vivarium/platform'
+import { background, type Clock, ConfigError, type Disk, type Log, sleep } from '@vivarium/platform'
 import type { SessionSecret } from '@vivarium/zookeeper-client'
 import type { BrokerSettings } from '../settings.ts'
 import { featuresOf } from './cluster-features.ts'
@@ -75,6 +75,13 @@ export class BrokerRegistration {
   readonly #ports: ReadonlyMap<string, number>
   /** Whether this broker may have lost records, which controllers must take into account. */
   readonly #mayLackRecords: () => boolean
+  readonly #onTaken: () => void
+  #isStopping = false
+  /**
+   * Why the running broker is not registered; empty if it is.
+   * @internal
+   */
+  problems: readonly string[] = []
 
   /** The broker must hold the lock of its log directories, so that no other broker uses the session file. */
   constructor(
@@ -82,12 +89,14 @@ export class BrokerRegistration {
     {
       ports = new Map(),
       mayLackRecords = () => false,
-    }: { ports?: ReadonlyMap<string, number>; mayLackRecords?: () => boolean } = {},
+      onTaken = () => {},
+    }: { ports?: ReadonlyMap<string, number>; mayLackRecords?: () => boolean; onTaken?: () => void } = {},
   ) {
     this.#broker = broker
     this.#log = broker.log.named('kafka.zk.KafkaZkClient')
     this.#sessionFile = new SessionFile(broker.settings.logDirs[0]!, { disk: broker.disk, log: this.#log })
     this.#ports = ports
+    this.#onTaken = onTaken
     this.#mayLackRecords = mayLackRecords
   }
 
@@ -100,11 +109,35 @@ export class BrokerRegistration {
   async register(): Promise<number> {
     this.#broker.zookeeper.onSession({
       name: 'the broker registration',
-      onRenewed: async () => {
-        await this.#registerOnce()
+      onExpired: () => {
+        this.problems = ['The broker is not registered: its ZooKeeper session has expired.']
       },
+      onRenewed: () => this.#registerInNewSession(),
     })
     return this.#registerOnce()
+  }
+
+  /** Retries as long as another process has this broker's id. */
+  async #registerInNewSession(): Promise<void> {
+    while (!this.#isStopping) {
+      try {
+        await this.#registerOnce()
+        this.problems = []
+        return
+      } catch (error) {
+        this.problems = [`The broker is not registered: ${(error as Error).message}`]
+        if (!(error instanceof ConfigError)) throw error
+        this.#log.error(this.problems[0]!)
+      }
+    }
+  }
+
+  /** @internal */
+  announceShutdown(): void {
+    this.#isStopping = true
+    background(this.update(), error =>
+      this.#log.info(`Other brokers were not told of the shutdown: ${error.message}`),
+    )
   }
 
   /**
@@ -117,6 +150,8 @@ export class BrokerRegistration {
 
   /** Rewrites the registration, because something in it has changed. */
   async update(): Promise<void> {
+    // The znode may belong to another process.
+    if (this.#epoch < 0 || this.problems.length > 0) return
     await this.#broker.zookeeper.setData(paths.broker(this.#broker.id), this.#data())
   }
 
@@ -128,6 +163,7 @@ export class BrokerRegistration {
         rack: settings.values['broker.rack'],
         features: featuresOf(settings),
         mayLackRecords: this.#mayLackRecords(),
+        isStopping: this.#isStopping,
       },
       clock.wallMs(),
     )
@@ -196,14 +232,12 @@ export class BrokerRegistration {
     const { ephemeralOwner } = stat
     if (ephemeralOwner === zookeeper.sessionId || ephemeralOwner === zookeeper.earlierSessionId) return stat
     if (ephemeralOwner === former?.id && (await this.#isAtOwnAddress(path))) return stat
+    if (this.#epoch >= 0 && Number(stat.czxid) !== this.#epoch) this.#onTaken()
     if (await this.#hasGone(path)) return null
     throw this.#taken()
   }
 
-  /**
-   * Whether the znode lists this broker's own addresses. This broker is listening on them, so no other can be. The check stops a
-   * copy of the log directory, started elsewhere, from ending the session of the original.
-   */
+  /** Whether the znode lists this broker's own addresses. This also tells a clone from its original on systems without a boot id. */
   async #isAtOwnAddress(path: string): Promise<boolean> {
     const { zookeeper, id } = this.#broker
     const entry = await zookeeper.read(path)

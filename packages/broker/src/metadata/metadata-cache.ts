@@ -76,6 +76,12 @@ export class MetadataCache {
     return this.#topics.keys()
   }
 
+  /** @internal */
+  *partitions(): Generator<CachedPartition & { topic: string; partition: number }> {
+    for (const [topic, { partitions }] of this.#topics)
+      for (const [partition, state] of partitions) yield { topic, partition, ...state }
+  }
+
   /** The name of the topic with this id; null if it is unknown. */
   topicName(topicId: string): string | null {
     return this.#names.get(topicId) ?? null

@@ -1,9 +1,10 @@
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { Disk, Log } from '@vivarium/platform'
 import type { SessionSecret } from '@vivarium/zookeeper-client'
 
 // Apache's broker has no such file, and ignores ours.
 const fileName = '.zookeeper-session'
+const bootIdFile = '/proc/sys/kernel/random/boot_id'
 
 /**
  * Stores a broker's ZooKeeper session in its first log directory. The session and registration of a killed broker last until they
@@ -22,20 +23,35 @@ export class SessionFile {
 
   /** Writes the file. If that fails, only the next restart after a crash takes longer. */
   async write({ id, password }: SessionSecret): Promise<void> {
-    const text = JSON.stringify({ id: id.toString(16), password: password.toString('hex') })
     try {
+      const text = JSON.stringify({
+        id: id.toString(16),
+        password: password.toString('hex'),
+        lock: await this.#lockIdentity(),
+      })
       await this.#disk.replaceFile(this.#path, text, { isSecret: true })
     } catch (error) {
       this.#log.warn(`Could not write ${this.#path}`, error)
     }
   }
 
-  /** Returns null if the file is missing or unreadable. */
+  /**
+   * Identifies the directory that this broker has locked, and the running kernel that grants the lock. Only if the file's writer held
+   * the same lock is it certainly dead. A clone of a machine or volume has the same files and settings as the running original.
+   */
+  async #lockIdentity(): Promise<string> {
+    const disk = this.#disk
+    const bootId =
+      (await disk.stat(bootIdFile)) === null ? '' : String(await disk.readFile(bootIdFile)).trim()
+    return `${bootId} ${(await disk.fileId?.(dirname(this.#path))) ?? ''}`
+  }
+
+  /** Returns null if the file is missing or unreadable, or if its writer may still be running. */
   async read(): Promise<SessionSecret | null> {
     try {
-      const { id, password } = JSON.parse((await this.#disk.readFile(this.#path)).toString('utf8'))
+      const { id, password, lock } = JSON.parse((await this.#disk.readFile(this.#path)).toString('utf8'))
       const secret = { id: BigInt(`0x${id}`), password: Buffer.from(password, 'hex') }
-      if (secret.password.length === 16) return secret
+      if (secret.password.length === 16) return lock === (await this.#lockIdentity()) ? secret : null
       throw new Error('the password is not 16 bytes long')
     } catch (error) {
       if ((error as NodeJS.ErrnoException).code !== 'ENOENT')

@@ -186,6 +186,11 @@ export interface BrokerZnode {
   features: { readonly [name: string]: { min_version: number; max_version: number } }
   /** Whether its machine went down, so that records may be missing. An extension: Apache's controllers ignore the field. */
   mayLackRecords: boolean
+  /**
+   * Set during a graceful shutdown, so that other brokers do not wait for this one.
+   * @internal
+   */
+  isStopping?: boolean
 }
 
 export function writeBroker(broker: BrokerZnode, wallMs: number): string {
@@ -205,6 +210,7 @@ export function writeBroker(broker: BrokerZnode, wallMs: number): string {
     timestamp: String(wallMs),
     ...(broker.rack === null ? {} : { rack: broker.rack }),
     ...(broker.mayLackRecords ? { may_lack_records: true } : {}),
+    ...(broker.isStopping ? { stopping: true } : {}),
   })
 }
 
@@ -244,7 +250,7 @@ export function readBroker(id: number, data: Buffer | null): BrokerZnode {
       port: Number(match[3]),
     }
   })
-  return { endpoints, rack, features, mayLackRecords }
+  return { endpoints, rack, features, mayLackRecords, ...(json.stopping === true && { isStopping: true }) }
 }
 
 // ---- /brokers/topics/<topic> -------------------------------------------------------------------------------------------

@@ -1,4 +1,4 @@
-import { background, type Clock, type Log, type Network, type Random } from '@vivarium/platform'
+import { background, type Clock, type Log, type Network, type Random, type Timer } from '@vivarium/platform'
 import {
   type ClientAccess,
   errorCode,
@@ -12,6 +12,7 @@ import {
 } from '@vivarium/zookeeper-client'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import { maxZnodeBytes } from './limits.ts'
+import { dataLossOf } from './lost-ensemble.ts'
 import type { Acl } from './zookeeper-acl.ts'
 import { aclOf } from './zookeeper-layout.ts'
 
@@ -35,6 +36,8 @@ export interface ZooKeeperSessionOptions {
 
 /** Backoff after ZooKeeper has rejected the broker's credentials. Source: ZooKeeperClient of Apache Kafka. */
 const loginRetryMs = 1_000
+/** How often a disconnected broker looks for the cause. */
+const diagnosisMs = 10_000
 
 /** Called when a session expires and is replaced. Listeners are called in the order in which they were added. */
 export interface SessionListener {
@@ -63,6 +66,12 @@ export class ZooKeeperSession {
   #isStarting = false
   /** When the connection was lost; null while there is one, and before the first. */
   #lostMs: number | null = null
+  #diagnosis: Timer | null = null
+  /**
+   * Advice for the operator, if the connection is lost because ZooKeeper has lost data.
+   * @internal
+   */
+  dataLoss: string | null = null
 
   constructor(options: ZooKeeperSessionOptions) {
     this.#options = options
@@ -156,6 +165,7 @@ export class ZooKeeperSession {
   /** Ends the session and deletes its ephemeral znodes. */
   async close(): Promise<void> {
     this.#isClosed = true
+    this.#diagnosis?.cancel()
     await this.#client.close()
   }
 
@@ -251,12 +261,28 @@ export class ZooKeeperSession {
       this.#count(state)
       if (client !== this.#client || this.#isClosed) return
       this.#lostMs = state === 'connected' ? null : (this.#lostMs ?? clock.monotonicMs())
+      this.#diagnosis?.cancel()
+      if (state === 'connected') this.dataLoss = null
+      else if (state === 'connecting') this.#diagnosis = clock.every(diagnosisMs, () => this.#diagnose())
       if (state === 'expired') this.#beginRenewal()
       // The operator may be changing the users of the ensemble right now.
       else if (state === 'auth-failed' && this.#wasConnected)
         clock.after(loginRetryMs, () => this.#beginRenewal())
     })
     return client
+  }
+
+  #diagnose(): void {
+    const { connect, sessionTimeoutMs, access, network, clock, random } = this.#options
+    const fresh = new ZooKeeper({ connect, sessionTimeoutMs, network, clock, random, ...access })
+    const checked = dataLossOf(fresh, this.#client.lastZxid, diagnosisMs / 2).then(loss => {
+      if (loss === null || this.isConnected) return
+      // Each check is a transaction, and with enough of them the empty ensemble would accept this broker.
+      this.#diagnosis?.cancel()
+      this.dataLoss = loss
+      this.#log.error(loss)
+    })
+    background(checked, error => this.#log.warn(`ZooKeeper is still unreachable: ${error.message}`))
   }
 
   #count(state: ZooKeeper['state']): void {

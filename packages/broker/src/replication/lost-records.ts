@@ -76,6 +76,14 @@ export class LostRecords {
     return mayLack || (await exists(lossFile))
   }
 
+  /**
+   * Call when another process has used this broker's id: it may have acknowledged records that are not here.
+   * @internal
+   */
+  assume(folders: readonly string[]): void {
+    for (const folder of folders) this.#folders.add(folder)
+  }
+
   /** Call when a controller has sent roles to this run of the broker, because it has then taken the losses into account. */
   async noted(): Promise<void> {
     if (!this.exist) return

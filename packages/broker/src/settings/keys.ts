@@ -130,6 +130,7 @@ export const brokerKeys = {
   'controlled.shutdown.enable': boolean(true, 'Whether a broker moves leadership of its partitions to other brokers during a graceful shutdown.'),
   'controlled.shutdown.max.retries': int(3, 'How many times to retry a controlled shutdown before stopping anyway.'),
   'controlled.shutdown.retry.backoff.ms': long(5000, 'Backoff between retries of a controlled shutdown.'),
+  'vivarium.shutdown.max.wait.ms': long(600000, 'How long a graceful shutdown waits for other replicas to catch up, if it would take a partition below min.insync.replicas.', { min: 0 }),
   'vivarium.fast.failover.enable': boolean(true, 'Fast failover: whether partitions get new leaders as soon as a broker has crashed, instead of when its ZooKeeper session expires. Works only while it is enabled on every broker.'),
   'vivarium.fast.failover.timeout.ms': int(null, 'How long a broker may miss heartbeats, because it is frozen, unreachable or its disk hangs, before the others suspect it. Default: a twelfth of zookeeper.session.timeout.ms, at least 1500. 0 on any broker: only crashes are noticed.', { min: 0 }),
   'controller.socket.timeout.ms': int(30000, 'How long the controller waits for a broker’s response.'),

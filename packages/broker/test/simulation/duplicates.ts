@@ -1,5 +1,5 @@
 import type { World } from '@vivarium/simulator'
-import { SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
+import { brokerPort, SimulatedBroker } from '../../../test-support/src/simulation/cluster.ts'
 import { paths } from '../../src/metadata/zookeeper-layout.ts'
 
 const sessionFile = '/kafka/.zookeeper-session'
@@ -20,7 +20,11 @@ export class Duplicates {
   start(original: SimulatedBroker, { hasCopiedSession }: { hasCopiedSession: boolean }): SimulatedBroker {
     const { id } = original
     const host = `10.0.30.${this.#started.length + 1}`
-    const duplicate = new SimulatedBroker(id, this.#world, original.settings, host)
+    // A clone of the machine also advertises the original's address.
+    const cloned = hasCopiedSession && {
+      'advertised.listeners': `PLAINTEXT://${original.host}:${brokerPort}`,
+    }
+    const duplicate = new SimulatedBroker(id, this.#world, { ...original.settings, ...cloned }, host)
     const session = this.#world.machine(original.host).disk.textOf(sessionFile)
     if (hasCopiedSession && session !== null) this.#world.machine(host).disk.install(sessionFile, session)
     duplicate.onCreated = ({ zookeeper }) => {

@@ -67,6 +67,21 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
     right: 'if (epochs.get(id) !== epoch) fenced.delete(id)',
     wrong: 'if (!epochs.has(id)) fenced.delete(id)',
   },
+  'is ready before it has caught up': {
+    file: 'broker/src/admin/condition.ts',
+    right: 'this.#caughtUpEpoch === epoch ? []',
+    wrong: 'true ? []',
+  },
+  'shuts down before another replica has caught up': {
+    file: 'broker/src/cluster/await-replicas.ts',
+    right: 'if (awaited.size === 0) return',
+    wrong: 'return',
+  },
+  'lets a clone end the session of its original': {
+    file: 'broker/src/metadata/session-file.ts',
+    right: 'lock === (await this.#lockIdentity()) ? secret : null',
+    wrong: 'secret',
+  },
   'stays fenced although it is running': {
     file: 'broker/src/failover/verdicts.ts',
     right: "return 'register'",
@@ -181,6 +196,8 @@ const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0
   'keeps the offsets of aborted transactions': ['hasTransactions'],
   'tells readers of no aborted transaction': ['hasTransactions'],
   'executes a request that was delayed on an abandoned connection': ['isAboutExactlyOnce'],
+  'is ready before it has caught up': ['isAboutRestarts'],
+  'shuts down before another replica has caught up': ['isAboutRestarts'],
   'does not sync the commits of a synced topic': ['isAboutExactlyOnce'],
   'aborts a transaction that its coordinator knows': ['hasTransactions'],
   'lets the last leader of a share group go on': ['hasJobs'],

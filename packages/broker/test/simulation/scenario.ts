@@ -21,6 +21,7 @@ import { Namesakes } from './namesakes.ts'
 import { maintenanceLimits, Operator } from './operator.ts'
 import { groupLimits, Readers } from './readers.ts'
 import { hasFailedDirectory, isTidy, isWhole, replicasOf } from './replicas.ts'
+import { rollingRestartSettings, runRollingRestart } from './rolling-restart.ts'
 import { Traffic, topics } from './traffic.ts'
 
 export interface Outcome {
@@ -56,7 +57,7 @@ const recoveryMs = 60_000
 export async function live(seed: number): Promise<Outcome> {
   const features = featuresOf(seed)
   if (!hasRequiredFeatures(features)) return { steps: 0, events: new Set(), acknowledged: 0 }
-  const focus = features.isAboutExactlyOnce ? { settings: exactlyOnceSettings, run: runExactlyOnce } : null
+  const focus = focusOf(features)
   const cluster = clusterOf(features.brokers, new World(seed), {
     servers: features.servers,
     settings: focus?.settings ?? {
@@ -87,6 +88,11 @@ export async function live(seed: number): Promise<Outcome> {
     const hint = `replay with SEED=${seed} (LOGS=1 shows what the servers logged)`
     throw new Error([hint, ...failures.slice(0, 1)].join('\n'), { cause: error })
   }
+}
+
+function focusOf({ isAboutExactlyOnce, isAboutRestarts }: Features) {
+  if (isAboutExactlyOnce) return { settings: exactlyOnceSettings, run: runExactlyOnce }
+  return isAboutRestarts ? { settings: rollingRestartSettings, run: runRollingRestart } : null
 }
 
 async function run(cluster: SimulatedCluster, features: Features, events: Set<string>) {

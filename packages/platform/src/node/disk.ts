@@ -101,6 +101,7 @@ export const nodeDisk: Disk = {
     orNull(
       stat(path).then(s => ({ sizeBytes: s.size, modifiedMs: s.mtimeMs, isDirectory: s.isDirectory() })),
     ),
+  fileId: path => stat(path, { bigint: true }).then(({ dev, ino }) => `${dev}:${ino}`),
   statAll: async folder => (await orNull(statAll(folder))) ?? new Map(),
   syncDirectory: async path => {
     // Windows cannot sync a directory (EPERM). NTFS journals directory changes itself.

@@ -1,0 +1,16 @@
+import { describeLogDirs, errorCode, errorName } from '@vivarium/kafka-protocol'
+import type { Broker } from '../broker.ts'
+import { partitionKey } from '../coordination/topic-partitions.ts'
+
+/** Asks a broker for the bytes of its replicas, by `partitionKey`. */
+export async function replicaSizes({ channels }: Broker, id: number): Promise<Map<string, number>> {
+  const options = { timeoutMs: 5_000, purpose: 'sizes' }
+  const response = await channels.request(id, describeLogDirs, 3, { topics: null }, options)
+  if (response.errorCode !== errorCode.NONE)
+    throw new Error(`broker ${id} answered DescribeLogDirs with ${errorName(response.errorCode)}`)
+  const sizes = new Map<string, number>()
+  for (const { name: topic, partitions } of response.results.flatMap(({ topics }) => topics))
+    for (const { partitionIndex: partition, partitionSize, isFutureKey } of partitions)
+      if (!isFutureKey) sizes.set(partitionKey({ topic, partition }), partitionSize)
+  return sizes
+}
