@@ -12,6 +12,7 @@ import type { EntityConfigs } from './metadata/entity-configs.ts'
 import type { MetadataCache } from './metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from './metrics/broker-metrics.ts'
+import type { Rebalancer } from './rebalance/rebalancer.ts'
 import type { FetchSessions } from './replication/fetch-sessions.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { EarlyRequests } from './requests/early-requests.ts'
@@ -69,6 +70,8 @@ export interface Broker extends BrokerWorld {
   readonly tiered: TieredStorage | null
   readonly fetchSessions: FetchSessions
   readonly controller: Controller
+  /** @internal */
+  readonly rebalancer: Rebalancer
   readonly configs: EntityConfigs
   readonly security: Security
   readonly groups: GroupCoordinator

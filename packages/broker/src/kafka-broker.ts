@@ -47,6 +47,7 @@ import { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import { BrokerMetrics } from './metrics/broker-metrics.ts'
 import { Listeners } from './network/listeners.ts'
 import { followLastBackup } from './recovery/last-backup.ts'
+import { Rebalancer } from './rebalance/rebalancer.ts'
 import { FetchSessions } from './replication/fetch-sessions.ts'
 import { ReplicaManager } from './replication/replica-manager.ts'
 import { EarlyRequests } from './requests/early-requests.ts'
@@ -107,6 +108,8 @@ export class KafkaBroker implements Broker {
   /** @internal */
   readonly lastBackupMs: () => number
   readonly controller: Controller
+  /** @internal */
+  readonly rebalancer: Rebalancer
   readonly #openStore: (remote: RemoteStore) => Promise<ObjectStore>
   readonly #listeners: Listeners
   readonly #crashDetector: CrashDetector
@@ -179,6 +182,7 @@ export class KafkaBroker implements Broker {
     this.hanging = new HangingTransactions(this)
     this.lastBackupMs = followLastBackup(this.zookeeper, this.log)
     this.controller = new Controller(this)
+    this.rebalancer = new Rebalancer(this)
     this.#crashDetector = new CrashDetector(this)
     this.#refutation = new Refutation(this, {
       registerAgain: () => this.#registration!.registerAgain(),
@@ -316,6 +320,7 @@ export class KafkaBroker implements Broker {
     this.shareStates.start()
     this.transactions.start()
     await this.features.start()
+    await this.rebalancer.start()
     const ports = await this.#listeners.start()
     const { losses } = this.replicas
     const registration = new BrokerRegistration(this, {
@@ -437,6 +442,7 @@ export class KafkaBroker implements Broker {
     this.shareStates.stop()
     this.transactions.stop()
     this.hanging.stop()
+    this.rebalancer.stop()
     this.controller.stop()
     this.configs.stop()
     this.features.stop()

@@ -1,6 +1,6 @@
 import { api, array, bool, int16, int32, int64, string } from './schema.ts'
 
-// Requests between Vivarium's brokers. ApiVersions does not list them.
+// Requests of Vivarium's own brokers and tools. ApiVersions does not list them for other clients.
 
 /**
  * Asks a broker what it knows about these producers, as a transaction coordinator and as a replica. Unlike ListTransactions, the
@@ -51,4 +51,39 @@ export const resignReplicas = api(
     partitions: array({ topic: string(), partition: int32(), leaderEpoch: int32(), successor: int32() }),
   },
   { throttleTimeMs: int32(), errorCode: int16() },
+)
+
+/** Controls the rebalancer of Vivarium's controller, and returns its status. */
+export const rebalance = api(
+  { key: 20_030, name: 'Rebalance', versions: [0, 0], flexibleFrom: 0 },
+  {
+    /** `start`, `undrain` or `cancel`; empty for the status alone. */
+    action: string(),
+    /** The brokers to drain or undrain. */
+    brokers: array(int32()),
+    /** Bytes/s that each broker may receive; 0 for the configured rate. */
+    throttle: int64(),
+    validateOnly: bool(),
+  },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    /** Why the request was refused, or why the rebalance is waiting; otherwise empty. */
+    problem: string(),
+    /** `running`, `cancelled` or `done`. */
+    state: string(),
+    drained: array(int32()),
+    partitionsLeft: int32(),
+    bytesLeft: int64(),
+    /** The plan of `start`. */
+    moves: array({
+      topic: string(),
+      partition: int32(),
+      from: array(int32()),
+      to: array(int32()),
+      bytes: int64(),
+    }),
+    /** Its effect, as pairs of the values before and after. */
+    brokers: array({ id: int32(), replicas: array(int32()), leaders: array(int32()), bytes: array(int64()) }),
+  },
 )

@@ -58,6 +58,8 @@ export function problemsOf(broker: Broker): string[] {
       )
   }
   problems.push(...diskProblems(replicas))
+  const { problem } = broker.rebalancer.status
+  if (problem !== '') problems.push(`The rebalance is waiting: ${problem}`)
   let refusing = 0
   let behind = 0
   for (const { isLeader, isr, effectiveMinIsr, isUnderReplicated } of replicas.partitions()) {

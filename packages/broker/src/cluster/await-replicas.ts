@@ -51,9 +51,7 @@ function neededReplicas({ id: own, replicas, metadata }: Broker): { id: number; 
     const known = metadata.partition(local.topic, local.partition)
     if (known === null || known.leader < 0) return []
     if (!known.isr.includes(own) || known.isr.length > local.effectiveMinIsr) return []
-    return known.replicas
-      .filter(id => !known.isr.includes(id) && !known.offlineReplicas.includes(id))
-      .map(id => ({ id, key: partitionKey(local) }))
+    return known.replicas.filter(id => !known.isr.includes(id)).map(id => ({ id, key: partitionKey(local) }))
   })
 }
 

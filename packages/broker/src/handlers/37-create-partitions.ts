@@ -8,7 +8,12 @@ import {
   znodeSizeProblem,
 } from '../metadata/limits.ts'
 import { assignReplicas } from '../metadata/replica-assignment.ts'
-import { assignmentProblem, assignOrReject, type Refusal } from '../metadata/topic-creation.ts'
+import {
+  assignableBrokers,
+  assignmentProblem,
+  assignOrReject,
+  type Refusal,
+} from '../metadata/topic-creation.ts'
 import { topicNameProblem } from '../metadata/topic-names.ts'
 import { paths, readTopic, writeTopic } from '../metadata/zookeeper-layout.ts'
 import { isCode, zooKeeperErrorCode as znode } from '../metadata/zookeeper-session.ts'
@@ -89,7 +94,7 @@ async function grow(
   const tooMany = partitionCountProblem(count, present)
   if (tooMany !== null) return tooMany
   const first = topic.partitions.get(0)?.replicas ?? []
-  const brokers = broker.metadata.liveBrokers()
+  const brokers = assignableBrokers(broker)
   let lists: readonly (readonly number[])[]
   if (assignments !== null) {
     lists = assignments.map(({ brokerIds }) => brokerIds)

@@ -21,6 +21,7 @@ const names = Object.keys(newestLevels) as FeatureName[]
 const fastFailover = 'vivarium.fast.failover.version'
 /** The requests with which brokers recover from disk faults. */
 const diskRecovery = 'vivarium.disk.recovery.version'
+const rebalancer = 'vivarium.rebalance.version'
 
 /** The registration of another broker. */
 export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
@@ -44,6 +45,7 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
     ...(values['vivarium.fast.failover.enable'] && {
       [fastFailover]: upTo(values['vivarium.fast.failover.timeout.ms'] === 0 ? 1 : 2),
     }),
+    [rebalancer]: upTo(1),
   }
 }
 
@@ -124,6 +126,14 @@ export class ClusterFeatures {
   /** @internal */
   get hasDiskRecovery(): boolean {
     return this.#peers.values().every(({ features }) => diskRecovery in features)
+  }
+
+  /**
+   * Whether every registered broker honours drained brokers and the throttle of a rebalance.
+   * @internal
+   */
+  get hasRebalancer(): boolean {
+    return this.#peers.values().every(({ features }) => rebalancer in features)
   }
 
   /**

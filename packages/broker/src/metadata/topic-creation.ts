@@ -22,6 +22,7 @@ import { isCode, type ZooKeeperSession, zooKeeperErrorCode as znode } from './zo
 export interface TopicHost {
   readonly settings: BrokerSettings
   readonly metadata: MetadataCache
+  readonly rebalancer?: { readonly goal: { readonly drained: readonly number[] } }
   readonly zookeeper: ZooKeeperSession
   readonly clock: Clock
   readonly random: Random
@@ -289,7 +290,12 @@ function assignmentFor(broker: TopicHost, wanted: WantedTopic): readonly (readon
     return assignmentProblem(broker, lists, lists[0]!.length) ?? lists
   }
   const factor = replicationFactor === -1 ? values['default.replication.factor'] : replicationFactor
-  return assignOrReject(() => assignReplicas(broker.metadata.liveBrokers(), count, factor, broker.random))
+  return assignOrReject(() => assignReplicas(assignableBrokers(broker), count, factor, broker.random))
+}
+
+/** The live brokers that are not drained. */
+export function assignableBrokers({ metadata, rebalancer }: TopicHost) {
+  return metadata.liveBrokers().filter(({ id }) => !rebalancer?.goal.drained.includes(id))
 }
 
 /** Returns the result of `place`, or an error if the replicas cannot be placed. */
@@ -315,6 +321,8 @@ export function assignmentProblem(
     if (new Set(list).size !== list.length) {
       return refuseAssignment(`Duplicate brokers not allowed in replica assignment: ${list.join(', ')}`)
     }
+    const drained = list.find(id => broker.rebalancer?.goal.drained.includes(id))
+    if (drained !== undefined) return refuseAssignment(`Broker ${drained} is drained.`)
     const unknown = list.filter(id => !broker.metadata.isAlive(id))
     if (unknown.length > 0) {
       return refuseAssignment(`Unknown broker(s) in replica assignment: ${unknown.join(', ')}.`)

@@ -1,4 +1,5 @@
 import type { Clock } from '@vivarium/platform'
+import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { BrokerSettings } from '../settings.ts'
 import type { Partition } from './partition.ts'
 
@@ -8,6 +9,10 @@ export interface ThrottleHost {
   readonly settings: BrokerSettings
   readonly configs: { topicTexts(topic: string): ReadonlyMap<string, string> }
   readonly clock: Clock
+  /** @internal */
+  readonly metadata?: MetadataCache
+  /** @internal */
+  readonly rebalancer?: { readonly throttle: number | null }
 }
 
 /** Maximum delay of a throttled replica, so that it soon notices a higher limit. */
@@ -40,13 +45,24 @@ export class ReplicationThrottle {
   /** How long `replica` of the partition must wait for more records: 0 if it need not. */
   waitMs(partition: Partition, replica: number): number {
     if (!this.#concerns(partition) || partition.isr.includes(replica)) return 0
+    // A follower learns only from the metadata that it has joined the ISR. From then on, producers wait for it.
+    if (
+      this.#side === 'follower' &&
+      this.#host.metadata?.partition(partition.topic, partition.partition)?.isr.includes(replica)
+    )
+      return 0
     // Allow a burst of one second's traffic.
     const waitMs = (this.#owed() / this.#bytesPerSecond - 1) * 1_000
     return Math.min(maxWaitMs, Math.max(0, Math.ceil(waitMs)))
   }
 
   get #bytesPerSecond(): number {
-    return Math.max(1, this.#host.settings.values[this.#rateKey])
+    return Math.max(1, Math.min(this.#host.settings.values[this.#rateKey], this.#rebalanceRate ?? Infinity))
+  }
+
+  /** A rebalance throttles the replicas that it adds, on their own brokers. */
+  get #rebalanceRate(): number | null {
+    return this.#side === 'follower' ? (this.#host.rebalancer?.throttle ?? null) : null
   }
 
   #owed(): number {
@@ -58,8 +74,9 @@ export class ReplicationThrottle {
   }
 
   /** The topic lists replicas as `partition:broker`, or `*` for all. */
-  #concerns({ topic, partition }: Partition): boolean {
-    if (this.#bytesPerSecond === Number.MAX_SAFE_INTEGER) return false
+  #concerns({ topic, partition, state }: Partition): boolean {
+    if (this.#rebalanceRate !== null && state.adding.includes(this.#host.id)) return true
+    if (this.#host.settings.values[this.#rateKey] === Number.MAX_SAFE_INTEGER) return false
     const { configs, id } = this.#host
     const listed = configs.topicTexts(topic).get(`${this.#side}.replication.throttled.replicas`)
     if (listed === undefined) return false

@@ -135,6 +135,9 @@ export const brokerKeys = {
   'vivarium.fast.failover.timeout.ms': int(null, 'How long a broker may miss heartbeats, because it is frozen, unreachable or its disk hangs, before the others suspect it. Default: a twelfth of zookeeper.session.timeout.ms, at least 1500. 0 on any broker: only crashes are noticed.', { min: 0 }),
   'controller.socket.timeout.ms': int(30000, 'How long the controller waits for a broker’s response.'),
   'auto.leader.rebalance.enable': boolean(true, 'Whether leadership moves back to the preferred replicas automatically.'),
+  'vivarium.rebalance.throttled.rate': long(20000000, 'Maximum bytes per second that this broker fetches for new replicas during a rebalance or drain.', { min: 1000, ...live }),
+  'vivarium.auto.rebalance.enable': boolean(false, 'Whether the controller rebalances by itself when brokers are added, and replaces the replicas of brokers that stay down.', live),
+  'vivarium.auto.rebalance.broker.timeout.ms': long(1800000, 'How long a broker may be down before an automatic rebalance replaces its replicas.', { min: 1000, ...live }),
   'leader.imbalance.per.broker.percentage': int(10, 'Leader imbalance per broker, in percent, above which the controller elects the preferred leaders.'),
   'leader.imbalance.check.interval.seconds': long(300, 'How often the controller checks for leader imbalance.', { min: 1 }),
 

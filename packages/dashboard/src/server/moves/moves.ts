@@ -6,6 +6,7 @@ import {
   type TopicPartition,
 } from '@vivarium/kafka-client'
 import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
+import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, sleep } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
 import { readable } from '../brokers/broker-pings.ts'
@@ -37,12 +38,12 @@ export class Moves {
   async plan({ goal, broker, topic, replicas }: PlanQuery): Promise<MovePlan> {
     if (goal === 'replication') return this.#planReplication(topic!, replicas!)
     const topics = await this.#cluster.refresh(null)
-    const targets = this.#targets()
+    const targets = await this.#targets()
     const hasTraffic = goal === 'traffic' || topics.length <= this.#manyTopics
     const partitions = await this.#measure(topics, hasTraffic)
     if (goal !== 'empty') return planBalance(partitions, targets, goal)
     const isKnown = partitions.some(({ replicas }) => replicas.includes(broker!))
-    if (!isKnown && !targets.some(({ id }) => id === broker))
+    if (!isKnown && !this.#cluster.brokers.has(broker!))
       throw new RequestError(404, `there is no broker ${broker}`)
     return planEmptying(partitions, targets, broker!)
   }
@@ -55,7 +56,7 @@ export class Moves {
     if (topic === undefined) throw new RequestError(404, `there is no topic ${name}`)
     if (running.some(move => move.topic === name))
       throw new RequestError(409, `partitions of ${name} are being reassigned; wait until that has ended`)
-    const targets = this.#targets()
+    const targets = await this.#targets()
     if (factor > targets.length)
       throw new RequestError(
         400,
@@ -153,10 +154,15 @@ export class Moves {
     background(watch(), () => {})
   }
 
-  /** The brokers of the last metadata. */
-  #targets(): Target[] {
+  /** The brokers of the last metadata, except drained ones. */
+  async #targets(): Promise<Target[]> {
+    const cluster = this.#cluster
+    const { controllerId } = cluster
+    const canDrain = (await cluster.connection(controllerId)).versions.has(rebalance.key)
+    const drained = canDrain ? (await cluster.broker(controllerId, rebalance, {})).drained : []
     // Without racks, replicas at least stay on different machines.
-    return [...this.#cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
+    const all = [...cluster.brokers].map(([id, { rack, host }]) => ({ id, rack: rack ?? host }))
+    return all.filter(({ id }) => !drained.includes(id))
   }
 
   async #measure(topics: readonly TopicInfo[], hasTraffic: boolean): Promise<PartitionLoad[]> {
