@@ -115,6 +115,7 @@ export declare const schema: $zod.z.ZodObject<{
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
             checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
             minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                 TLSv1: "TLSv1";
@@ -163,6 +164,7 @@ export declare const schema: $zod.z.ZodObject<{
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
         }, $zod.z.core.$strict>>;
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
@@ -185,6 +187,7 @@ export declare const schema: $zod.z.ZodObject<{
                 ca: $zod.z.ZodOptional<$zod.z.ZodString>;
                 cert: $zod.z.ZodOptional<$zod.z.ZodString>;
                 key: $zod.z.ZodOptional<$zod.z.ZodString>;
+                stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
                 checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
                 minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                     TLSv1: "TLSv1";

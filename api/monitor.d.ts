@@ -322,6 +322,7 @@ export declare const clusterSettings: {
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
             checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
             minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                 TLSv1: "TLSv1";
@@ -370,6 +371,7 @@ export declare const clusterSettings: {
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
         }, $zod.z.core.$strict>>;
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
@@ -392,6 +394,7 @@ export declare const clusterSettings: {
                 ca: $zod.z.ZodOptional<$zod.z.ZodString>;
                 cert: $zod.z.ZodOptional<$zod.z.ZodString>;
                 key: $zod.z.ZodOptional<$zod.z.ZodString>;
+                stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
                 checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
                 minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                     TLSv1: "TLSv1";
@@ -482,6 +485,7 @@ export declare const schema: $zod.z.ZodObject<{
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
             checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
             minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                 TLSv1: "TLSv1";
@@ -530,6 +534,7 @@ export declare const schema: $zod.z.ZodObject<{
             ca: $zod.z.ZodOptional<$zod.z.ZodString>;
             cert: $zod.z.ZodOptional<$zod.z.ZodString>;
             key: $zod.z.ZodOptional<$zod.z.ZodString>;
+            stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
         }, $zod.z.core.$strict>>;
         sasl: $zod.z.ZodOptional<$zod.z.ZodObject<{
             username: $zod.z.ZodString;
@@ -552,6 +557,7 @@ export declare const schema: $zod.z.ZodObject<{
                 ca: $zod.z.ZodOptional<$zod.z.ZodString>;
                 cert: $zod.z.ZodOptional<$zod.z.ZodString>;
                 key: $zod.z.ZodOptional<$zod.z.ZodString>;
+                stores: $zod.z.ZodOptional<$zod.z.ZodRecord<$zod.z.ZodString, $zod.z.ZodString>>;
                 checksHost: $zod.z.ZodOptional<$zod.z.ZodBoolean>;
                 minVersion: $zod.z.ZodOptional<$zod.z.ZodEnum<{
                     TLSv1: "TLSv1";

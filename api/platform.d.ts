@@ -109,6 +109,7 @@ export interface Disk {
     }>;
     lock(path: string): Promise<FileLock>;
     isolated?(timeoutMs: number): FileAccess;
+    fileId?(path: string): Promise<string>;
 }
 export interface DiskFile {
     write(buffers: readonly Uint8Array[], position: number): Promise<void>;
@@ -332,6 +333,7 @@ export interface TlsIdentity {
 export interface TlsServer extends TlsIdentity {
     readonly clientAuth: 'none' | 'requested' | 'required';
     readonly admitsPlain?: boolean;
+    readonly current?: TlsIdentity;
     onRefused(host: string, problem: string): void;
 }
 export declare function assert(condition: unknown, reason: string): asserts condition;

@@ -16,7 +16,15 @@ import {
   prometheusText,
   readJvmFlags,
 } from '@vivarium/platform'
-import { bypassProxy, runIfLogThread, ServedLog } from '@vivarium/platform/internal'
+import {
+  bypassProxy,
+  exitOnError,
+  notifySystemd,
+  renewCertificates,
+  runIfLogThread,
+  ServedLog,
+  watchOpenFiles,
+} from '@vivarium/platform/internal'
 import {
   diskBytes,
   fileSink,
@@ -35,7 +43,7 @@ import { isAccessFlag } from '@vivarium/zookeeper-client'
 import { pagesTls } from './admin/pages-tls.ts'
 import type { EmbeddedZooKeeper } from './combined/embedded-zookeeper.ts'
 import { KafkaBroker } from './kafka-broker.ts'
-import { type BrokerSettings, readSettings } from './settings.ts'
+import { readSettings } from './settings.ts'
 
 const servedLog = new ServedLog('broker', new URL(import.meta.url))
 const log = createLog({
@@ -44,15 +52,7 @@ const log = createLog({
   wallMs: nodeClock.wallMs,
   name: 'kafka.Kafka',
 })
-
-function die(error: Error): never {
-  // An operator error's message says what to do. A bug needs its stack trace.
-  const isOperatorError =
-    error instanceof ConfigError || ['LogDirectoryError', 'DataError', 'KerberosError'].includes(error.name)
-  log.error(error.message, isOperatorError ? undefined : error)
-  process.exit(1)
-}
-process.on('uncaughtException', die)
+const die = exitOnError(log)
 
 async function main(): Promise<void> {
   bypassProxy()
@@ -99,14 +99,21 @@ async function main(): Promise<void> {
   }, die)
   // Start the HTTP endpoints first, because recovering large logs after a crash takes a while.
   const { 'vivarium.http.host': host, 'vivarium.http.port': port } = settings.values
-  if (port !== null) await servePages(broker, settings, { host, port })
+  const shortages = watchOpenFiles(log)
+  if (port !== null) await servePages(broker, { host, port }, shortages)
   await broker.start()
+  // Testcontainers and many test scripts wait for these lines of Apache's broker.
+  if (zookeeper !== null) log.info('The broker accepts clients. Transitioning from RECOVERY to RUNNING.')
+  log.info('Kafka Server started')
+  await notifySystemd(() => broker.notReadyBecause(), settings.values['vivarium.shutdown.max.wait.ms'], log)
 }
 
-async function servePages(broker: KafkaBroker, settings: BrokerSettings, address: Address): Promise<void> {
-  const tls = await pagesTls(settings, nodeDisk, (host, problem) =>
-    log.debug(`The HTTP server refused the connection from ${host}: ${problem}`),
-  )
+async function servePages(broker: KafkaBroker, address: Address, shortages: () => string[]): Promise<void> {
+  const onRefused = (host: string, problem: string) =>
+    log.debug(`The HTTP server refused the connection from ${host}: ${problem}`)
+  const readTls = () => pagesTls(broker.settings, nodeDisk, onRefused)
+  const tls = await readTls()
+  if (tls !== null) renewCertificates(broker, tls, readTls)
   const ofProcess = processMetrics()
   const use = { idleRatio: idleRatio(), diskBytes }
   try {
@@ -115,7 +122,7 @@ async function servePages(broker: KafkaBroker, settings: BrokerSettings, address
         yield* broker.metricsText(use, only)
         yield* prometheusText(ofProcess, null, only)
       },
-      problems: () => broker.problems(),
+      problems: () => [...broker.problems(), ...shortages()],
       notReadyBecause: () => broker.notReadyBecause(),
     }
     const { port } = await serveOperatorPages(address, pages, tls)

@@ -1,8 +1,13 @@
 // Turns the client properties and JAAS files of Apache's tools into the settings of monitor and dashboard.
-import type { KafkaClientSettings, ZooKeeperClientSettings } from '@vivarium/monitor/internal/settings'
+import { resolve } from 'node:path'
+import {
+  type KafkaClientSettings,
+  pemsOf,
+  type ZooKeeperClientSettings,
+} from '@vivarium/monitor/internal/settings'
 import type { KerberosOptions } from '@vivarium/platform'
 import { clientSecurity } from './kafka-tools/client-security.ts'
-import { zooKeeperAccess } from './zookeeper-access.ts'
+import { zooKeeperProperties } from './zookeeper-access.ts'
 
 /** The setting `client`; undefined for brokers without TLS and SASL. */
 export async function kafkaSettings(
@@ -16,6 +21,7 @@ export async function kafkaSettings(
       ...(context as KafkaClientSettings['tls']),
       ...(ca !== undefined && { ca: [ca].flat().join('') }),
       ...(checkServerIdentity !== undefined && { checksHost: false }),
+      ...storesIn([...properties], /^ssl\./),
     }
   }
   if (sasl !== undefined && 'account' in sasl) settings.oauth = sasl.account as KafkaClientSettings['oauth']
@@ -26,19 +32,24 @@ export async function kafkaSettings(
 
 /** The setting `zookeeper`; undefined for servers without TLS and SASL. */
 export async function zooKeeperSettings(file: string | null): Promise<ZooKeeperClientSettings | undefined> {
-  const { sasl, kerberos, tls: readTls } = await zooKeeperAccess(file)
+  const { access, properties } = await zooKeeperProperties(file)
+  const { sasl, kerberos, tls: readTls } = access
+  const texts = [...properties].map(([key, { value }]) => [key, value.trim()] as const)
   const tls = await readTls?.()
   const settings = {
-    ...(tls && {
-      tls: {
-        ...(tls.trusted !== null && { ca: tls.trusted.join('') }),
-        ...(tls.key !== null && { key: tls.key, cert: tls.certificates.join('') }),
-      },
-    }),
+    ...(tls && { tls: { ...pemsOf(tls), ...storesIn(texts, /^zookeeper\.(ssl\.|client\.secure)/) } }),
     ...(sasl && { sasl: { username: sasl.username, password: sasl.password } }),
     ...(kerberos && { kerberos: kerberosSettings(kerberos) }),
   }
   return Object.keys(settings).length === 0 ? undefined : settings
+}
+
+/** The TLS properties, if they name files from which certificates can be renewed. */
+function storesIn(properties: (readonly [string, string])[], tlsKey: RegExp) {
+  const isPath = (key: string) => /(location|path)$/i.test(key)
+  const own = properties.filter(([key, value]) => tlsKey.test(key) && value !== '')
+  const stores = Object.fromEntries(own.map(([key, value]) => [key, isPath(key) ? resolve(value) : value]))
+  return own.some(([key]) => isPath(key)) ? { stores } : {}
 }
 
 /** The settings take paths only. Without any, the default ticket cache is used. Tickets are renewed on the default schedule. */

@@ -11,10 +11,16 @@ const flagVariables = ['KAFKA_OPTS', 'CLIENT_JVMFLAGS', 'JVMFLAGS']
  * takes precedence. Rejects with a ToolError.
  */
 export async function zooKeeperAccess(file: string | null = null): Promise<ClientAccess> {
+  return (await zooKeeperProperties(file)).access
+}
+
+/** Like `zooKeeperAccess`, but also returns the properties themselves. */
+export async function zooKeeperProperties(file: string | null) {
   const { properties } = readJvmFlags(process.env, flagVariables)
   try {
     const given = file === null ? [] : parseProperties(await readFile(file), file)
-    return await readAccess(new Map([...properties, ...given]), path => readFile(path))
+    const all = new Map([...properties, ...given])
+    return { properties: all, access: await readAccess(all, path => readFile(path)) }
   } catch (error) {
     if (error instanceof ConfigError) throw new ToolError(error.message)
     throw new ToolError(`Cannot read ${file}: ${(error as Error).message}`)

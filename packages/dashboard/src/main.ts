@@ -1,5 +1,6 @@
-import { background, ConfigError, createLog, kafkaLayout } from '@vivarium/platform'
-import { bypassProxy } from '@vivarium/platform/internal'
+import { followClientCertificates } from '@vivarium/monitor/internal/settings'
+import { background, createLog, kafkaLayout } from '@vivarium/platform'
+import { bypassProxy, exitOnError } from '@vivarium/platform/internal'
 import { fileSink, nodeClock, nodeDisk, nodeNetwork, nodeRandom, stopOnSignal } from '@vivarium/platform/node'
 import { readConfig } from './server/config.ts'
 import { Dashboard } from './server/dashboard.ts'
@@ -16,17 +17,14 @@ const log = createLog({
   wallMs: nodeClock.wallMs,
   name: 'Dashboard',
 })
-
-function die(error: Error): never {
-  log.error(error.message, error instanceof ConfigError ? undefined : error)
-  process.exit(1)
-}
-process.on('uncaughtException', die)
+const die = exitOnError(log)
 
 async function main(): Promise<void> {
   bypassProxy()
   const world = { clock: nodeClock, disk: nodeDisk, network: nodeNetwork, random: nodeRandom, log }
-  const dashboard = new Dashboard(await readConfig(nodeDisk, configFile!), world)
+  const config = await readConfig(nodeDisk, configFile!)
+  await followClientCertificates(world, config)
+  const dashboard = new Dashboard(config, world)
   stopOnSignal(() => dashboard.stop(), die)
   await dashboard.start()
 }

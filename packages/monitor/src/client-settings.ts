@@ -3,8 +3,14 @@ import { oauthTokens } from '@vivarium/kafka-client'
 import { isPrivateUrl } from '@vivarium/kafka-protocol'
 import { z } from 'zod'
 
-/** Certificates and a key, as PEM strings. */
-const certificates = { ca: z.string().optional(), cert: z.string().optional(), key: z.string().optional() }
+/** Certificates and a key, as PEM strings or paths of PEM files. */
+const certificates = {
+  ca: z.string().optional(),
+  cert: z.string().optional(),
+  key: z.string().optional(),
+  /** The client properties that name the key stores from which the three are renewed. */
+  stores: z.record(z.string(), z.string()).optional(),
+}
 const tlsVersion = z.enum(['TLSv1', 'TLSv1.1', 'TLSv1.2', 'TLSv1.3']).optional()
 
 const login = z.strictObject({ username: z.string(), password: z.string() })
@@ -72,11 +78,19 @@ const tokens = new WeakMap<object, () => Promise<string>>()
 
 /** The options `tls` and `sasl` of a Kafka client. */
 export function clientSecurity({ tls, sasl, kerberos, oauth }: KafkaClientSettings = {}) {
-  const { checksHost = true, ...context } = tls ?? {}
   return {
-    ...(tls && { tls: { ...context, ...(!checksHost && { checkServerIdentity: () => undefined }) } }),
+    ...(tls && { tls: connectOptions(tls) }),
     sasl: kerberos ? { mechanism: 'GSSAPI' as const, ...kerberos } : oauth ? bearerOf(oauth) : sasl,
   }
+}
+
+/** The certificates are read for each connection, because they are renewed in place. */
+function connectOptions(tls: NonNullable<KafkaClientSettings['tls']>) {
+  const { checksHost = true, stores: _, ...context } = tls
+  const options = { ...context, ...(!checksHost && { checkServerIdentity: () => undefined }) }
+  for (const name of ['ca', 'cert', 'key'] as const)
+    Object.defineProperty(options, name, { get: () => tls[name] })
+  return options
 }
 
 function bearerOf(account: z.infer<typeof oauth>) {

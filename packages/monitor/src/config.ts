@@ -31,7 +31,7 @@ const schema = z.strictObject({
   /** Grace period of planned restarts for all rules, unless `alertsFile` overrides it for a rule. */
   restartSeconds: z.number().min(0).optional(),
   /**
-   * Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings), clients need a certificate signed
+   * Where to serve /status for the dashboard, /health and /ready. With `tls` (PEM strings or files), clients need a certificate signed
    * by `ca`.
    */
   http: z

@@ -1,6 +1,7 @@
 import { background, ConfigError, createLog, decodeText, kafkaLayout, sleep } from '@vivarium/platform'
 import {
   bypassProxy,
+  exitOnError,
   nodeLogFiles,
   readMonitorSecrets,
   refusalLogger,
@@ -18,6 +19,7 @@ import {
 import { type AlertSettings, parseAlertSettings } from './alerts/alert-settings.ts'
 import { nodeTransport } from './alerts/node-transport.ts'
 import { testReceivers } from './alerts/test-alert.ts'
+import { followClientCertificates, followServerCertificate } from './certificate-files.ts'
 import { type MonitorConfig, readConfig, refuseOpenChannels } from './config.ts'
 import { dashboardRequests } from './dashboard-requests.ts'
 import { Monitor } from './monitor.ts'
@@ -39,16 +41,13 @@ const log = createLog({
   wallMs: nodeClock.wallMs,
   name: 'Monitor',
 })
-
-function die(error: Error): never {
-  log.error(error.message, error instanceof ConfigError ? undefined : error)
-  process.exit(1)
-}
-process.on('uncaughtException', die)
+const machine = { clock: nodeClock, disk: nodeDisk, log }
+const die = exitOnError(log)
 
 async function main(): Promise<void> {
   bypassProxy()
   const config = await readConfig(nodeDisk, configFile!)
+  await followClientCertificates(machine, config)
   if (option === '--replay') return testRules(config, Number(rest[0]), await readAlerts(config, rest[1]))
   if (option === '--test-alerts') return testAlerts(config, await readAlerts(config, rest[0]))
   const secrets = readMonitorSecrets()
@@ -81,18 +80,7 @@ async function serveStatus(
       return Promise.resolve({ type: 'application/json', text, status: status === null ? 503 : 200 })
     },
   }
-  const identity = tls && {
-    ...{
-      key: tls.key,
-      certificates: [tls.certificate],
-      trusted: tls.ca === undefined ? null : [tls.ca],
-      versions: [],
-      ciphers: [],
-    },
-    clientAuth: tls.ca === undefined ? ('none' as const) : ('required' as const),
-    onRefused: (client: string, problem: string) =>
-      log.debug(`Refused a connection from ${client}: ${problem}`),
-  }
+  const identity = tls && (await followServerCertificate(machine, 'http.tls', tls)).tls
   for (let attempt = 0; ; attempt++) {
     try {
       return void (await serveOperatorPages({ host, port }, pages, identity ?? null))

@@ -8,6 +8,7 @@ const bootstrapServer = z
   .string()
   .regex(/^[^,;]+:\d{1,5}$/, 'is not host:port; list each broker as a separate string')
 
+export { followClientCertificates, followServerCertificate, pemsOf } from './certificate-files.ts'
 export { clientSecurity, type KafkaClientSettings, type ZooKeeperClientSettings } from './client-settings.ts'
 
 const server = z

@@ -1,5 +1,5 @@
-import { background, ConfigError, createLog, kafkaLayout, readJvmFlags } from '@vivarium/platform'
-import { bypassProxy } from '@vivarium/platform/internal'
+import { background, createLog, kafkaLayout, readJvmFlags } from '@vivarium/platform'
+import { bypassProxy, exitOnError } from '@vivarium/platform/internal'
 import {
   contextOptions,
   fileSink,
@@ -24,12 +24,7 @@ const log = createLog({
   wallMs: nodeClock.wallMs,
   name: 'SchemaRegistry',
 })
-
-function die(error: Error): never {
-  log.error(error.message, error instanceof ConfigError ? undefined : error)
-  process.exit(1)
-}
-process.on('uncaughtException', die)
+const die = exitOnError(log)
 
 async function main(): Promise<void> {
   bypassProxy()

@@ -2,10 +2,10 @@ import { createServer, type Server as HttpServer } from 'node:http'
 import type { Server } from 'node:net'
 import { createAdaptorServer } from '@hono/node-server'
 import { Cluster } from '@vivarium/kafka-client'
-import { type Clock, ConfigError, type Log, type Network, type Random } from '@vivarium/platform'
+import { type Clock, ConfigError, type Log, type Network, type Random, type Timer } from '@vivarium/platform'
 import { secureHttp } from '@vivarium/platform/https'
+import { renewCertificates } from '@vivarium/platform/internal'
 import { isLoopback } from '@vivarium/platform/internal/base'
-import { CertificateReloader } from './certificate-reloader.ts'
 import { createApp } from './http/app.ts'
 import { BasicAuth } from './http/basic-auth.ts'
 import { answerDirectly } from './http/direct.ts'
@@ -27,7 +27,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
   readonly #settings: RegistrySettings
   readonly #log: Log
   readonly #clock: Clock
-  readonly #certificates: CertificateReloader
+  readonly #renewals: Timer[] = []
   readonly #cluster: Cluster
   readonly #node: RegistryNode
   readonly #login: BasicAuth | null
@@ -37,15 +37,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
     this.#settings = settings
     this.#log = log.named('SchemaRegistry')
     this.#clock = clock
-    this.#certificates = new CertificateReloader(settings)
-    const options = {
-      ...settings.brokers,
-      tls: this.#certificates.client,
-      clock,
-      network,
-      random,
-      clientId: 'vivarium-registry',
-    }
+    const options = { ...settings.brokers, clock, network, random, clientId: 'vivarium-registry' }
     this.#cluster = new Cluster(options)
     this.#node = new RegistryNode(this.#cluster, settings, this.#log)
     this.#login = settings.asksForLogin
@@ -56,8 +48,10 @@ export class SchemaRegistryServer implements AsyncDisposable {
   /** Reads all schemas, then starts serving clients. Returns the listeners' URLs. */
   async start(): Promise<string[]> {
     const { listeners, groupId, hostName, mayWrite, sessionTimeoutMs, timeoutMs } = this.#settings
+    const serverTls = listeners.find(({ tls }) => tls !== null)?.tls
+    this.#renew(this.#settings.brokers.tls, 'client')
+    this.#renew(serverTls, 'server')
     await this.#node.start()
-    const certificates = this.#certificates
     const app = createApp({
       node: this.#node,
       login: this.#login,
@@ -69,16 +63,13 @@ export class SchemaRegistryServer implements AsyncDisposable {
       electionTimeoutMs: sessionTimeoutMs + extraTimeoutMs,
       timeoutMs,
       get trusted() {
-        return certificates.trusted
+        return serverTls?.trusted ?? null
       },
       pause: ms => this.#cluster.pause(ms),
     })
     const bound: ListenerSettings[] = []
     for (const listener of listeners)
       bound.push({ ...listener, port: await this.#listen(listener, app.fetch) })
-    certificates.start(this.#clock, this.#log, identity => {
-      for (const { listener } of this.#servers) listener.emit('identity', identity)
-    })
     const [{ port, tls }] = bound as [ListenerSettings]
     const scheme = tls === null ? 'http' : 'https'
     this.#node.join({ version: 1, host: hostName, port, master_eligibility: mayWrite, scheme, leader: false })
@@ -104,7 +95,7 @@ export class SchemaRegistryServer implements AsyncDisposable {
     const http = createAdaptorServer({ fetch, createServer }) as HttpServer
     const onRefused = (client: string, problem: string) =>
       this.#log.debug(`Refused a connection from ${client}: ${problem}`)
-    const listener = tls === null ? http : secureHttp(http, { ...tls, onRefused })
+    const listener = tls === null ? http : secureHttp(http, { ...tls, current: tls, onRefused })
     this.#servers.push({ http, listener })
     return new Promise((resolve, reject) => {
       listener.once('error', (error: NodeJS.ErrnoException) => {
@@ -142,8 +133,15 @@ export class SchemaRegistryServer implements AsyncDisposable {
     await this.#login?.close()
   }
 
+  #renew(tls: unknown, side: 'client' | 'server'): void {
+    const read = this.#settings.readCertificates
+    if (read === undefined || !(tls instanceof Object)) return
+    const world = { clock: this.#clock, log: this.#log }
+    this.#renewals.push(renewCertificates(world, tls, async () => (await read())[side] as object))
+  }
+
   #close(): void {
-    this.#certificates.stop()
+    for (const timer of this.#renewals) timer.cancel()
     for (const { http, listener } of this.#servers) {
       listener.close()
       http.closeAllConnections()

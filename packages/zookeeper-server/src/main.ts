@@ -11,7 +11,16 @@ import {
   type TlsServer,
   zookeeperLayout,
 } from '@vivarium/platform'
-import { auditLayout, rotatingSink, runIfLogThread, ServedLog } from '@vivarium/platform/internal'
+import {
+  auditLayout,
+  exitOnError,
+  notifySystemd,
+  renewCertificates,
+  rotatingSink,
+  runIfLogThread,
+  ServedLog,
+  watchOpenFiles,
+} from '@vivarium/platform/internal'
 import {
   fileSink,
   nodeClock,
@@ -40,6 +49,9 @@ const jvmVariables = [
   'JVMFLAGS',
 ]
 
+/** The first member of a cold start waits this long for a quorum before systemd goes on. */
+const joinTimeoutMs = 60_000
+
 let myid = ''
 const servedLog = new ServedLog('zookeeper', new URL(import.meta.url))
 const log = createLog({
@@ -48,14 +60,7 @@ const log = createLog({
   wallMs: nodeClock.wallMs,
   name: 'QuorumPeerMain',
 })
-
-function die(error: Error): never {
-  // Log one clear sentence for an operator's mistake, but the stack for a bug.
-  const isOperatorError = error instanceof ConfigError || ['DataError', 'KerberosError'].includes(error.name)
-  log.error(error.message, isOperatorError ? undefined : error)
-  process.exit(1)
-}
-process.on('uncaughtException', die)
+const die = exitOnError(log)
 
 async function main(): Promise<void> {
   const [configFile, ...rest] = process.argv.slice(2)
@@ -83,6 +88,7 @@ async function main(): Promise<void> {
   }, die)
   await servePages(server, settings)
   await server.start()
+  await notifySystemd(() => server.view.notReadyBecause(), joinTimeoutMs, log)
 }
 
 function isSecured({ clientTls, quorumTls, memberLogins, logins }: ServerSettings): boolean {
@@ -115,12 +121,13 @@ function auditLogOf({ values, file }: ServerSettings): Log {
 async function servePages(server: ZooKeeperServer, settings: ServerSettings): Promise<void> {
   const { values } = settings
   const ofProcess = values['metricsProvider.exportJvmInfo'] ? processMetrics() : []
+  const shortages = watchOpenFiles(log)
   const pages: OperatorPages = {
     *metrics(only) {
       yield* server.view.metricsText(only)
       yield* prometheusText(ofProcess, null, only)
     },
-    problems: () => server.view.problems(),
+    problems: () => [...server.view.problems(), ...shortages()],
     notReadyBecause: () => server.view.notReadyBecause(),
   }
   const serve = async (
@@ -158,12 +165,14 @@ async function servePages(server: ZooKeeperServer, settings: ServerSettings): Pr
 
 function adminTls({ adminTls, values }: ServerSettings): TlsServer | null {
   if (adminTls === null) return null
-  return {
+  const tls: TlsServer = {
     ...adminTls.identity,
     clientAuth: values['admin.needClientAuth'] ? 'required' : 'none',
     admitsPlain: !values['admin.forceHttps'],
     onRefused: (host, problem) => log.debug(`AdminServer refused the connection of /${host}: ${problem}`),
   }
+  if (adminTls.reload !== undefined) renewCertificates({ clock: nodeClock, log }, tls, adminTls.reload)
+  return tls
 }
 
 if (!runIfLogThread()) background(main(), die)

@@ -7,7 +7,7 @@ import {
   type Timer,
   withTls,
 } from '@vivarium/platform'
-import { KerberosService } from '@vivarium/platform/internal'
+import { KerberosService, renewCertificates } from '@vivarium/platform/internal'
 import { formatZxid } from '@vivarium/zookeeper-protocol'
 import { answerWord, isFourLetterWord } from './admin/four-letter-words.ts'
 import { ServerView } from './admin/server-view.ts'
@@ -15,7 +15,6 @@ import { AuditLog } from './audit/audit-log.ts'
 import { Clients } from './clients/clients.ts'
 import type { Role } from './clients/connection.ts'
 import type { QuorumPeer } from './quorum/quorum-peer.ts'
-import { ReloadedIdentity } from './reloaded-identity.ts'
 import { Ordering } from './roles/ordering.ts'
 import type { RoleContext } from './roles/serving.ts'
 import { StandaloneQuorum } from './roles/standalone-quorum.ts'
@@ -41,7 +40,7 @@ export class ZooKeeperServer {
   readonly #world: ServerWorld
   readonly #onFailure: (error: Error) => void
   readonly #audit: AuditLog | null
-  readonly #reloaded: ReloadedIdentity[] = []
+  readonly #renewals: Timer[] = []
   #peer: QuorumPeer | null = null
   readonly #locks: FileLock[] = []
   readonly #reserves: Reserves
@@ -65,17 +64,14 @@ export class ZooKeeperServer {
     this.database = new Database(this.#world, settings, this.stats, fail)
     const answer = (word: string) =>
       isFourLetterWord(word) ? answerWord(word, this.view, settings.fourLetterWords) : null
-    const clientWorld = settings.values['client.certReload'] ? this.#reloading(settings.clientTls) : world
-    this.clients = new Clients(clientWorld, settings, this.database, this.stats, answer, fail)
+    this.clients = new Clients(world, settings, this.database, this.stats, answer, fail)
     this.#audit = settings.values['audit.enable'] === 'true' ? new AuditLog(world, settings) : null
   }
 
-  /** Returns the world in which new TLS connections use the newest certificates in the key stores of `tls`. */
-  #reloading(tls: TlsSettings | null): ServerWorld {
-    if (tls?.reload === undefined) return this.#world
-    const reloaded = new ReloadedIdentity(this.#world, tls)
-    this.#reloaded.push(reloaded)
-    return { ...this.#world, network: reloaded.network }
+  #renew(tls: TlsSettings | null): void {
+    if (tls?.reload === undefined || this.#isStopped) return
+    const { clock, log } = this.#world
+    this.#renewals.push(renewCertificates({ clock, log: log.named('X509Util') }, tls.identity, tls.reload))
   }
 
   /** Loads the data, then serves clients: a standalone server immediately, a member of an ensemble after an election. */
@@ -102,7 +98,8 @@ export class ZooKeeperServer {
     await this.clients.open()
     if (quorum === null) this.#runAlone()
     else await this.#joinEnsemble(quorum.sid, isDataWhole)
-    if (!this.#isStopped) for (const reloaded of this.#reloaded) reloaded.start()
+    if (values['client.certReload']) this.#renew(this.#settings.clientTls)
+    if (values.sslQuorumReloadCertFiles === 'true') this.#renew(this.#settings.quorumTls)
     const purgeHours = values['autopurge.purgeInterval']
     if (!this.#isStopped) this.#reserves.start(() => purgeHours > 0 && this.#purge())
     if (purgeHours === 0) return
@@ -172,11 +169,11 @@ export class ZooKeeperServer {
     if (quorumTls === null) return this.#world
     const { identity, checksHost } = quorumTls
     const log = this.#world.log.named('QuorumCnxManager')
-    const world = values.sslQuorumReloadCertFiles === 'true' ? this.#reloading(quorumTls) : this.#world
-    const network = withTls(world.network, {
+    const network = withTls(this.#world.network, {
       client: values.sslQuorum ? () => ({ ...identity, checksHost }) : null,
       server: {
         ...identity,
+        current: identity,
         clientAuth: 'required',
         admitsPlain: values.portUnification,
         onRefused: (host, problem) => log.warn(`Refused the connection of /${host}: ${problem}`),
@@ -237,7 +234,7 @@ export class ZooKeeperServer {
     this.#audit?.ofServer('serverStop', 'invoked')
     this.#purging?.cancel()
     this.#reserves.stop()
-    for (const reloaded of this.#reloaded) reloaded.stop()
+    for (const timer of this.#renewals) timer.cancel()
     await this.clients.close()
     await this.#peer?.stop()
     await this.database.close()

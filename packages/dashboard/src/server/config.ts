@@ -41,7 +41,7 @@ const schema = z.strictObject({
   readOnly: z.boolean().default(false),
   /** Exempts silences and acknowledgements from `readOnly`. */
   allowsSilences: z.boolean().optional(),
-  /** Certificate and key of the page, as PEM texts. Without them, the connection is not encrypted. */
+  /** Certificate and key of the page, as PEM strings or files. Without them, the connection is not encrypted. */
   tls: z.strictObject({ certificate: z.string(), key: z.string() }).optional(),
   /** Whether the page asks for its token. Default: only if `host` is reachable from other machines. */
   asksForToken: z.boolean().optional(),

@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { Cluster } from '@vivarium/kafka-client'
 import { RegistryClient } from '@vivarium/kafka-client/formats'
-import { clientSecurity, storeOf } from '@vivarium/monitor/internal/settings'
+import { clientSecurity, followServerCertificate, storeOf } from '@vivarium/monitor/internal/settings'
 import {
   background,
   type Clock,
@@ -128,12 +128,8 @@ export class Dashboard {
       services: this.#createServices(audit, formats),
       onChange: text => this.#log.info(text),
     })
-    this.#server = new WebServer(
-      app,
-      tls,
-      (client, problem) => this.#log.debug(`Refused the connection of ${client}: ${problem}`),
-      basePath,
-    )
+    const secure = tls && (await followServerCertificate(this.#world, 'tls', tls))
+    this.#server = new WebServer(app, secure, basePath)
     const bound = await this.#server.listen(host, port)
     this.#timer = this.#world.clock.every(updateMs, () =>
       this.#broadcast.send(this.#state.takeUpdate(this.#world.clock.wallMs())),
@@ -190,8 +186,7 @@ export class Dashboard {
       sessionTimeoutMs: 10_000,
       ...zookeeper,
     }
-    const registry =
-      schemaRegistry === undefined ? null : new RegistryClient(schemaRegistry, { ca: client?.tls?.ca })
+    const registry = schemaRegistry === undefined ? null : new RegistryClient(schemaRegistry, client?.tls)
     const schemas = registry === null ? null : new Schemas(registry)
     const topics = new Topics(this.#cluster)
     const records = new Records(this.#cluster, schemas, formats)

@@ -26,13 +26,15 @@ export class RefusedError extends Error {
 /** Requests to a registry with Confluent's HTTP interface, which Vivarium, Karapace, Apicurio and Redpanda offer. */
 export class RegistryRequests {
   readonly #instances: { readonly base: string; readonly headers: Readonly<Record<string, string>> }[]
-  readonly #ca: string | undefined
+  /** Its `ca` is read for each request, so that it can be renewed. */
+  readonly #options: RegistryOptions
   /** The instance that answered last. */
   #current = 0
 
   /** `urls` are the addresses of all instances, separated by commas. They may contain a user and a password. */
-  constructor(urls: string, { headers = {}, ca }: RegistryOptions = {}) {
-    this.#ca = ca
+  constructor(urls: string, options: RegistryOptions = {}) {
+    const { headers = {} } = options
+    this.#options = options
     this.#instances = urls.split(',').map(url => {
       const { origin, pathname, username, password } = new URL(url.trim())
       const credentials = Buffer.from(`${decodeURIComponent(username)}:${decodeURIComponent(password)}`)
@@ -81,7 +83,8 @@ export class RegistryRequests {
       body === undefined
         ? { method: 'GET' as const }
         : { method: 'POST' as const, body: JSON.stringify(body) }
-    return { url: `${base}${path}`, ...content, headers, ...(this.#ca !== undefined && { ca: this.#ca }) }
+    const { ca } = this.#options
+    return { url: `${base}${path}`, ...content, headers, ...(ca !== undefined && { ca }) }
   }
 
   #read<T>(path: string, answer: FetchAnswer): T {

@@ -24,13 +24,13 @@ import {
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { isInPageCache } from './page-cache.ts'
+import { maxOpenFiles } from './process-metrics.ts'
 import { nodeRandom } from './random.ts'
 import { syncInThread } from './sync-thread.ts'
 import { isWindows, retryWhileBusy } from './windows.ts'
 
 // Importing node:fs as an ES module creates all its exports, which delays every start.
-const { read, readdirSync, readFileSync, readSync, statSync, writev, writevSync } =
-  process.getBuiltinModule('node:fs')
+const { read, readdirSync, readSync, statSync, writev, writevSync } = process.getBuiltinModule('node:fs')
 const { performance } = globalThis
 
 /**
@@ -60,12 +60,7 @@ const flags = {
 /** The machine's file system. */
 export const nodeDisk: Disk = {
   get maxOpenFiles() {
-    try {
-      const limit = /^Max open files +(\d+)/m.exec(readFileSync('/proc/self/limits', 'utf8'))?.[1]
-      return limit === undefined ? undefined : Number(limit)
-    } catch {
-      return undefined
-    }
+    return maxOpenFiles() || undefined
   },
   // Also on Linux: containers and WSL mount folders of their hosts.
   mayIgnoreCase: true,

@@ -1,6 +1,7 @@
-import { readdirSync, readFileSync } from 'node:fs'
 import type { PerformanceNodeEntry } from 'node:perf_hooks'
 import type { Metric, Sample } from '../metrics.ts'
+
+const { readdirSync, readFileSync } = process.getBuiltinModule('node:fs')
 
 /** Counts garbage collections from now on. */
 class Collections {
@@ -66,13 +67,13 @@ export function processMetrics(): readonly Metric<unknown>[] {
       name: 'process_open_fds',
       kind: 'gauge',
       about: 'Open files and sockets.',
-      read: () => fromProc(() => readdirSync('/proc/self/fd').length),
+      read: openFiles,
     },
     {
       name: 'process_max_fds',
       kind: 'gauge',
       about: 'Maximum number of open files and sockets.',
-      read: () => fromProc(() => numberAfter('/proc/self/limits', /^Max open files +(\d+)/m)),
+      read: maxOpenFiles,
     },
     {
       name: 'jvm_memory_used_bytes',
@@ -134,6 +135,13 @@ export function idleRatio(): () => number {
 export function diskBytes(direction: 'read' | 'write'): number {
   return fromProc(() => numberAfter('/proc/self/io', new RegExp(`^${direction}_bytes: (\\d+)`, 'm')))
 }
+
+/** NaN where the system does not report it. */
+export function maxOpenFiles(): number {
+  return fromProc(() => numberAfter('/proc/self/limits', /^Max open files +(\d+)/m))
+}
+
+export const openFiles = (): number => fromProc(() => readdirSync('/proc/self/fd').length)
 
 function numberAfter(path: string, pattern: RegExp): number {
   return Number(pattern.exec(readFileSync(path, 'utf8'))?.[1] ?? Number.NaN)

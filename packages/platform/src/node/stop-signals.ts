@@ -1,4 +1,6 @@
 import { background } from '../background.ts'
+import { ConfigError } from '../config.ts'
+import type { Log } from '../log.ts'
 
 export type StopSignal = 'SIGINT' | 'SIGTERM' | 'SIGHUP'
 
@@ -27,4 +29,17 @@ export function stopOnSignal(stop: (signal: StopSignal) => Promise<void>, die: (
       die,
     )
   })
+}
+
+/** Returns the function that exits after a fatal error, and calls it for uncaught ones. */
+export function exitOnError(log: Log): (error: Error) => never {
+  const die = (error: Error) => {
+    // An operator error's message says what to do. A bug needs its stack trace.
+    const isOperatorError =
+      error instanceof ConfigError || ['LogDirectoryError', 'DataError', 'KerberosError'].includes(error.name)
+    log.error(error.message, isOperatorError ? undefined : error)
+    return process.exit(1)
+  }
+  process.on('uncaughtException', die)
+  return die
 }

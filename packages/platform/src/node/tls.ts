@@ -1,6 +1,7 @@
 import type { X509Certificate } from 'node:crypto'
 import type { Socket } from 'node:net'
 import type { SecureContextOptions, Server, TLSSocket } from 'node:tls'
+import { isDeepStrictEqual } from 'node:util'
 import type { Address } from '../network.ts'
 import type { TlsClient, TlsIdentity, TlsServer } from '../tls/settings.ts'
 
@@ -39,6 +40,12 @@ export function tlsServer(
     // `certificateProblem` below decides instead, because it also knows the reason.
     rejectUnauthorized: false,
     handshakeTimeout,
+  })
+  let applied = contextOptions(tls)
+  server.prependListener('connection', () => {
+    const current = contextOptions(tls.current ?? tls)
+    if (!isDeepStrictEqual(current, applied)) server.setSecureContext(current)
+    applied = current
   })
   server.on('secureConnection', socket => {
     socket.allowHalfOpen = true

@@ -1,5 +1,6 @@
 import { getHeapStatistics } from 'node:v8'
 import type { Metric, Sample } from '@vivarium/platform'
+import { maxOpenFiles, openFiles } from '@vivarium/platform/internal'
 import type { Clients } from '../clients/clients.ts'
 import type { QuorumPeer } from '../quorum/quorum-peer.ts'
 import type { ServerStats, Summary } from '../stats.ts'
@@ -38,8 +39,8 @@ const gauges: Read<number> = {
   packets_sent: ({ stats }) => stats.packetsSent,
   packets_received: ({ stats }) => stats.packetsReceived,
   approximate_data_size: ({ database }) => database.tree.dataSizeBytes,
-  open_file_descriptor_count: openDescriptors,
-  max_file_descriptor_count: maxDescriptors,
+  open_file_descriptor_count: () => openFiles() || -1,
+  max_file_descriptor_count: () => maxOpenFiles() || -1,
   uptime: ({ uptimeMs }) => Math.round(uptimeMs),
   last_client_response_size: ({ stats }) => stats.lastResponseBytes,
   max_client_response_size: ({ stats }) => (stats.responseBytes.count === 0 ? -1 : stats.responseBytes.max),
@@ -257,22 +258,4 @@ function quantilesOf({ count, median, quantiles }: Sampled): Sample[] {
 export function decimal(value: number): string {
   const text = String(Math.round(value * 10_000) / 10_000)
   return text.includes('.') ? text : `${text}.0`
-}
-
-/** −1 if the operating system does not report it. */
-function openDescriptors(): number {
-  try {
-    return process.getBuiltinModule('node:fs').readdirSync('/proc/self/fd').length
-  } catch {
-    return -1
-  }
-}
-
-function maxDescriptors(): number {
-  try {
-    const limits = process.getBuiltinModule('node:fs').readFileSync('/proc/self/limits', 'utf8')
-    return Number(/^Max open files\s+(\d+)/m.exec(limits)?.[1] ?? -1)
-  } catch {
-    return -1
-  }
 }

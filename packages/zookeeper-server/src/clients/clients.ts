@@ -177,7 +177,7 @@ export class Clients implements ConnectionHost {
       this.stats.failedHandshakes++
       this.log.warn(`Refused the connection of /${host}: ${problem}`)
     }
-    return { ...identity, clientAuth, onRefused }
+    return { ...identity, current: identity, clientAuth, onRefused }
   }
 
   /** The address at which clients connect with TLS; null without one. */

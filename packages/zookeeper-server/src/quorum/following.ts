@@ -162,8 +162,7 @@ export class Following implements Upstream, LogListener {
         const isLeaving =
           membership.isDynamic && concernsMembers(packet) && (await this.#followMembers(packet))
         const received = fromLeader(packet)
-        if (received.kind === 'diff' || received.kind === 'trunc' || received.kind === 'snap')
-          this.#checkSync(received)
+        if (['diff', 'trunc', 'snap'].includes(received.kind)) this.#checkSync(received.kind, packet.zxid)
         // Do not log a transaction that cannot be applied: the server could not start from that log again.
         if (received.kind === 'proposal' || received.kind === 'inform') {
           const decoded = decodeEntry(received.entry as Buffer)
@@ -185,7 +184,7 @@ export class Following implements Upstream, LogListener {
     }
   }
 
-  #checkSync({ kind, zxid }: { kind: string; zxid: bigint }): void {
+  #checkSync(kind: string, zxid: bigint): void {
     this.#guard.doubted = null
     this.#guard.checkEnd(zxid)
     if (this.#wantsSnapshot && kind !== 'snap')

@@ -1,38 +1,24 @@
 import { createServer, type Server as HttpServer } from 'node:http'
 import type { Server } from 'node:net'
 import { createAdaptorServer } from '@hono/node-server'
-import { ConfigError, type TlsServer } from '@vivarium/platform'
+import { ConfigError, type Timer, type TlsServer } from '@vivarium/platform'
 import { secureHttp } from '@vivarium/platform/https'
 import type { Hono } from 'hono'
-import type { DashboardConfig } from '../config.ts'
 import { withoutBasePath } from './public-url.ts'
 
 /** Serves the dashboard, with TLS if the settings have a certificate. */
 export class WebServer {
   readonly #http: HttpServer
   readonly #listener: Server
+  readonly #renewal: Timer | undefined
 
-  constructor(app: Hono, tls: DashboardConfig['tls'], onRefused: TlsServer['onRefused'], basePath: string) {
+  constructor(app: Hono, secure: { tls: TlsServer; renewal: Timer } | undefined, basePath: string) {
     this.#http = createAdaptorServer({ fetch: app.fetch }) as HttpServer
     this.#http.prependListener('request', request => {
       request.url = withoutBasePath(request.url!, basePath)
     })
-    this.#listener =
-      tls === undefined
-        ? this.#http
-        : secureHttp(
-            this.#http,
-            {
-              key: tls.key,
-              certificates: [tls.certificate],
-              trusted: null,
-              versions: [],
-              ciphers: [],
-              clientAuth: 'none',
-              onRefused,
-            },
-            redirectToTls(),
-          )
+    this.#listener = secure === undefined ? this.#http : secureHttp(this.#http, secure.tls, redirectToTls())
+    this.#renewal = secure?.renewal
   }
 
   /** Resolves to the port. Rejects with a ConfigError if another program uses the port. */
@@ -47,6 +33,7 @@ export class WebServer {
   }
 
   close(): void {
+    this.#renewal?.cancel()
     this.#http.closeAllConnections()
     this.#listener.close()
   }

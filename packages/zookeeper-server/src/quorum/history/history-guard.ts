@@ -41,7 +41,6 @@ export class HistoryGuard {
   }
 
   async close(): Promise<void> {
-    this.#database.onCommit = () => {}
     if (this.#timer !== null) this.#store()
     await this.#storing
   }

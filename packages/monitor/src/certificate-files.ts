@@ -1,0 +1,101 @@
+// Reads the certificates of monitor and dashboard from files, and again whenever they are renewed.
+import {
+  type Clock,
+  ConfigError,
+  type Disk,
+  type Log,
+  readTlsIdentity,
+  type TlsIdentity,
+  type TlsServer,
+} from '@vivarium/platform'
+import { renewCertificates } from '@vivarium/platform/internal'
+import { readAccess } from '@vivarium/zookeeper-client'
+import type { KafkaClientSettings } from './client-settings.ts'
+
+type World = { clock: Clock; disk: Disk; log: Log }
+type Access = Pick<KafkaClientSettings, 'tls'> | undefined
+type Clients = { client?: Access; zookeeper?: Access; store?: { client?: Access } | undefined }
+
+/** Replaces the paths in the TLS settings of all clients with the files' contents, and keeps them up to date. */
+export async function followClientCertificates(world: World, clients: Clients): Promise<void> {
+  const { client, zookeeper, store } = clients
+  for (const [name, access] of Object.entries({ client, zookeeper, 'store.client': store?.client })) {
+    if (access?.tls === undefined) continue
+    const { ca, cert, key, stores } = access.tls
+    const readPems = () => readPemFiles(world.disk, `${name}.tls`, { ca, cert, key })
+    Object.assign(access.tls, await readPems())
+    renewCertificates(
+      world,
+      access.tls,
+      stores === undefined ? readPems : () => readStores(world.disk, stores),
+    )
+  }
+}
+
+/** Returns the TLS of an HTTP server, and the timer that keeps it up to date. With `ca`, clients need a certificate. */
+export async function followServerCertificate(
+  world: World,
+  name: string,
+  given: { certificate: string; key: string; ca?: string | undefined },
+) {
+  const read = async () => {
+    const { key, certificate, ca } = await readPemFiles(world.disk, name, given)
+    return { key, certificates: [certificate], trusted: ca === undefined ? null : [ca] }
+  }
+  const tls: TlsServer = {
+    ...(await read()),
+    versions: [],
+    ciphers: [],
+    clientAuth: given.ca === undefined ? 'none' : 'required',
+    onRefused: (client, problem) => world.log.debug(`Refused a connection from ${client}: ${problem}`),
+  }
+  return { tls, renewal: renewCertificates(world, tls, read) }
+}
+
+const isPem = (text: string) => text.includes('-----BEGIN ')
+
+/** Each value is PEM text, or the path of a file with it. */
+async function readPemFiles<T extends Record<string, string | undefined>>(
+  disk: Disk,
+  name: string,
+  given: T,
+): Promise<T> {
+  const texts: Record<string, string> = {}
+  for (const [key, value] of Object.entries(given)) {
+    if (!value) continue
+    // The value may be a damaged private key, so the error does not quote it.
+    const refuse = (problem: string) => {
+      throw new ConfigError({
+        key: `${name}.${key}`,
+        problem,
+        fix: 'give the path of a PEM file, or PEM text',
+      })
+    }
+    texts[key] = isPem(value)
+      ? value
+      : await disk.readFile(value).then(String, ({ code }) => refuse(`cannot be read (${code})`))
+    if (!isPem(texts[key])) refuse('is not a PEM file')
+  }
+  return texts as T
+}
+
+/** Reads the key stores that the properties of Apache's ZooKeeper or Kafka clients name. */
+async function readStores(disk: Disk, stores: Readonly<Record<string, string>>) {
+  const readFile = (path: string) => disk.readFile(path)
+  const properties = new Map(
+    Object.entries(stores).map(([key, value]) => [key, { value, where: 'tls.stores' }]),
+  )
+  const ssl = {
+    get: (name: string) => stores[`ssl.${name}`] ?? null,
+    explain: (name: string) => ({ key: `ssl.${name}` }),
+  }
+  const zookeeper = await readAccess(properties, readFile)
+  return pemsOf(await (zookeeper.tls?.() ?? readTlsIdentity(ssl, readFile)))
+}
+
+export function pemsOf({ trusted, key, certificates }: TlsIdentity) {
+  return {
+    ...(trusted !== null && { ca: trusted.join('') }),
+    ...(key !== null && { key, cert: certificates.join('') }),
+  }
+}

@@ -1,0 +1,29 @@
+import { closeSync, openSync } from 'node:fs'
+import { devNull } from 'node:os'
+import type { Log } from '../log.ts'
+import { maxOpenFiles } from './process-metrics.ts'
+
+const checkMs = 500
+/** The problem outlasts the shortage, during which nobody can connect to ask. */
+const rememberMs = 60_000
+
+/** Logs when file descriptors run out, because Node then closes new connections silently. The returned function lists the problem. */
+export function watchOpenFiles(log: Log): () => string[] {
+  const advice =
+    `The process has reached its limit of ${maxOpenFiles() || 'allowed'} open files, so it cannot open files or accept connections. ` +
+    'Fix: raise the limit (ulimit -n, or LimitNOFILE under systemd), or look for a client that leaks connections'
+  let reachedMs = Number.NEGATIVE_INFINITY
+  const problems = () => (performance.now() - reachedMs < rememberMs ? [advice] : [])
+  const check = () => {
+    try {
+      closeSync(openSync(devNull, 'r'))
+    } catch (error) {
+      if ((error as NodeJS.ErrnoException).code !== 'EMFILE') return
+      if (problems().length === 0) log.error(advice)
+      reachedMs = performance.now()
+    }
+  }
+  setInterval(check, checkMs).unref()
+  process.prependListener('exit', check)
+  return problems
+}

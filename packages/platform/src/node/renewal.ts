@@ -1,0 +1,31 @@
+import { isDeepStrictEqual } from 'node:util'
+import { background } from '../background.ts'
+import type { Clock, Timer } from '../clock.ts'
+import type { Log } from '../log.ts'
+import type { TlsIdentity } from '../tls/settings.ts'
+import { contextOptions } from './tls.ts'
+
+const reloadMs = 10_000
+
+/**
+ * Periodically copies the certificates that `read` returns into `tls`, which is a TlsIdentity or Node's options. Clients and servers
+ * read that object for each new connection, so they need no restart.
+ */
+export function renewCertificates(
+  { clock, log }: { clock: Clock; log: Log },
+  tls: object,
+  read: () => Promise<object | null>,
+): Timer {
+  const reload = async () => {
+    const next = { ...tls, ...(await read()) }
+    if (isDeepStrictEqual(next, { ...tls })) return
+    // Throws if key and certificate do not match, as happens when only one of two files has been replaced so far.
+    const options = 'certificates' in next ? contextOptions(next as TlsIdentity) : next
+    process.getBuiltinModule('node:tls').createSecureContext(options)
+    Object.assign(tls, next)
+    log.info('The key stores have changed: new connections use the new certificates')
+  }
+  return clock.every(reloadMs, () =>
+    background(reload(), error => log.error(`The old certificates stay in use: ${error.message}`)),
+  )
+}
