@@ -40,6 +40,7 @@ export interface Broker extends BrokerWorld {
     readonly tiered: TieredStorage | null;
     readonly fetchSessions: FetchSessions;
     readonly controller: Controller;
+    readonly rebalancer: Rebalancer;
     readonly configs: EntityConfigs;
     readonly security: Security;
     readonly groups: GroupCoordinator;
@@ -96,6 +97,7 @@ export interface BrokerZnode {
         };
     };
     mayLackRecords: boolean;
+    isStopping?: boolean;
 }
 export interface Capabilities {
     readonly handlers: readonly Supported[];
@@ -235,6 +237,8 @@ export declare class ProducerIds {
 export interface ProtectionFiles {
     readonly server: string;
     readonly authority: string;
+}
+export declare class Rebalancer {
 }
 export type RemoteStore = {
     prefix: string;
@@ -455,10 +459,14 @@ export declare const brokerKeys: {
     readonly 'controlled.shutdown.enable': $platform.ConfigKey<boolean>;
     readonly 'controlled.shutdown.max.retries': $platform.ConfigKey<number>;
     readonly 'controlled.shutdown.retry.backoff.ms': $platform.ConfigKey<number>;
+    readonly 'vivarium.shutdown.max.wait.ms': $platform.ConfigKey<number>;
     readonly 'vivarium.fast.failover.enable': $platform.ConfigKey<boolean>;
     readonly 'vivarium.fast.failover.timeout.ms': $platform.ConfigKey<number | null>;
     readonly 'controller.socket.timeout.ms': $platform.ConfigKey<number>;
     readonly 'auto.leader.rebalance.enable': $platform.ConfigKey<boolean>;
+    readonly 'vivarium.rebalance.throttled.rate': $platform.ConfigKey<number>;
+    readonly 'vivarium.auto.rebalance.enable': $platform.ConfigKey<boolean>;
+    readonly 'vivarium.auto.rebalance.broker.timeout.ms': $platform.ConfigKey<number>;
     readonly 'leader.imbalance.per.broker.percentage': $platform.ConfigKey<number>;
     readonly 'leader.imbalance.check.interval.seconds': $platform.ConfigKey<number>;
     readonly 'leader.replication.throttled.rate': $platform.ConfigKey<number>;

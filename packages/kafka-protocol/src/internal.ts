@@ -5,9 +5,15 @@ export {
   restoreOffsets,
   restoreRecords,
 } from './backup-extensions.ts'
-export { checkReplicas, peerHeartbeat, rebalance, resignReplicas, traceProducers } from './broker-extensions.ts'
+export {
+  checkReplicas,
+  peerHeartbeat,
+  rebalance,
+  resignReplicas,
+  traceProducers,
+} from './broker-extensions.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
+export { effectOf, type PartitionLoad, Planner, type Target } from './reassignment-planner.ts'
 export { writeInt64 } from './record-batch/batch.ts'
 export { headerAt, sealBatch } from './record-batch/header.ts'
 export { byTopic, partitionKey, partitionName, type TopicPartition } from './topic-partition.ts'
-export { effectOf, type PartitionLoad, Planner, type Target } from './reassignment-planner.ts'

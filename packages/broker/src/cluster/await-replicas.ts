@@ -24,7 +24,7 @@ export async function awaitReplicas(broker: Broker, onProgress: (text: string) =
     )
     if (awaited.size === 0) return
     const states = [...awaited].map(async ([id, replicas]) => {
-      const copied = await replicaSizes(broker, id).then(
+      const copied = await replicaSizes(broker.channels, id).then(
         sizes => `${replicas.reduce((sum, { key }) => sum + (sizes.get(key) ?? 0), 0)} bytes so far`,
         () => 'it does not report its progress',
       )

@@ -1,9 +1,9 @@
 import { describeLogDirs, errorCode, errorName } from '@vivarium/kafka-protocol'
-import type { Broker } from '../broker.ts'
 import { partitionKey } from '../coordination/topic-partitions.ts'
+import type { BrokerChannels } from './broker-channels.ts'
 
 /** Asks a broker for the bytes of its replicas, by `partitionKey`. */
-export async function replicaSizes({ channels }: Broker, id: number): Promise<Map<string, number>> {
+export async function replicaSizes(channels: BrokerChannels, id: number): Promise<Map<string, number>> {
   const options = { timeoutMs: 5_000, purpose: 'sizes' }
   const response = await channels.request(id, describeLogDirs, 3, { topics: null }, options)
   if (response.errorCode !== errorCode.NONE)

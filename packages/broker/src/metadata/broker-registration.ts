@@ -77,10 +77,7 @@ export class BrokerRegistration {
   readonly #mayLackRecords: () => boolean
   readonly #onTaken: () => void
   #isStopping = false
-  /**
-   * Why the running broker is not registered; empty if it is.
-   * @internal
-   */
+  /** Why the running broker is not registered; empty if it is. */
   problems: readonly string[] = []
 
   /** The broker must hold the lock of its log directories, so that no other broker uses the session file. */
@@ -132,7 +129,6 @@ export class BrokerRegistration {
     }
   }
 
-  /** @internal */
   announceShutdown(): void {
     this.#isStopping = true
     background(this.update(), error =>
@@ -160,7 +156,7 @@ export class BrokerRegistration {
     return writeBroker(
       {
         endpoints: this.#endpoints(),
-        rack: settings.values['broker.rack'],
+        rack: settings.values['broker.rack'] || null,
         features: featuresOf(settings),
         mayLackRecords: this.#mayLackRecords(),
         isStopping: this.#isStopping,

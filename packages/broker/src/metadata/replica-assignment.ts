@@ -1,5 +1,4 @@
 import type { Random } from '@vivarium/platform'
-import { pushTo } from '@vivarium/platform/internal/base'
 
 export interface AssignableBroker {
   id: number
@@ -77,14 +76,12 @@ export function assignReplicas(
       ? { firstIndex: at.below(brokers.length), shift: at.below(brokers.length), firstPartition: 0 }
       : at
   const placed = withRack === 0 ? byMachine(brokers) : brokers
-  return placed === null
-    ? withoutRacks(
-        brokers.map(({ id }) => id),
-        partitionCount,
-        replicationFactor,
-        start,
-      )
-    : withRacks(placed, partitionCount, replicationFactor, start)
+  return spread(
+    placed === null ? brokers : alternatingByRack(placed),
+    partitionCount,
+    replicationFactor,
+    start,
+  )
 }
 
 /** Treats machines as racks. Null if every broker has its own, or all share one. */
@@ -94,32 +91,15 @@ function byMachine(brokers: readonly AssignableBroker[]): AssignableBroker[] | n
   return count === 1 || count === brokers.length ? null : placed
 }
 
-function withoutRacks(
-  ids: readonly number[],
-  count: number,
-  factor: number,
-  start: AssignmentStart,
-): number[][] {
-  const n = ids.length
-  let shift = start.shift
-  return Array.from({ length: count }, (_, i) => {
-    const partition = start.firstPartition + i
-    if (partition > 0 && partition % n === 0) shift++
-    const first = (partition + start.firstIndex) % n
-    const replicas = [ids[first]!]
-    for (let j = 0; j < factor - 1; j++) replicas.push(ids[(first + 1 + ((shift + j) % (n - 1))) % n]!)
-    return replicas
-  })
-}
-
-function withRacks(
+/** Brokers without racks count as one rack. */
+function spread(
   brokers: readonly AssignableBroker[],
   count: number,
   factor: number,
   start: AssignmentStart,
 ): number[][] {
   const rackOf = new Map(brokers.map(({ id, rack }) => [id, rack!]))
-  const ids = alternatingByRack(brokers)
+  const ids = brokers.map(({ id }) => id)
   const n = ids.length
   const rackCount = new Set(rackOf.values()).size
   let shift = start.shift
@@ -145,15 +125,8 @@ function withRacks(
 }
 
 /** Takes one broker from each rack in turn: racks by name, brokers of a rack by id. */
-function alternatingByRack(brokers: readonly AssignableBroker[]): number[] {
-  const racks = new Map<string, number[]>()
-  for (const { id, rack } of brokers) {
-    pushTo(racks, rack!, id)
-  }
-  const queues = [...racks.keys()].sort().map(rack => racks.get(rack)!.sort((a, b) => a - b))
-  const ids: number[] = []
-  for (let round = 0; ids.length < brokers.length; round++) {
-    for (const queue of queues) if (round < queue.length) ids.push(queue[round]!)
-  }
-  return ids
+function alternatingByRack(brokers: readonly AssignableBroker[]): AssignableBroker[] {
+  const racks = Map.groupBy(brokers, ({ rack }) => rack!)
+  const queues = [...racks.keys()].sort().map(rack => racks.get(rack)!.sort((a, b) => a.id - b.id))
+  return brokers.flatMap((_, round) => queues.flatMap(queue => queue[round] ?? []))
 }

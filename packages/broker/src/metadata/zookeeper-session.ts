@@ -12,7 +12,6 @@ import {
 } from '@vivarium/zookeeper-client'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import { maxZnodeBytes } from './limits.ts'
-import { dataLossOf } from './lost-ensemble.ts'
 import type { Acl } from './zookeeper-acl.ts'
 import { aclOf } from './zookeeper-layout.ts'
 
@@ -263,7 +262,10 @@ export class ZooKeeperSession {
       this.#lostMs = state === 'connected' ? null : (this.#lostMs ?? clock.monotonicMs())
       this.#diagnosis?.cancel()
       if (state === 'connected') this.dataLoss = null
-      else if (state === 'connecting') this.#diagnosis = clock.every(diagnosisMs, () => this.#diagnose())
+      else if (state === 'connecting')
+        this.#diagnosis = clock.every(diagnosisMs, () =>
+          background(this.#diagnose(), ({ message }) => this.#log.warn(`Still disconnected: ${message}`)),
+        )
       if (state === 'expired') this.#beginRenewal()
       // The operator may be changing the users of the ensemble right now.
       else if (state === 'auth-failed' && this.#wasConnected)
@@ -272,17 +274,20 @@ export class ZooKeeperSession {
     return client
   }
 
-  #diagnose(): void {
+  /** Servers disconnect a client that has seen newer transactions than they have, without a reason. They accept a fresh one. */
+  async #diagnose(): Promise<void> {
     const { connect, sessionTimeoutMs, access, network, clock, random } = this.#options
-    const fresh = new ZooKeeper({ connect, sessionTimeoutMs, network, clock, random, ...access })
-    const checked = dataLossOf(fresh, this.#client.lastZxid, diagnosisMs / 2).then(loss => {
-      if (loss === null || this.isConnected) return
-      // Each check is a transaction, and with enough of them the empty ensemble would accept this broker.
-      this.#diagnosis?.cancel()
-      this.dataLoss = loss
-      this.#log.error(loss)
-    })
-    background(checked, error => this.#log.warn(`ZooKeeper is still unreachable: ${error.message}`))
+    const seen = this.#client.lastZxid
+    await using fresh = new ZooKeeper({ connect, sessionTimeoutMs, network, clock, random, ...access })
+    await fresh.connected(diagnosisMs / 2)
+    await fresh.sync('/')
+    if (fresh.lastZxid >= seen || this.isConnected) return
+    // Each check is a transaction, and with enough of them the empty ensemble would accept this broker.
+    this.#diagnosis?.cancel()
+    this.dataLoss =
+      `ZooKeeper has lost data: this broker has seen transaction 0x${seen.toString(16)}, which the ensemble no longer has. Fix: mount ` +
+      'the volumes of its servers again, or restore their dataDir from a backup and restart the brokers. Do not delete meta.properties'
+    this.#log.error(this.dataLoss)
   }
 
   #count(state: ZooKeeper['state']): void {

@@ -1,5 +1,5 @@
 import { background } from '@vivarium/platform'
-import type { Broker } from '../broker.ts'
+import type { ControllerHost } from '../controller/controller.ts'
 
 const path = '/brokers/rebalance'
 
@@ -17,11 +17,11 @@ const none: Goal = { state: 'done', drained: [], throttle: 0 }
 /** The goal in ZooKeeper. Every broker watches it, because each places new topics and throttles its own fetches. */
 export class StoredGoal {
   current = none
-  readonly #broker: Broker
+  readonly #broker: ControllerHost
   readonly #onChange: () => void
   #version: number | null = null
 
-  constructor(broker: Broker, onChange: () => void) {
+  constructor(broker: ControllerHost, onChange: () => void) {
     this.#broker = broker
     this.#onChange = onChange
   }

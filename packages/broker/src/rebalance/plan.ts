@@ -1,7 +1,17 @@
-import { effectOf, Planner } from '@vivarium/kafka-protocol/internal'
-import type { Broker } from '../broker.ts'
+import { effectOf, Planner, partitionKey } from '@vivarium/kafka-protocol/internal'
 import { replicaSizes } from '../cluster/replica-sizes.ts'
-import { partitionKey } from '../coordination/topic-partitions.ts'
+import type { Controller, ControllerHost } from '../controller/controller.ts'
+import type { ClusterFeatures } from '../metadata/cluster-features.ts'
+import type { MetadataCache } from '../metadata/metadata-cache.ts'
+
+/** The parts of its broker that the rebalancer uses. */
+export interface RebalanceHost extends ControllerHost {
+  readonly controller: Controller
+  readonly metadata: MetadataCache
+  readonly features: ClusterFeatures
+  readonly channels: ControllerHost['controlChannels']
+  readonly earlyRequests: { readonly isClusterKnown: boolean }
+}
 
 export type Move = Planner['moves'][number]
 
@@ -9,14 +19,14 @@ export type Move = Planner['moves'][number]
 const maxMovesPerBroker = 5
 
 /** Measures the cluster, and plans the way to the goal. Rejects with the reason if there is none. */
-export async function planRebalance(broker: Broker, leaving: readonly number[]) {
+export async function planRebalance(broker: RebalanceHost, leaving: readonly number[]) {
   const { metadata, controller, features } = broker
   if (!features.hasRebalancer)
     throw new Error(
       'Some brokers run Apache Kafka or an earlier release. Fix: upgrade them, or use kafka-reassign-partitions.sh',
     )
   const live = metadata.liveBrokers()
-  const sizes = await Promise.all(live.map(({ id }) => replicaSizes(broker, id)))
+  const sizes = await Promise.all(live.map(({ id }) => replicaSizes(broker.channels, id)))
   const ongoing = ongoingMoves(broker)
   const partitions = [...metadata.partitions()]
     .filter(({ topic }) => !controller.isDeleting(topic))
@@ -42,7 +52,7 @@ export async function planRebalance(broker: Broker, leaving: readonly number[]) 
 }
 
 /** The controller's reassignments, by `partitionKey`. */
-export function ongoingMoves({ controller }: Broker): Map<string, Move> {
+export function ongoingMoves({ controller }: RebalanceHost): Map<string, Move> {
   const moves = (controller.reassignments() ?? []).map(({ topic, index, origin, target }) => {
     return { topic, partition: index, from: [...origin], to: [...target], bytes: 0 }
   })
@@ -50,7 +60,7 @@ export function ongoingMoves({ controller }: Broker): Map<string, Move> {
 }
 
 /** Why a reassignment cannot complete now; null if it can. */
-export function obstacleTo({ topic, partition, to }: Move, { metadata }: Broker): string | null {
+export function obstacleTo({ topic, partition, to }: Move, { metadata }: RebalanceHost): string | null {
   const down = to.find(id => !metadata.isAlive(id))
   if (down !== undefined) return brokerIsDown(down)
   const state = metadata.partition(topic, partition)

@@ -1,10 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
-import type { Log, Timer } from '@vivarium/platform'
-import type { Broker } from '../broker.ts'
+import { type Log, Semaphore, type Timer } from '@vivarium/platform'
 import { partitionKey } from '../coordination/topic-partitions.ts'
 import { AutoRebalance } from './auto-rebalance.ts'
 import { type Goal, StoredGoal } from './goal.ts'
-import { type Move, nextMoves, obstacleTo, ongoingMoves, planRebalance } from './plan.ts'
+import { type Move, nextMoves, obstacleTo, ongoingMoves, planRebalance, type RebalanceHost } from './plan.ts'
 
 const stepMs = 500
 const idleStepMs = 3_000
@@ -12,7 +11,7 @@ const maxElectionsPerStep = 20
 
 /** Reassigns partitions, a few at a time, until the cluster matches the stored goal. Acts only on the active controller. */
 export class Rebalancer {
-  readonly #broker: Broker
+  readonly #broker: RebalanceHost
   readonly #log: Log
   readonly #goal: StoredGoal
   #auto = new AutoRebalance()
@@ -20,11 +19,11 @@ export class Rebalancer {
   #planned: Move[] = []
   #waiting = new Set<Move>()
   #problem = ''
-  #queue: Promise<unknown> = Promise.resolve()
+  readonly #mutex = new Semaphore(1)
   #timer: Timer | null = null
   #isStopped = false
 
-  constructor(broker: Broker) {
+  constructor(broker: RebalanceHost) {
     this.#broker = broker
     this.#log = broker.log.named('kafka.controller.Rebalancer')
     this.#goal = new StoredGoal(broker, () => this.#schedule())
@@ -53,26 +52,18 @@ export class Rebalancer {
   }
 
   get status() {
-    const { state, drained } = this.goal
     const bytesLeft = this.#planned.reduce((sum, { bytes }) => sum + bytes, 0)
-    return {
-      state,
-      drained: [...drained],
-      problem: this.#problem,
-      partitionsLeft: this.#planned.length,
-      bytesLeft,
-    }
+    return { ...this.goal, problem: this.#problem, partitionsLeft: this.#planned.length, bytesLeft }
   }
 
   /** Adds to the goal, and returns the plan. Rejects with the reason, and changes nothing, if the goal cannot be reached. */
   begin(wanted: Omit<Goal, 'state'>, isDryRun: boolean) {
-    return this.#enqueue(async () => {
+    return this.#mutex.run(async () => {
       const running = this.goal.state === 'running' ? this.goal : wanted
       const drained = [...new Set([...this.goal.drained, ...wanted.drained])]
       const plan = await planRebalance(this.#broker, [...drained, ...this.#auto.dead])
-      const unknown = drained.find(
-        id => !this.goal.drained.includes(id) && !plan.brokers.some(one => one.id === id),
-      )
+      const known = [...this.goal.drained, ...plan.brokers.map(({ id }) => id)]
+      const unknown = drained.find(id => !known.includes(id))
       if (unknown !== undefined)
         throw new Error(`There is no broker ${unknown}: it is not running and has no replicas`)
       if (isDryRun) return plan
@@ -83,7 +74,7 @@ export class Rebalancer {
   }
 
   undrain(brokers: readonly number[]): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#mutex.run(async () => {
       await this.#goal.store({ ...this.goal, drained: this.goal.drained.filter(id => !brokers.includes(id)) })
       this.#adopt([])
     })
@@ -91,18 +82,12 @@ export class Rebalancer {
 
   /** Also reverts the reassignments in progress, which would otherwise continue without a throttle. */
   cancel(): Promise<void> {
-    return this.#enqueue(async () => {
+    return this.#mutex.run(async () => {
       if (this.goal.state !== 'running') return
       for (const move of ongoingMoves(this.#broker).values()) await this.#reassign(move, null)
       await this.#goal.store({ ...this.goal, state: 'cancelled' })
       this.#adopt([])
     })
-  }
-
-  #enqueue<T>(task: () => Promise<T>): Promise<T> {
-    const result = this.#queue.then(task)
-    this.#queue = Promise.allSettled([result])
-    return result
   }
 
   #adopt(moves: Move[]): void {
@@ -120,10 +105,12 @@ export class Rebalancer {
     const isRunning = this.goal.state === 'running'
     if (this.#isStopped || !(isRunning || settings.values['vivarium.auto.rebalance.enable'])) return
     this.#timer ??= clock.after(isRunning && this.#problem === '' ? stepMs : idleStepMs, async () => {
-      const problem = await this.#enqueue(() => this.#step()).then(
-        () => '',
-        (error: Error) => error.message,
-      )
+      const problem = await this.#mutex
+        .run(() => this.#step())
+        .then(
+          () => '',
+          (error: Error) => error.message,
+        )
       if (problem !== '' && problem !== this.#problem) this.#log.warn(`The rebalance is waiting: ${problem}`)
       this.#problem = problem
       this.#timer = null

@@ -46,11 +46,8 @@ export class ReplicationThrottle {
   waitMs(partition: Partition, replica: number): number {
     if (!this.#concerns(partition) || partition.isr.includes(replica)) return 0
     // A follower learns only from the metadata that it has joined the ISR. From then on, producers wait for it.
-    if (
-      this.#side === 'follower' &&
-      this.#host.metadata?.partition(partition.topic, partition.partition)?.isr.includes(replica)
-    )
-      return 0
+    const known = this.#host.metadata?.partition(partition.topic, partition.partition)
+    if (this.#side === 'follower' && known?.isr.includes(replica)) return 0
     // Allow a burst of one second's traffic.
     const waitMs = (this.#owed() / this.#bytesPerSecond - 1) * 1_000
     return Math.min(maxWaitMs, Math.max(0, Math.ceil(waitMs)))

@@ -16,7 +16,7 @@ import {
   writeTxnMarkers,
 } from '@vivarium/kafka-protocol'
 import { during } from '../../../test-support/src/simulation/cluster.ts'
-import { clusterWithOrders } from './orders.ts'
+import { clusterWithOrders, createTopic } from './orders.ts'
 
 const { NONE } = errorCode
 const transactionalId = 't'
@@ -198,10 +198,11 @@ const singleCopies = {
 }
 
 test('a transaction is reported if its coordinator may have lost one of its partitions in a restart', async () => {
-  const { world, write, begin, leader, restart } = await scene({
+  const { world, cluster, client, write, begin, leader, restart } = await scene({
     ...singleCopies,
     'transaction.abort.timed.out.transaction.cleanup.interval.ms': 3_000,
   })
+  await createTopic({ world, cluster, client }, '__transaction_state', [[2], [2], [2]])
   const { producer, commit, coordinator } = await begin(1)
   assert.notEqual(coordinator, leader().id)
   for (const index of [0, 1]) await write(producer, index)

@@ -29,7 +29,7 @@ async function scene(settings = {}) {
     ask: async (request: object) =>
       (await during(world, 'it answers', client.ask(controller().id, rebalance, 0, request)))!,
     done: () =>
-      world.until('it is done', 60_000, () => controller()?.broker!.rebalancer.goal.state === 'done'),
+      world.until('it is done', 60_000, () => controller()?.broker?.rebalancer.goal.state === 'done'),
     replicas: () =>
       brokers.map(({ id }) => partitions().filter(({ replicas }) => replicas.includes(id)).length),
   }
