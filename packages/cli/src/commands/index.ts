@@ -51,6 +51,13 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     ),
     backup: entry('Back up a running cluster; list and verify backups.', () => import('./backup.ts')),
     restore: entry('Restore from a backup, or from remote storage.', () => import('./restore/restore.ts')),
+    'ok-to-stop': entry('Check whether servers can stop without an outage.', () => import('./ok-to-stop.ts')),
+    rebalance: entry('Balance bytes, replicas and leaders across brokers.', async () => ({
+      run: (await import('./rebalance.ts')).rebalance,
+    })),
+    drain: entry('Move all replicas away from brokers.', async () => ({
+      run: (await import('./rebalance.ts')).drain,
+    })),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

@@ -43,6 +43,7 @@ export async function askBrokers(cluster: Cluster): Promise<BrokerFacts> {
     partitions: topics.flatMap(topic =>
       topic.partitions.map(({ index, leader, replicas, isr }) => ({
         name: `${topic.name}-${index}`,
+        isThrottled: [...topic.configs].some(([key, value]) => key.endsWith('.throttled.replicas') && value),
         leader,
         replicas,
         isr,

@@ -7,6 +7,8 @@ export interface PartitionFacts {
   replicas: readonly number[]
   isr: readonly number[]
   minIsr: number
+  /** Whether its topic has throttled replicas. */
+  isThrottled?: boolean
 }
 
 /** The state of a cluster as its brokers describe it. */
@@ -82,6 +84,9 @@ export function examineBrokers({
   return [...findings, ...examinePartitions(partitions, moving)]
 }
 
+const throttleFix =
+  'remove the replication throttle: kafka-reassign-partitions.sh --verify with the plan that set it, or kafka-configs.sh --alter --topic TOPIC --delete-config leader.replication.throttled.replicas,follower.replication.throttled.replicas'
+
 function examinePartitions(partitions: readonly PartitionFacts[], moving: ReadonlySet<string>): Finding[] {
   const namesOf = (isSo: (partition: PartitionFacts) => boolean) =>
     partitions.filter(isSo).map(({ name }) => name)
@@ -98,6 +103,13 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
       !moving.has(partition.name),
   )
   const findings: Finding[] = []
+  const throttled = new Set(namesOf(({ isThrottled }) => isThrottled === true))
+  const fixFor = (names: readonly string[], otherwise: string) =>
+    names.some(name => throttled.has(name)) ? `start any missing brokers, and ${throttleFix}` : otherwise
+  if (throttled.size > 0 && moving.size === 0) {
+    const text = `is set although no reassignment is running: ${some([...throttled])} may catch up slowly`
+    findings.push(warning('replication throttle', text, throttleFix))
+  }
   if (offline.length > 0) {
     const wanted = new Set(partitions.filter(({ leader }) => leader === null).flatMap(({ isr }) => isr))
     findings.push(
@@ -113,7 +125,7 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
       problem(
         counted(blocked.length, 'partition', ['rejects writes with acks=all', 'reject writes with acks=all']),
         `fewer replicas than min.insync.replicas are in sync: ${some(blocked)}`,
-        'start the missing brokers',
+        fixFor(blocked, 'start the missing brokers'),
       ),
     )
   if (behind.length > 0)
@@ -121,7 +133,10 @@ function examinePartitions(partitions: readonly PartitionFacts[], moving: Readon
       warning(
         counted(behind.length, 'partition', ['is under-replicated', 'are under-replicated']),
         `some of their replicas are down or lagging: ${some(behind)}`,
-        'start the missing brokers; if all are running, look for a slow disk or network on those that lag',
+        fixFor(
+          behind,
+          'start the missing brokers; if all are running, look for a slow disk or network on those that lag',
+        ),
       ),
     )
   const fragile = namesOf(({ replicas }) => replicas.length === 1)

@@ -1,5 +1,6 @@
 import { type AssignableBroker, assignReplicas, machineOf } from '@vivarium/broker/metadata'
-import type { Cluster } from '@vivarium/kafka-client'
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { ReplicationThrottles } from '@vivarium/kafka-client/internal'
 import { nodeRandom } from '@vivarium/platform/node'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
@@ -10,13 +11,8 @@ import { type Given, ToolError, tool } from '../../tool/tool.ts'
 import { moveDirectories, verifyDirectories } from './directories.ts'
 import { directoryMoves, formatPlan, type Placement, readPlan, readTopicsToMove } from './plan.ts'
 import { ongoingReassignments, placementsOf, submit } from './requests.ts'
-import {
-  clearBrokerThrottles,
-  clearTopicThrottles,
-  type Move,
-  throttleDirectories,
-  throttleReplication,
-} from './throttles.ts'
+
+const directoryRate = ['replica.alter.log.dirs.io.max.bytes.per.second']
 
 const spec = {
   name: 'kafka-reassign-partitions',
@@ -149,7 +145,7 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
     )
   const moves = await movesOf(cluster, plan)
   const before = formatPlan(
-    moves.map(({ before, ...move }) => ({ ...move, replicas: before, logDirs: before.map(() => 'any') })),
+    moves.map(({ from, to: _, ...move }) => ({ ...move, replicas: from, logDirs: from.map(() => 'any') })),
   )
   out.text(
     `Current partition replica assignment\n\n${before}\n\nSave this to use as the --reassignment-json-file option during rollback\n`,
@@ -159,12 +155,17 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
     out.text(
       'Warning: You must run --verify periodically, until the reassignment completes, to ensure the throttle is removed.\n',
     )
+  const throttles = new ReplicationThrottles(new Admin(cluster))
   if (throttle >= 0) {
-    await throttleReplication(cluster, moves, throttle)
+    await throttles.set(moves, new Set(moves.flatMap(({ from, to }) => [...from, ...to])), throttle)
     out.text(`The inter-broker throttle limit was set to ${throttle} B/s\n`)
   }
   if (directoryThrottle >= 0) {
-    await throttleDirectories(cluster, new Set(directories.map(({ broker }) => broker)), directoryThrottle)
+    await throttles.setRate(
+      new Set(directories.map(({ broker }) => broker)),
+      directoryThrottle,
+      directoryRate,
+    )
     out.text(`The replica-alter-dir throttle limit was set to ${directoryThrottle} B/s\n`)
   }
   await submit(cluster, plan)
@@ -179,19 +180,13 @@ async function execute(cluster: Cluster, options: Options, out: Output): Promise
 }
 
 /** Adds the current replicas to a plan. Throws a ToolError if a partition does not exist. */
-async function movesOf(cluster: Cluster, plan: readonly Placement[]): Promise<Move[]> {
-  const present = new Map(
-    (
-      await placementsOf(
-        cluster,
-        plan.map(({ topic }) => topic),
-      )
-    ).map(place => [partitionName(place), place]),
-  )
+async function movesOf(cluster: Cluster, plan: readonly Placement[]) {
+  const topics = plan.map(({ topic }) => topic)
+  const present = new Map((await placementsOf(cluster, topics)).map(place => [partitionName(place), place]))
   return plan.map(placement => {
     const before = present.get(partitionName(placement))?.replicas
     if (before === undefined) throw new ToolError(`Partition ${partitionName(placement)} does not exist.`)
-    return { ...placement, before }
+    return { ...placement, from: before, to: placement.replicas }
   })
 }
 
@@ -273,9 +268,8 @@ async function clearThrottles(cluster: Cluster, topics: string[], out: Output): 
   const { brokers } = await metadataOf(cluster, [])
   const ids = brokers.map(({ nodeId }) => nodeId).sort((a, b) => a - b)
   out.text(`Clearing broker-level throttles on broker${ids.length === 1 ? '' : 's'} ${ids.join(',')}\n`)
-  await clearBrokerThrottles(cluster, ids)
   out.text(
     `Clearing topic-level throttles on topic${topics.length === 1 ? '' : 's'} ${topics.sort().join(',')}\n`,
   )
-  await clearTopicThrottles(cluster, topics)
+  await new ReplicationThrottles(new Admin(cluster)).clear(ids, topics, directoryRate)
 }

@@ -5,7 +5,7 @@ import {
   type TopicInfo,
   type TopicPartition,
 } from '@vivarium/kafka-client'
-import { offsetsOf, partitionsOf } from '@vivarium/kafka-client/internal'
+import { offsetsOf, partitionsOf, ReplicationThrottles } from '@vivarium/kafka-client/internal'
 import { rebalance } from '@vivarium/kafka-protocol/internal'
 import { background, type Clock, sleep } from '@vivarium/platform'
 import type { MovePlan, NewMoves, PlanQuery, RunningMoves } from '../../api/moves.ts'
@@ -13,7 +13,6 @@ import { readable } from '../brokers/broker-pings.ts'
 import { RequestError } from '../http.ts'
 import { manyTopics } from '../topics/topics.ts'
 import { type PartitionLoad, planBalance, planEmptying, planReplication, type Target } from './plan.ts'
-import { clearThrottle, currentThrottle, throttleMoves } from './throttle.ts'
 
 /** Traffic is the mean of this time. */
 const trafficMs = 3_600_000
@@ -23,6 +22,7 @@ const watchEveryMs = 2_000
 export class Moves {
   readonly #cluster: Cluster
   readonly #admin: Admin
+  readonly #throttles: ReplicationThrottles
   readonly #clock: Clock
   readonly #manyTopics: number
   #isWatching = false
@@ -31,6 +31,7 @@ export class Moves {
   constructor(cluster: Cluster, clock: Clock, options: { manyTopics?: number } = {}) {
     this.#cluster = cluster
     this.#admin = new Admin(cluster)
+    this.#throttles = new ReplicationThrottles(this.#admin)
     this.#clock = clock
     this.#manyTopics = options.manyTopics ?? manyTopics
   }
@@ -81,7 +82,7 @@ export class Moves {
     for (const { topic, partition, from } of moves)
       if (now.get(`${topic}-${partition}`) !== from.join())
         throw new RequestError(409, `${topic}-${partition} has changed since; review the plan again`)
-    if (limit !== null) await throttleMoves(this.#cluster, moves, limit)
+    if (limit !== null) await this.#throttles.set(moves, this.#cluster.brokers.keys(), limit)
     await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition, to }) => ({ topic, partition, replicas: to })),
     )
@@ -91,10 +92,10 @@ export class Moves {
   async progress(): Promise<RunningMoves> {
     const [moves, limit] = await Promise.all([
       this.#admin.listPartitionReassignments(),
-      currentThrottle(this.#cluster),
+      this.#throttles.rate(this.#cluster.brokers.keys()),
     ])
     if (moves.length > 0 && limit !== null) this.#watch()
-    const sizes = await this.#sizes(moves)
+    const sizes = await this.#sizesOf(new Set(moves.flatMap(({ replicas }) => replicas)), moves)
     return {
       limit,
       moves: moves.map(({ topic, partition, replicas, adding, removing }) => {
@@ -116,15 +117,12 @@ export class Moves {
 
   /** Changes the throttle of the reassignments in progress; null removes it. */
   async limit(limit: number | null): Promise<void> {
-    if (limit === null) return clearThrottle(this.#cluster)
+    if (limit === null) return this.#clearThrottle()
     const moves = await this.#admin.listPartitionReassignments()
     if (moves.length === 0) throw new RequestError(409, 'no reassignment is in progress')
     const before = ({ replicas, adding }: OngoingReassignment) => replicas.filter(id => !adding.includes(id))
-    await throttleMoves(
-      this.#cluster,
-      moves.map(move => ({ ...move, from: before(move), to: move.replicas })),
-      limit,
-    )
+    const copies = moves.map(move => ({ ...move, from: before(move), to: move.replicas }))
+    await this.#throttles.set(copies, this.#cluster.brokers.keys(), limit)
     this.#watch()
   }
 
@@ -134,7 +132,12 @@ export class Moves {
     await this.#admin.alterPartitionReassignments(
       moves.map(({ topic, partition }) => ({ topic, partition, replicas: null })),
     )
-    await clearThrottle(this.#cluster)
+    await this.#clearThrottle()
+  }
+
+  async #clearThrottle(): Promise<void> {
+    const topics = await this.#admin.listTopics({ listInternal: true })
+    await this.#throttles.clear(this.#cluster.brokers.keys(), topics)
   }
 
   /** Removes the throttle once all reassignments have ended: it would also slow down replicas that catch up after a restart. */
@@ -145,7 +148,7 @@ export class Moves {
       try {
         do await sleep(this.#clock, watchEveryMs)
         while (!this.#isClosed && (await this.#admin.listPartitionReassignments()).length > 0)
-        if (!this.#isClosed) await clearThrottle(this.#cluster)
+        if (!this.#isClosed) await this.#clearThrottle()
       } finally {
         this.#isWatching = false
       }
@@ -193,11 +196,6 @@ export class Moves {
       const recordBytes = end > start ? bytes / (end - start) : 0
       return { ...one, bytes, bytesPerSecond: (records * recordBytes * 1000) / trafficMs }
     })
-  }
-
-  #sizes(moves: readonly OngoingReassignment[]): Promise<Map<string, number>> {
-    const brokers = new Set(moves.flatMap(({ replicas }) => replicas))
-    return this.#sizesOf(brokers, moves)
   }
 
   /** Bytes of replicas by `broker topic partition`. Brokers that are down are left out. */

@@ -1,0 +1,109 @@
+import { Admin, type Cluster } from '@vivarium/kafka-client'
+import { formatAddress } from '@vivarium/platform'
+import { clusterOptions, withCluster, zooKeeperOptions } from '../kafka-tools/client-properties.ts'
+import { parseAddresses } from '../kafka-tools/cluster.ts'
+import { UsageError } from '../tool/options.ts'
+import { addProfile, chosenProfile, type Profile } from '../tool/profiles.ts'
+import { type Given, ToolError, tool } from '../tool/tool.ts'
+import { zooKeeperSettings } from '../watched-access.ts'
+import { zooKeeperAccess } from '../zookeeper-access.ts'
+import { askEnsemble } from './doctor/ask-cluster.ts'
+import { brokerIdOf } from './rebalance.ts'
+import { discoverEnsemble } from './watch/discover-ensemble.ts'
+
+const spec = {
+  name: 'vivarium ok-to-stop',
+  about: 'Check whether brokers or ZooKeeper servers can stop now without an outage.',
+  words: '<broker id | ZooKeeper host:port> …',
+  defaultCluster: 'own choice',
+  misuseExitCode: 2,
+  options: {
+    ...clusterOptions,
+    zookeeper: {
+      argument: '<host:port,…>',
+      about: 'All ZooKeeper servers, if their configuration has no addresses that work from here.',
+    },
+    ...zooKeeperOptions,
+  },
+  examples: ['vivarium ok-to-stop 1 --bootstrap-server k1:9092', 'vivarium ok-to-stop zk2:2181'],
+  notes:
+    'It changes nothing, and works with Apache’s servers too. Exit codes: 0 safe, 1 not safe or unknown.',
+} as const
+
+interface Risk {
+  subject: string
+  risk: string
+}
+
+/** Lists what would be endangered if all the named servers stopped together. */
+export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
+  if (options.words.length === 0)
+    throw new UsageError('Name a broker by its id, or a ZooKeeper server by host:port')
+  const { servers, brokers } = Object.groupBy(new Set(options.words), word =>
+    word.includes(':') ? 'servers' : 'brokers',
+  )
+  const risks = servers === undefined ? [] : await ensembleRisks(servers.join(), options)
+  if (brokers !== undefined) {
+    const ids = brokers.map(brokerIdOf)
+    const given = await addProfile({ ...spec, defaultCluster: 'local' }, options)
+    for (const risk of await withCluster(given, io, cluster => partitionRisks(cluster, ids))) risks.push(risk)
+  }
+  for (const one of risks) out.result(one, `${one.subject} ${one.risk}\n`)
+  out.text(`It is ${risks.length === 0 ? 'safe' : 'not safe'} to stop ${options.words.join(', ')}.\n`)
+  return risks.length === 0 ? 0 : 1
+})
+
+async function partitionRisks(cluster: Cluster, ids: readonly number[]): Promise<Risk[]> {
+  const admin = new Admin(cluster)
+  const topics = await admin.describeTopics()
+  const holders = new Set(topics.flatMap(({ partitions }) => partitions.flatMap(({ replicas }) => replicas)))
+  const unknown = ids.find(id => !holders.has(id) && !cluster.brokers.has(id))
+  if (unknown !== undefined)
+    throw new ToolError(`There is no broker ${unknown}: it is not running and has no replicas`)
+  const configs = await admin.describeTopicConfigs(
+    topics.map(({ name }) => name),
+    ['min.insync.replicas'],
+  )
+  // A crashed broker stays in the ISRs until its session expires.
+  const others = [...cluster.brokers.keys()].filter(id => !ids.includes(id))
+  const attempts = await Promise.allSettled(others.map(id => cluster.connection(id)))
+  const staying = others.filter((_, at) => attempts[at]!.status === 'fulfilled')
+  return topics.flatMap(({ name, partitions }) => {
+    const minIsr = Number(configs.get(name)?.[0]?.value ?? 1)
+    return partitions.flatMap(({ isr, replicas }, index) => {
+      const left = isr.filter(id => staying.includes(id)).length
+      if (left >= minIsr || !isr.some(id => ids.includes(id))) return []
+      const effect = left === 0 ? 'go offline' : `fall below min.insync.replicas=${minIsr}`
+      return [{ subject: `${name}-${index}`, risk: `would ${effect}: replicas ${replicas}, in sync ${isr}` }]
+    })
+  })
+}
+
+async function ensembleRisks(stopping: string, options: Given<typeof spec>): Promise<Risk[]> {
+  const profile: Profile = options.has('cluster') ? await chosenProfile(options.value('cluster')) : {}
+  const file = options.value('zk-tls-config-file') ?? profile.zkTlsConfigFile ?? null
+  const access = await zooKeeperAccess(file)
+  const isVoting = ({ mode }: { mode: string | null }) =>
+    ['leader', 'follower', 'standalone'].includes(mode ?? '')
+  const named = await askEnsemble(parseAddresses(stopping).map(formatAddress).join(), access)
+  const silent = named.find(({ mode }) => mode === null)
+  if (silent !== undefined)
+    throw new ToolError(`Cannot tell the role of ${silent.address}: ${silent.error ?? 'it is not serving'}`)
+  const [connect] = (options.value('zookeeper') ?? profile.zookeeper ?? stopping).split('/')
+  const { servers, missing } = await discoverEnsemble(parseAddresses(connect!), await zooKeeperSettings(file))
+  const members = await askEnsemble(servers.map(formatAddress).join(), access)
+  // A member that does not respond may be a voter.
+  const voters = members.filter(({ mode }) => mode !== 'observer').length + missing
+  const left = members.filter(isVoting).length - named.filter(isVoting).length
+  if (left > voters / 2) return []
+  const notes = members
+    .filter(({ mode }) => mode === null)
+    .map(({ address }) => `; ${address} is not serving`)
+  if (missing > 0) notes.push(`; ${missing} members were not found, so list all with --zookeeper`)
+  return [
+    {
+      subject: 'The ensemble',
+      risk: `would lose its quorum: ${left} of ${voters} voters would be left${notes.join('')}`,
+    },
+  ]
+}

@@ -1,0 +1,66 @@
+import type { Admin } from './admin.ts'
+import type { ConfigResource } from './configs.ts'
+
+/** A broker's throttles in bytes/s, as leader and as follower. */
+const rateKeys = ['leader.replication.throttled.rate', 'follower.replication.throttled.rate']
+/** A topic's replicas to which they apply, as `partition:broker` pairs. */
+const topicKeys = ['leader.replication.throttled.replicas', 'follower.replication.throttled.replicas']
+
+interface Move {
+  topic: string
+  partition: number
+  from: readonly number[]
+  to: readonly number[]
+}
+
+const broker = (id: number) => ({ type: 'broker', name: String(id) }) as const
+
+/** Sets, finds and removes the throttles of reassignments (KIP-73), for the tools and the dashboard. */
+export class ReplicationThrottles {
+  readonly #admin: Admin
+
+  constructor(admin: Admin) {
+    this.#admin = admin
+  }
+
+  /** Throttles the new replicas, and those from which they fetch. */
+  async set(moves: readonly Move[], brokers: Iterable<number>, bytesPerSecond: number): Promise<void> {
+    const sides = [({ from }: Move) => from, ({ from, to }: Move) => to.filter(id => !from.includes(id))]
+    for (const [name, list] of Map.groupBy(moves, ({ topic }) => topic))
+      for (const [side, brokersOf] of sides.entries()) {
+        const pairs = list.flatMap(move => brokersOf(move).map(id => `${move.partition}:${id}`))
+        if (pairs.length > 0) await this.#alter({ type: 'topic', name }, [topicKeys[side]!], pairs.join())
+      }
+    await this.setRate(brokers, bytesPerSecond)
+  }
+
+  async setRate(brokers: Iterable<number>, bytesPerSecond: number, keys = rateKeys): Promise<void> {
+    for (const id of brokers) await this.#alter(broker(id), keys, String(bytesPerSecond))
+  }
+
+  /** The lowest rate that is set on any of these brokers; null if there is none. */
+  async rate(brokers: Iterable<number>, keys = rateKeys): Promise<number | null> {
+    const configs = await Promise.all([...brokers].map(id => this.#admin.describeConfigs(broker(id), keys)))
+    const rates = configs.flat().flatMap(({ isOwn, value }) => (isOwn ? [Number(value)] : []))
+    return rates.length === 0 ? null : Math.min(...rates)
+  }
+
+  /** Those of the topics that have throttled replicas. */
+  async among(topics: readonly string[]): Promise<string[]> {
+    const configs = await this.#admin.describeTopicConfigs(topics, topicKeys)
+    return topics.filter(name => configs.get(name)?.some(({ isOwn }) => isOwn))
+  }
+
+  async clear(brokers: Iterable<number>, topics: readonly string[], moreKeys: string[] = []): Promise<void> {
+    const keys = [...rateKeys, ...moreKeys]
+    for (const id of brokers)
+      if ((await this.rate([id], keys)) !== null) await this.#alter(broker(id), keys, null)
+    for (const name of await this.among(topics)) await this.#alter({ type: 'topic', name }, topicKeys, null)
+  }
+
+  /** Partitions often move because a broker is slow. Waiting for it once for each topic would take too long. */
+  #alter(owner: ConfigResource, keys: readonly string[], value: string | null): Promise<void> {
+    const changes = Object.fromEntries(keys.map(key => [key, value]))
+    return this.#admin.alterConfigs(owner, changes, { awaitsBrokers: owner.type === 'broker' })
+  }
+}
