@@ -16,6 +16,15 @@ for script in /etc/confluent/docker/run /etc/kafka/docker/run /docker-entrypoint
   ln -s /opt/vivarium/bin/vivarium $script
 done
 
+# Testcontainers edits and runs the steps of Confluent's start script one by one. Here `launch` does all the work, including the
+# formatting of the storage, which they append to `configure`.
+steps=/etc/confluent/docker
+ln -s /opt/vivarium/bin/vivarium $steps/launch
+touch $steps/bash-config
+for step in configure ensure; do printf '#!/bin/sh\nexit 0\n' >$steps/$step; done
+chown node:root $steps $steps/configure $steps/ensure
+chmod 775 $steps $steps/configure $steps/ensure
+
 # Data and configuration. A user with another id is in group 0.
 install -d -o node -g root -m 775 /var/lib/vivarium /data /datalog /conf /bitnami /bitnami/kafka /bitnami/zookeeper \
   /var/lib/kafka /var/lib/kafka/data /var/lib/zookeeper /var/lib/zookeeper/data /var/lib/zookeeper/log \

@@ -7,7 +7,7 @@ case $0 in
 */zookeeper/run.sh) exec $start zookeeper ;;
 esac
 case $name in
-run | entrypoint | docker-entrypoint) exec $start "$@" ;;
+run | launch | entrypoint | docker-entrypoint) exec $start "$@" ;;
 zkServer | cub) exec $start "$name" "$@" ;;
 vivarium) ;;
 *) set -- "$name" "$@" ;;

@@ -1,6 +1,7 @@
 # Three ZooKeeper servers, three brokers, two schema registries, two monitors and the dashboard. Build the image, push it to where
 # your cluster fetches images, and set its name below. Then:
 #   kubectl apply --filename deploy/kubernetes/vivarium.yaml
+# For TLS and an external listener, see kustomization.yaml.
 # Name the receivers of alerts in the ConfigMap `alerts`; docs/alerts.md describes them. Once the servers have credentials,
 # their logs need the Secret `monitoring`; see docs/logs.md.
 # Programs in the same namespace connect to broker:9092, and to the schema registry at http://registry:8081.
@@ -73,6 +74,11 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: { matchLabels: { app: zookeeper } }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: zookeeper } }
       containers:
         - name: zookeeper
           image: vivarium
@@ -108,8 +114,8 @@ spec:
     metadata: { labels: { app: broker } }
     spec:
       enableServiceLinks: false
-      # Long enough to move partition leaders to other brokers, and to close all logs. A broker that is killed before checks them at its
-      # next start.
+      # Long enough to wait for replicas that are catching up, to move partition leaders, and to close all logs. A broker that is killed
+      # before checks them at its next start.
       terminationGracePeriodSeconds: 1800
       securityContext:
         { runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: { type: RuntimeDefault } }
@@ -120,6 +126,11 @@ spec:
               podAffinityTerm:
                 topologyKey: kubernetes.io/hostname
                 labelSelector: { matchLabels: { app: broker } }
+      topologySpreadConstraints:
+        - maxSkew: 1
+          topologyKey: topology.kubernetes.io/zone
+          whenUnsatisfiable: ScheduleAnyway
+          labelSelector: { matchLabels: { app: broker } }
       containers:
         - name: broker
           image: vivarium
@@ -133,6 +144,9 @@ spec:
                 name: KAFKA_ZOOKEEPER_CONNECT,
                 value: "zookeeper-0.zookeeper:2181,zookeeper-1.zookeeper:2181,zookeeper-2.zookeeper:2181",
               }
+            # The node's zone, where Kubernetes copies that label to pods. Otherwise it is empty, and the broker has no rack.
+            - name: KAFKA_BROKER_RACK
+              valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3" }
             - { name: KAFKA_MIN_INSYNC_REPLICAS, value: "2" }
             - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }

@@ -1,0 +1,7 @@
+# vivarium.yaml with mutual TLS, and a listener for clients outside Kubernetes. Create the Secrets `vivarium-tls` and `monitoring` as
+# docs/deployment.md shows, and set EXTERNAL_DOMAIN in tls.yaml. Then:
+#   kubectl apply --kustomize deploy/kubernetes
+apiVersion: kustomize.config.k8s.io/v1beta1
+kind: Kustomization
+resources: [vivarium.yaml, external.yaml]
+patches: [{ path: tls.yaml }]
