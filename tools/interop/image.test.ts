@@ -101,6 +101,36 @@ describe('the container image', { skip: without('buildah') }, () => {
     assert.deepEqual(linesOf(await image.exec(read)), ['1000'])
   })
 
+  test('a single node starts through the steps that Testcontainers for Go runs', async t => {
+    const [kafka, controller, pages] = await freePorts(3)
+    const env = {
+      KAFKA_BROKER_ID: '1',
+      KAFKA_NODE_ID: '1',
+      KAFKA_PROCESS_ROLES: 'broker,controller',
+      KAFKA_CONTROLLER_LISTENER_NAMES: 'CONTROLLER',
+      KAFKA_CONTROLLER_QUORUM_VOTERS: `1@localhost:${controller}`,
+      KAFKA_LISTENERS: `PLAINTEXT://localhost:${kafka},CONTROLLER://localhost:${controller}`,
+      KAFKA_REST_BOOTSTRAP_SERVERS: `PLAINTEXT://localhost:${kafka}`,
+      KAFKA_LOG_FLUSH_INTERVAL_MESSAGES: String(2n ** 63n - 1n),
+      KAFKA_LOG_DIRS: '/tmp/testcontainers',
+      VIVARIUM_HTTP_PORT: String(pages),
+    }
+    const steps = [
+      'cd /etc/confluent/docker',
+      'source ./bash-config',
+      'sed -i /ZOOKEEPER/d configure',
+      'echo kafka-storage format -c /etc/kafka/kafka.properties >>configure',
+      'echo >ensure',
+      './configure',
+      'exec ./launch',
+    ]
+    const node = image.run(env, 'bash', '-c', steps.join(' && '))
+    t.after(() => node.stop())
+    const lines = /Transitioning from RECOVERY to RUNNING.*Kafka Server started/s
+    await until(() => lines.test(node.output()), node.output, timeoutMs)
+    linesOf(await image.exec(`kafka-topics --bootstrap-server localhost:${kafka} --list`))
+  })
+
   test('a misspelt role is named', async () => {
     const container = image.run({}, 'brokr')
     assert.equal(await container.exitCode, 2)

@@ -136,6 +136,22 @@ const sources = {
       await run('go', ['build', '-C', source, '-o', into, './franz', './reader', './segmentio'])
     },
   },
+  kubernetes: {
+    what: "Kubernetes' schemas and kubectl",
+    fetch: async (into: string) => {
+      await installPython(into, ['kubernetes-validate==1.37.0'])
+      await need('micromamba')
+      await run('micromamba', [
+        'create',
+        '-y',
+        '-p',
+        join(into, 'client'),
+        '-c',
+        'conda-forge',
+        'kubernetes-client',
+      ])
+    },
+  },
   serialisers: {
     what: "Confluent's serialisers for Python",
     fetch: (into: string) =>

@@ -21,6 +21,8 @@ export interface DeployOptions {
   readonly settings?: Partial<Record<Role, Readonly<Record<string, unknown>>>>
   /** Kubernetes only: other numbers of pods, by the name of the StatefulSet or Deployment. */
   readonly replicas?: Readonly<Record<string, number>>
+  /** Kubernetes only: another manifest. Its Secret volumes are the folders `/etc/secrets/NAME` of the hosts. */
+  readonly manifest?: string
 }
 
 export interface Deployment {
@@ -44,14 +46,14 @@ const startOrder: readonly Role[] = ['zookeeper', 'broker']
 export async function deploy(
   site: Site,
   kind: 'kubernetes' | 'compose' | 'systemd',
-  { secure = false, start, settings = {}, replicas = {} }: DeployOptions = {},
+  { secure = false, start, settings = {}, replicas = {}, manifest }: DeployOptions = {},
 ): Promise<Deployment> {
   const workloads =
     kind === 'systemd'
       ? []
       : kind === 'compose'
         ? composeWorkloads()
-        : kubernetesWorkloads(site.hosts.length, replicas)
+        : kubernetesWorkloads(site.hosts.length, replicas, manifest)
   const names = [...site.hosts.map(({ name }) => name), ...new Set(workloads.flatMap(one => one.names))]
   const { protection = null, clientProperties = null } = secure ? await protect(site, names) : {}
   const access = protection && { ...ownCertificates(protection), auth: `admin:${protection.adminPassword}` }

@@ -13,13 +13,12 @@ import {
 import { protectedSettings as brokerSettings } from '../../../packages/cli/src/commands/up/plan/brokers.ts'
 import { protectedSettings as registrySettings } from '../../../packages/cli/src/commands/up/plan/registry.ts'
 import { protectedSettings as serverSettings } from '../../../packages/cli/src/commands/up/plan/servers.ts'
-import { ownCertificates } from '../../../packages/cli/src/commands/up/protection.ts'
 import type { Site } from './site.ts'
 
 /** Where each host has the certificates. Containers see the same folder. */
 export const tlsFolder = '/etc/vivarium-tls'
 export const monitorSecret = randomBytes(32).toString('hex')
-const files = { server: `${tlsFolder}/server.pem`, authority: `${tlsFolder}/authority.pem` }
+export const files = { server: `${tlsFolder}/server.pem`, authority: `${tlsFolder}/authority.pem` }
 
 /** Creates a CA and one certificate for all `names`, and puts them on every host. Returns the path of the admin's properties, too. */
 export async function protect(site: Site, names: readonly string[]) {
@@ -46,11 +45,16 @@ export function protectedSettings(
   listeners: readonly string[],
 ): Record<string, unknown> {
   const stored = { protection, files }
-  const tls = ownCertificates(protection)
+  const tls = { ca: files.authority, cert: files.server, key: files.server }
+  const server = { certificate: files.server, key: files.server }
   const asClient = { client: { tls, sasl: adminSecurity(protection).sasl }, zookeeper: { tls } }
   switch (role) {
     case 'zookeeper':
-      return serverSettings(stored, '0.0.0.0', 2181)
+      return {
+        ...serverSettings(stored, '0.0.0.0', 2181),
+        sslQuorumReloadCertFiles: true,
+        'client.certReload': true,
+      }
     case 'broker': {
       const {
         listeners: _,
@@ -69,9 +73,9 @@ export function protectedSettings(
     case 'registry':
       return { ...registrySettings(stored), listeners: 'https://0.0.0.0:8081' }
     case 'monitor':
-      return { ...asClient, http: { host: '0.0.0.0', port: 9080, tls: { ...protection.server, ca: tls.ca } } }
+      return { ...asClient, http: { host: '0.0.0.0', port: 9080, tls: { ...server, ca: tls.ca } } }
     case 'dashboard':
-      return { ...asClient, tls: protection.server, superUsers }
+      return { ...asClient, tls: server, superUsers }
     default:
       return {}
   }

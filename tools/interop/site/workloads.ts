@@ -34,8 +34,12 @@ type Yaml = any
 const read = (path: string) => readFileSync(join(root, 'deploy', path), 'utf8')
 const entryPoint = (): string[] => JSON.parse(/^ENTRYPOINT (.*)$/m.exec(read('docker/Dockerfile'))![1]!)
 
-export function kubernetesWorkloads(hosts: number, replicas: Readonly<Record<string, number>>): Workload[] {
-  const objects: Yaml[] = parseAllDocuments(read('kubernetes/vivarium.yaml')).map(one => one.toJS())
+export function kubernetesWorkloads(
+  hosts: number,
+  replicas: Readonly<Record<string, number>>,
+  manifest = read('kubernetes/vivarium.yaml'),
+): Workload[] {
+  const objects: Yaml[] = parseAllDocuments(manifest).map(one => one.toJS())
   const ofKind = (...kinds: string[]) => objects.filter(({ kind }) => kinds.includes(kind))
   return ofKind('StatefulSet', 'Deployment', 'DaemonSet').flatMap(({ kind, metadata: { name }, spec }) => {
     const { metadata, spec: pod } = spec.template
@@ -49,6 +53,7 @@ export function kubernetesWorkloads(hosts: number, replicas: Readonly<Record<str
       const mountOf = (volumeName: string): Mount => {
         const volume = pod.volumes?.find((one: Yaml) => one.name === volumeName)
         if (volume?.hostPath) return { hostPath: volume.hostPath.path }
+        if (volume?.secret) return { hostPath: `/etc/secrets/${volume.secret.secretName}` }
         if (!volume?.configMap) return { volume: `${volumeName}-${hostname}` }
         return { files: ofKind('ConfigMap').find(map => map.metadata.name === volume.configMap.name).data }
       }

@@ -1,0 +1,18 @@
+import java.util.Map;
+import org.apache.kafka.clients.producer.*;
+import org.apache.kafka.common.serialization.StringSerializer;
+
+/** Like writer.py, with Java's producer. */
+public class Writer {
+  public static void main(String[] args) throws Exception {
+    Map<String, Object> settings = Map.of("bootstrap.servers", args[0]);
+    try (var producer = new KafkaProducer<>(settings, new StringSerializer(), new StringSerializer())) {
+      while (System.in.available() == 0) {
+        long began = System.nanoTime();
+        producer.send(new ProducerRecord<>(args[1], Long.toString(began), "x".repeat(100)),
+            (metadata, error) -> System.out.println(error == null ? "" + (System.nanoTime() - began) / 1e6 : "failed " + error));
+        Thread.sleep(10);
+      }
+    }
+  }
+}

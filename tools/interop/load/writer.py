@@ -1,0 +1,23 @@
+"""Writes 100 records/s with librdkafka until its input ends: writer.py bootstrap topic.
+
+Prints the latency of each in milliseconds, or "failed REASON".
+"""
+
+import select
+import sys
+import time
+
+from confluent_kafka import Producer
+
+bootstrap, topic = sys.argv[1:]
+producer = Producer({"bootstrap.servers": bootstrap})
+
+
+def delivered(error, message):
+    print(f"failed {error}" if error else message.latency() * 1000, flush=True)
+
+
+while not select.select([sys.stdin], [], [], 0.01)[0]:
+    producer.produce(topic, b"x" * 100, key=str(time.time()), on_delivery=delivered)
+    producer.poll(0)
+producer.flush()
