@@ -130,12 +130,12 @@ async function setUp(parts: AsyncDisposableStack, { secure = false } = {}) {
     await until(async () => !(await firing(rule)), monitorLog, 5 * minuteMs)
     await read({ ...last, name: `${last.name}-resolved` }, /Resolved after/)
   }
-  return { site, cluster, kafka, start, investigate, resolved }
+  return { site, cluster, kafka, producer, start, investigate, resolved }
 }
 
 test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, async t => {
   await using parts = new AsyncDisposableStack()
-  const { site, cluster, start, investigate, resolved } = await setUp(parts)
+  const { site, cluster, producer, start, investigate, resolved } = await setUp(parts)
   const [brokers, servers] = [cluster.all('broker'), cluster.all('zookeeper')]
 
   await t.test('a slow fsync', async () => {
