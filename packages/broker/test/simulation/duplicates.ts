@@ -20,13 +20,17 @@ export class Duplicates {
   start(original: SimulatedBroker, { hasCopiedSession }: { hasCopiedSession: boolean }): SimulatedBroker {
     const { id } = original
     const host = `10.0.30.${this.#started.length + 1}`
-    // A clone of the machine also advertises the original's address.
-    const cloned = hasCopiedSession && {
+    // A clone differs from its original only in the boot id. The other copies differ only in the address, as on a system without boot ids.
+    const isClone = hasCopiedSession && id % 2 === 1
+    const cloned = isClone && {
       'advertised.listeners': `PLAINTEXT://${original.host}:${brokerPort}`,
     }
     const duplicate = new SimulatedBroker(id, this.#world, { ...original.settings, ...cloned }, host)
     const session = this.#world.machine(original.host).disk.textOf(sessionFile)
-    if (hasCopiedSession && session !== null) this.#world.machine(host).disk.install(sessionFile, session)
+    if (hasCopiedSession && session !== null) {
+      const copy = isClone ? session : session.replace(/[\d.]+, boot \d+/, `${host}, boot 1`)
+      this.#world.machine(host).disk.install(sessionFile, copy)
+    }
     duplicate.onCreated = ({ zookeeper }) => {
       const multi = zookeeper.multi.bind(zookeeper)
       zookeeper.multi = operations => {
