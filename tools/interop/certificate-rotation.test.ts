@@ -1,15 +1,12 @@
 // Replaces the CA and all certificates of running deployments, and validates the Kubernetes manifests.
 import assert from 'node:assert/strict'
-import { randomBytes } from 'node:crypto'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
+import { makeCertificate } from '@vivarium/platform/certificates'
 import { ZooKeeper } from '@vivarium/zookeeper-client'
-import {
-  type ClusterProtection,
-  protectCluster,
-} from '../../packages/broker/src/security/protected-cluster.ts'
+import { type ClusterProtection, certify } from '../../packages/broker/src/security/protected-cluster.ts'
 import { ownCertificates } from '../../packages/cli/src/commands/up/protection.ts'
 import { until } from '../../packages/test-support/src/until.ts'
 import { program, without } from './peers.ts'
@@ -26,9 +23,18 @@ const ports = { zookeeper: 8080, broker: 8080, registry: 8081, monitor: 9080, da
 type Role = keyof typeof ports
 const roles = Object.keys(ports) as Role[]
 
-function newAuthority(): Promise<ClusterProtection> {
+/** Each CA has its own name, by which TLS finds the issuer of a certificate. */
+function newAuthority(name: string): Promise<ClusterProtection> {
   const names = new Set(kubernetesWorkloads(3, {}).flatMap(one => one.names))
-  return protectCluster([...names], { wallMs: Date.now(), randomBytes })
+  // Brokers refuse a certificate that lacks a name of the previous one.
+  for (const more of ['host1', 'host2', 'host3', 'localhost', '127.0.0.1']) names.add(more)
+  const { certificate, key } = makeCertificate({
+    name,
+    from: new Date(0),
+    until: new Date(Date.now() + 86_400_000),
+  })
+  const passwords = { adminPassword: '', brokerPassword: '' }
+  return certify({ authority: certificate, authorityKey: key, ...passwords }, [...names], Date.now())
 }
 
 interface Rotation {
@@ -42,7 +48,7 @@ interface Rotation {
 
 /** Trusts both CAs, replaces the certificates, and drops the old CA, while requests on new connections go to every process. */
 async function rotate({ site, deployment, old, paths, https }: Rotation): Promise<number> {
-  const next = await newAuthority()
+  const next = await newAuthority('next')
   const both = old.authority + next.authority
   let tls = { ...ownCertificates(old), ca: both }
   const page = (role: Role, host: string, path: string) =>
@@ -119,7 +125,7 @@ test('the manifest with TLS is valid, runs, and follows its Secret', {
   writeFileSync(built, manifest.replace('maxSkew', 'maxSkow'))
   assert.notEqual((await validate(built)).exitCode, 0)
 
-  const old = await newAuthority()
+  const old = await newAuthority('old')
   const paths = {
     server: '/etc/secrets/vivarium-tls/tls-combined.pem',
     authority: '/etc/secrets/vivarium-tls/ca.crt',

@@ -21,7 +21,7 @@ test('rolling restarts fail no write, and never go below min.insync.replicas', {
     ['orders', 'bulk'].map(name => ({ name, partitions: 12, replicationFactor: 3 })),
   )
   await using load = new Load(deployment.bootstrapServers, 'orders')
-  await load.take(500)
+  await load.take(5)
 
   for (let round = 1; round <= rounds; round++) {
     for (const server of [...deployment.all('zookeeper'), ...brokers].toReversed()) {

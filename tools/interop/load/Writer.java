@@ -11,7 +11,7 @@ public class Writer {
         long began = System.nanoTime();
         producer.send(new ProducerRecord<>(args[1], Long.toString(began), "x".repeat(100)),
             (metadata, error) -> System.out.println(error == null ? "" + (System.nanoTime() - began) / 1e6 : "failed " + error));
-        Thread.sleep(10);
+        Thread.sleep(Long.parseLong(args[2]));
       }
     }
   }

@@ -4,11 +4,14 @@ import { until } from '../../../packages/test-support/src/until.ts'
 import { classpath, program } from '../peers.ts'
 import { pathOf, Worker } from '../programs.ts'
 
-/** Producers of three libraries with their default settings. Each writes 100 keyed records/s, and measures their latency. */
+const rate = Number(process.env.RATE ?? 100)
+
+/** Producers of three libraries with their default settings. Each writes `RATE` keyed records/s, and measures their latency. */
 export class Load implements AsyncDisposable {
   readonly #workers: Readonly<Record<string, Worker>>
 
-  constructor(...args: [bootstrapServers: string, topic: string]) {
+  constructor(bootstrapServers: string, topic: string) {
+    const args = [bootstrapServers, topic, String(Math.round(1000 / rate))]
     this.#workers = {
       Java: new Worker('java', [
         ...shortLived,
@@ -26,11 +29,11 @@ export class Load implements AsyncDisposable {
     }
   }
 
-  /** Waits until each client has `count` new results, and describes them. Fails if a write has failed. */
-  async take(count = 1): Promise<string> {
+  /** Waits until each client has new results of at least `seconds`, and describes them. Fails if a write has failed. */
+  async take(seconds = 0): Promise<string> {
     const workers = Object.entries(this.#workers)
     await until(
-      () => workers.every(([, { lines }]) => lines.length >= count),
+      () => workers.every(([, { lines }]) => lines.length > seconds * rate),
       () => 'a client does not write',
       180_000,
     )

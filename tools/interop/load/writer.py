@@ -1,4 +1,4 @@
-"""Writes 100 records/s with librdkafka until its input ends: writer.py bootstrap topic.
+"""Writes records with librdkafka until its input ends: writer.py bootstrap topic pause_ms.
 
 Prints the latency of each in milliseconds, or "failed REASON".
 """
@@ -9,7 +9,7 @@ import time
 
 from confluent_kafka import Producer
 
-bootstrap, topic = sys.argv[1:]
+bootstrap, topic, pause_ms = sys.argv[1:]
 producer = Producer({"bootstrap.servers": bootstrap})
 
 
@@ -17,7 +17,7 @@ def delivered(error, message):
     print(f"failed {error}" if error else message.latency() * 1000, flush=True)
 
 
-while not select.select([sys.stdin], [], [], 0.01)[0]:
+while not select.select([sys.stdin], [], [], int(pause_ms) / 1000)[0]:
     producer.produce(topic, b"x" * 100, key=str(time.time()), on_delivery=delivered)
     producer.poll(0)
 producer.flush()

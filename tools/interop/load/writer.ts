@@ -1,7 +1,7 @@
 // Like writer.py, with kafka-client.
 import { Cluster, Producer } from '@vivarium/kafka-client'
 
-const [bootstrapServers, topic] = process.argv.slice(2) as [string, string]
+const [bootstrapServers, topic, pauseMs] = process.argv.slice(2) as [string, string, string]
 await using cluster = new Cluster({ bootstrapServers })
 await using producer = new Producer(cluster)
 const timer = setInterval(() => {
@@ -10,6 +10,6 @@ const timer = setInterval(() => {
     () => console.log(`${performance.now() - beganMs}`),
     error => console.log(`failed ${error}`),
   )
-}, 10)
+}, Number(pauseMs))
 await process.stdin.toArray()
 clearInterval(timer)
