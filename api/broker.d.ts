@@ -52,6 +52,7 @@ export interface Broker extends BrokerWorld {
     readonly verification: TransactionVerification;
     readonly hanging: HangingTransactions;
     readonly lastBackupMs: () => number;
+    readonly repairs: Repairs;
     readonly channels: BrokerChannels;
     readonly controlChannels: BrokerChannels;
 }
@@ -249,6 +250,8 @@ export type RemoteStore = {
     kind: 's3';
     bucket: $log_storage.S3Settings;
 });
+export declare class Repairs {
+}
 export declare class ReplicaManager {
 }
 export interface Reply<R = unknown> {
@@ -499,6 +502,7 @@ export declare const brokerKeys: {
     readonly 'log.retention.hours': $platform.ConfigKey<number>;
     readonly 'log.retention.bytes': $platform.ConfigKey<number>;
     readonly 'vivarium.disk.reserve.bytes': $platform.ConfigKey<number>;
+    readonly 'vivarium.scrub.bytes.per.second': $platform.ConfigKey<number>;
     readonly 'log.retention.check.interval.ms': $platform.ConfigKey<number>;
     readonly 'log.cleanup.policy': $platform.ConfigKey<readonly string[]>;
     readonly 'log.cleaner.enable': $platform.ConfigKey<boolean>;

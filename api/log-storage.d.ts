@@ -27,6 +27,7 @@ export declare class AppendableLog extends ReadableLog {
     readonly partition: number;
     folder: string;
     topicId: string | null;
+    cleanedTo: number;
     protected context: LogContext;
     protected readonly catalogue: LogCatalogue;
     protected readonly files: LogFiles;
@@ -139,6 +140,9 @@ export interface FoundState {
     unsynced: readonly SegmentFiles[];
     unstoredEpochStart: number;
     isComplete: boolean;
+    damaged?: ReadonlyMap<SegmentInfo, readonly SegmentPart[]> | undefined;
+    stoppedAt?: SegmentInfo | undefined;
+    hasRebuiltEpochs?: boolean;
 }
 export type IndexName = (typeof indexNames)[number];
 export type Inspect = (batch: Buffer, rules: RecordRules) => Promise<Findings> | null;
@@ -306,6 +310,12 @@ export interface LogWorld {
     inspect?: Inspect | undefined;
     openFiles?: OpenFiles | undefined;
     reserve?: $platform.DiskReserve | undefined;
+    scrubbing?: {
+        readonly reads: Map<object, number>;
+        readonly damaged: Set<object>;
+        hasLostPower(path: string): boolean;
+        onLostRecords(path: string): Promise<void>;
+    };
 }
 export declare class LogWriter {
 }
@@ -325,12 +335,15 @@ export interface ObjectStore {
     remove(names: readonly string[]): Promise<void>;
     list(prefix: string): Promise<string[]>;
 }
+export interface OffsetRange {
+    offset: number;
+    nextOffset: number;
+}
 export declare class OpenFiles {
 }
 export declare class PageCache {
 }
-export declare class PartitionLog extends AppendableLog {
-    cleanedTo: number;
+export declare class PartitionLog extends RepairableLog {
     remoteEndOffset: number;
     isUncleanable: boolean;
     static open(context: LogContext, name: {
@@ -437,6 +450,8 @@ export interface RemoteSegment {
     readonly brokerId: number;
     readonly createdMs: number;
 }
+export declare class RepairableLog extends VerifiedLog {
+}
 export interface S3Settings {
     readonly bucket: string;
     readonly region: string | null;
@@ -496,6 +511,11 @@ export declare class SegmentInfo {
     get oldestMs(): number;
 }
 export type SegmentName = RemotePartition & Pick<RemoteSegment, 'id' | 'startOffset'>;
+export interface SegmentPart extends OffsetRange {
+    kind: 'intact' | 'doubtful' | 'damaged';
+    position: number;
+    end: number;
+}
 export declare class Throttle {
     constructor(clock: $platform.Clock, bytesPerSecond: () => number);
     take(bytes: number): Promise<void>;
@@ -528,6 +548,8 @@ export interface TopicLogConfig {
     maxCompactionLagMs: number;
     deleteRetentionMs: number;
     localRetention?: LocalRetention | null;
+}
+export declare class VerifiedLog extends AppendableLog {
 }
 export declare class WorkQueue {
 }

@@ -2,6 +2,7 @@ import type { Compact, Inspect, ObjectStore } from '@vivarium/log-storage'
 import type { Clock, Disk, Log, Network, Random } from '@vivarium/platform'
 import type { BrokerChannels } from './cluster/broker-channels.ts'
 import type { Controller } from './controller/controller.ts'
+import type { Repairs } from './disks/repairs.ts'
 import type { PendingFailovers } from './failover/pending-failovers.ts'
 import type { GroupCoordinator } from './groups/coordinator.ts'
 import type { Sharing } from './groups/share/delivery/sharing.ts'
@@ -87,6 +88,8 @@ export interface Broker extends BrokerWorld {
   readonly hanging: HangingTransactions
   /** @internal */
   readonly lastBackupMs: () => number
+  /** @internal */
+  readonly repairs: Repairs
   readonly channels: BrokerChannels
   /** For requests from and to the controller. */
   readonly controlChannels: BrokerChannels

@@ -24,7 +24,8 @@ import { awaitReplicas } from './cluster/await-replicas.ts'
 import { BrokerChannels } from './cluster/broker-channels.ts'
 import { handOver } from './cluster/hand-over.ts'
 import { Controller } from './controller/controller.ts'
-import { resignWhereUnfit } from './disks/resignations.ts'
+import { Repairs } from './disks/repairs.ts'
+import { startScrubbing } from './disks/scrubber.ts'
 import { CrashDetector } from './failover/crash-detector.ts'
 import { PendingFailovers } from './failover/pending-failovers.ts'
 import { Refutation } from './failover/refutation.ts'
@@ -107,6 +108,8 @@ export class KafkaBroker implements Broker {
   readonly hanging: HangingTransactions
   /** @internal */
   readonly lastBackupMs: () => number
+  /** @internal */
+  readonly repairs: Repairs = new Repairs(this)
   readonly controller: Controller
   /** @internal */
   readonly rebalancer: Rebalancer
@@ -346,7 +349,7 @@ export class KafkaBroker implements Broker {
     await this.controller.start()
     this.tiered?.start()
     this.hanging.start()
-    void resignWhereUnfit(this, this.replicas.disks.stopping)
+    startScrubbing(this)
     this.#isStarted = true
     this.log.named('kafka.server.KafkaServer').info(`[KafkaServer id=${this.#id}] started`)
   }

@@ -1,4 +1,4 @@
-import { api, array, bool, int16, int32, int64, string } from './schema.ts'
+import { api, array, bool, bytes, int16, int32, int64, string } from './schema.ts'
 
 // Requests of Vivarium's own brokers and tools. ApiVersions does not list them for other clients.
 
@@ -86,4 +86,28 @@ export const rebalance = api(
     /** Its effect, as pairs of the values before and after. */
     brokers: array({ id: int32(), replicas: array(int32()), leaders: array(int32()), bytes: array(int64()) }),
   },
+)
+
+const offsetRange = { topic: string(), partition: int32(), offset: int64(), nextOffset: int64() }
+
+/** Asks any replica for verified batches. It returns all that it has up to its `nextOffset`, or null if it lacks those offsets. */
+export const readReplica = api(
+  { key: 20_013, name: 'ReadReplica', versions: [0, 0], flexibleFrom: 0 },
+  { ...offsetRange, topicId: string() },
+  {
+    throttleTimeMs: int32(),
+    errorCode: int16(),
+    highWatermark: int64(),
+    nextOffset: int64(),
+    /** Whether their leader epochs may be damaged. */
+    isDoubtful: bool(),
+    records: bytes({ nullableSince: 0 }),
+  },
+)
+
+/** `vivarium skip-damaged` gives up the offsets in this range of which no good copy exists. Only Vivarium's clients are told of it. */
+export const skipDamaged = api(
+  { key: 20_014, name: 'SkipDamaged', versions: [0, 0], flexibleFrom: 0 },
+  offsetRange,
+  { throttleTimeMs: int32(), errorCode: int16(), skippedCount: int64() },
 )

@@ -8,8 +8,10 @@ export {
 export {
   checkReplicas,
   peerHeartbeat,
+  readReplica,
   rebalance,
   resignReplicas,
+  skipDamaged,
   traceProducers,
 } from './broker-extensions.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'

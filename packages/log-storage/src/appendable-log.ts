@@ -33,6 +33,10 @@ export class AppendableLog extends ReadableLog {
   /** Changes when the log is moved to another directory. */
   folder: string
   topicId: string | null
+  /** End of the compacted part. */
+  cleanedTo = 0
+  /** @internal The producer state is incomplete until a segment is repaired, so duplicates and open transactions would go unnoticed. */
+  protected lacksProducers = false
   protected context: LogContext
   #config: TopicLogConfig
   protected readonly catalogue: LogCatalogue
@@ -142,7 +146,7 @@ export class AppendableLog extends ReadableLog {
     origin: 'client' | 'coordinator',
     findings: Findings | null = null,
   ): AppendResult {
-    this.assertUsable()
+    this.#assertAppendable()
     const nowMs = this.context.clock.wallMs()
     const received = new BatchCursor(bytes)
     checkAppended(received, this.#config, { origin, nowMs, findings })
@@ -177,7 +181,7 @@ export class AppendableLog extends ReadableLog {
    * follow the log end offset, and a CorruptBatchError if one is corrupt; the batches before it are appended.
    */
   appendAsFollower(bytes: Buffer): { lastOffset: number } {
-    this.assertUsable()
+    this.#assertAppendable()
     const batch = new BatchCursor(bytes)
     const nowMs = this.context.clock.wallMs()
     // Batches for the same segment are written in one piece.
@@ -288,12 +292,12 @@ export class AppendableLog extends ReadableLog {
   protected roll(baseOffset: number): void {
     const sealed = this.files.active
     this.#begin(this.catalogue.roll(baseOffset, this.context.clock.wallMs()))
-    const snapshot = this.producers.encode()
+    const snapshot = this.lacksProducers ? null : this.producers.encode()
     this.upkeep.add(async () => {
       await this.writer.flush()
       await this.context.rollTurns.run(async () => {
         await sealed.settle()
-        await this.storeSnapshot(baseOffset, snapshot)
+        if (snapshot !== null) await this.storeSnapshot(baseOffset, snapshot)
       })
       // After a crash, they may be missing, and no record may follow.
       await this.storeEpochs()
@@ -318,6 +322,12 @@ export class AppendableLog extends ReadableLog {
 
   protected get isUsable(): boolean {
     return this.state === 'open' && this.writer.failure === null
+  }
+
+  #assertAppendable(): void {
+    this.assertUsable()
+    if (this.lacksProducers)
+      throw new LogError(errorCode.KAFKA_STORAGE_ERROR, `the log of ${this.name} is damaged`)
   }
 
   protected assertUsable(): void {

@@ -1,4 +1,4 @@
-import { type BatchCursor, batchHeaderBytes, compress, decompress } from '@vivarium/kafka-protocol'
+import { BatchCursor, batchHeaderBytes, buildBatch, compress, decompress } from '@vivarium/kafka-protocol'
 import { headerAt, sealBatch } from '@vivarium/kafka-protocol/internal'
 
 const codecBits = 7
@@ -45,4 +45,12 @@ export function withoutRecords(batch: BatchCursor): Buffer {
   header.writeBigInt64BE(-1n, headerAt.baseTimestamp)
   header.writeInt32BE(0, headerAt.recordCount)
   return sealBatch(header)
+}
+
+/** Returns a batch without records or producer that covers these offsets, so that readers move past them. */
+export function emptyBatch(baseOffset: number, nextOffset: number, partitionLeaderEpoch: number): Buffer {
+  const records = [{ key: null, value: null, timestampMs: -1 }]
+  const batch = buildBatch({ records, baseOffset, partitionLeaderEpoch })
+  batch.writeInt32BE(nextOffset - 1 - baseOffset, headerAt.lastOffsetDelta)
+  return withoutRecords(new BatchCursor(batch))
 }

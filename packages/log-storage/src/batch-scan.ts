@@ -9,7 +9,7 @@ const usualChunkBytes = 1024 * 1024
  * finished, which is called when all batches of a chunk have been visited.
  */
 export async function scanBatches(
-  file: DiskFile,
+  file: Pick<DiskFile, 'read'>,
   from: number,
   to: number,
   visit: (batch: BatchCursor, position: number) => boolean,
@@ -39,7 +39,7 @@ export async function scanBatches(
     }
     // The batch is larger than the buffer, or the file ends within it.
     const needed = count < batchOverheadBytes ? 0 : batchOverheadBytes + buffer.readInt32BE(8)
-    if (needed <= count || needed > to - position) return position
+    if (count < wanted || needed <= count || needed > to - position) return position
     buffer = Buffer.allocUnsafe(needed)
   }
   return position

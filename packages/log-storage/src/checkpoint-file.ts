@@ -1,25 +1,28 @@
-import type { Disk } from '@vivarium/platform'
+import type { Disk, Log } from '@vivarium/platform'
 import { nullIfMissing } from '@vivarium/platform/internal/base'
-import { LogDirectoryError } from './log-error.ts'
 
-/**
- * Reads a text checkpoint: version 0, a count, then that many lines of `columns` words. Returns an empty list if there is no file.
- */
-export async function readCheckpoint(disk: Disk, path: string, columns: number): Promise<string[][]> {
-  const text = (await disk.readFile(path).catch(nullIfMissing))?.toString('utf8')
-  if (text === undefined) return []
+export function readIfPresent(disk: Disk, path: string): Promise<Buffer | null> {
+  return disk.readFile(path).catch(nullIfMissing)
+}
+
+/** Reads a text checkpoint: version 0, a count, then that many lines of `columns` words. Returns null if it is missing or damaged. */
+export async function readCheckpoint(
+  { disk, log }: { disk: Disk; log: Log },
+  path: string,
+  columns: number,
+  isPlausible: (lines: string[][]) => boolean,
+): Promise<string[][] | null> {
+  const text = (await readIfPresent(disk, path))?.toString('utf8') ?? ''
   // Apache Kafka creates empty files.
-  if (text === '') return []
-  const [version, count, ...rest] = text.split('\n')
+  if (text === '') return null
+  const [version, count, ...rest] = text.split(/\r?\n/)
   const lines = rest.filter(line => line !== '').map(line => line.split(' '))
-  if (version !== '0' || Number(count) !== lines.length || lines.some(line => line.length !== columns)) {
-    throw new LogDirectoryError(
-      path,
-      'this is not a version 0 checkpoint file',
-      'restore the file, or remove it to have everything it points to checked again',
-    )
-  }
-  return lines
+  const areValid = lines.every(line => line.length === columns && /^-?\d+$/.test(line.at(-1)!))
+  const isComplete = version === '0' && count === String(lines.length) && text.endsWith('\n')
+  if (isComplete && areValid && isPlausible(lines)) return lines
+  log.warn(`${path} is damaged and will be rebuilt. It is kept as ${path}.damaged`)
+  await disk.rename(path, `${path}.damaged`)
+  return null
 }
 
 /** Replaces a text checkpoint atomically. */

@@ -1,5 +1,6 @@
 import { join } from 'node:path'
-import type { Disk } from '@vivarium/platform'
+import { crc32 } from 'node:zlib'
+import type { Disk, Log } from '@vivarium/platform'
 import { readCheckpoint, writeCheckpoint } from './checkpoint-file.ts'
 import type { KnownState } from './log-recovery.ts'
 import type { PartitionLog } from './partition-log.ts'
@@ -35,6 +36,18 @@ const checkpoints = {
 
 type CheckpointName = keyof typeof checkpoints
 const names = Object.keys(checkpoints) as CheckpointName[]
+
+/** A flipped bit in a start offset would delete records. Other brokers take the checksum's line for a log that is gone. */
+const checksumTopic = '#crc32'
+
+function checksumOf(lines: readonly (readonly unknown[])[]): number {
+  return crc32(lines.flat().join(' '))
+}
+
+function hasRightChecksum(lines: readonly string[][]): boolean {
+  const [topic, , checksum] = lines.at(-1) ?? []
+  return topic !== checksumTopic || Number(checksum) === checksumOf(lines.slice(0, -1))
+}
 
 /** The logs of a directory, by topic and partition. */
 export interface CheckpointedLogs {
@@ -80,6 +93,7 @@ export class DirectoryCheckpoints {
     const { open, arriving, damaged } = this.#logs
     const lines = [...open, ...arriving].map(([key, log]) => [key, offsetOf(log)])
     for (const [key, known] of damaged) lines.push([key, kept(known)])
+    if (name === 'startOffsets') lines.push([checksumTopic, 0, checksumOf(lines)])
     const outdated = this.#outdated.get(name)!
     const left = [...outdated]
     await writeCheckpoint(this.#disk, join(this.#path, file), lines)
@@ -101,15 +115,16 @@ export class DirectoryCheckpoints {
    * Reads the files. Returns a function that returns the known state of a log by its topic and partition. `present` names the logs
    * in the directory.
    */
-  async read(isClean: boolean, present: ReadonlySet<string>): Promise<(key: string) => KnownState> {
+  async read(isClean: boolean, present: ReadonlySet<string>, log: Log): Promise<(key: string) => KnownState> {
+    // A log that the file does not list was created after it was written.
+    let unlisted: number | null = null
     const read = async (name: CheckpointName) => {
-      const lines = await readCheckpoint(this.#disk, join(this.#path, checkpoints[name].file), 3)
-      return new Map(lines.map(([topic, partition, offset]) => [`${topic} ${partition}`, Number(offset)]))
+      const path = join(this.#path, checkpoints[name].file)
+      const lines = await readCheckpoint({ disk: this.#disk, log }, path, 3, hasRightChecksum)
+      if (name === 'recoveryPoints' && lines !== null) unlisted = 0
+      return new Map(lines?.map(([topic, partition, offset]) => [`${topic} ${partition}`, Number(offset)]))
     }
     const recoveryPoints = await read('recoveryPoints')
-    const points = await this.#disk.stat(join(this.#path, checkpoints.recoveryPoints.file))
-    // A log that the file does not list was created after it was written.
-    const unlisted = points === null || points.sizeBytes === 0 ? null : 0
     const startOffsets = await read('startOffsets')
     const highWatermarks = await read('highWatermarks')
     const cleanedOffsets = await read('cleanedOffsets')

@@ -1,4 +1,5 @@
 import type { Disk, DiskFile } from '@vivarium/platform'
+import { readIfPresent } from './checkpoint-file.ts'
 
 const pageBytes = 4096
 const noEntries = Buffer.alloc(0)
@@ -153,9 +154,20 @@ export class IndexFile {
     return bytes
   }
 
+  /** @internal Returns all entries, past the cache; null if the file has lost some. */
+  async readAll(): Promise<Buffer | null> {
+    const storedBytes = this.#storedCount * this.#entryBytes
+    const waiting = Buffer.from(this.#waiting.subarray(0, this.#waitingCount * this.#entryBytes))
+    const stored = this.#exists ? await readIfPresent(this.#disk, this.path) : noEntries
+    return stored === null || stored.length < storedBytes
+      ? null
+      : Buffer.concat([stored.subarray(0, storedBytes), waiting])
+  }
+
   /** Keeps the file open until `unpin`, so that entries can be read while the file is renamed. */
   async pin(): Promise<void> {
-    if (this.#storedCount > 0) this.#pin ??= new SharedFile(await this.#disk.open(this.path, 'read'))
+    if (this.#storedCount === 0 || (await this.#disk.stat(this.path)) === null) return
+    this.#pin ??= new SharedFile(await this.#disk.open(this.path, 'read'))
   }
 
   async unpin(): Promise<void> {

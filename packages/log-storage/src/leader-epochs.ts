@@ -33,6 +33,23 @@ export class LeaderEpochs {
     return true
   }
 
+  /** @internal Like `assign`, for batches whose epochs may be damaged: a later batch overrules a higher epoch before it. */
+  observe(epoch: number, startOffset: number): void {
+    if (epoch < this.latest && epoch >= (this.#entries.at(-2)?.epoch ?? 0)) this.#entries.pop()
+    this.assign(epoch, startOffset)
+  }
+
+  /** @internal Replaces the entries that contradict the epochs of the batches before `endOffset`. */
+  correct(observed: readonly EpochStart[], endOffset: number): void {
+    const [first] = observed
+    if (first === undefined) return
+    const later = this.#entries.filter(({ startOffset }) => startOffset >= endOffset)
+    this.#entries = this.#entries.filter(
+      one => one.startOffset < first.startOffset && one.epoch <= first.epoch,
+    )
+    for (const { epoch, startOffset } of [...observed, ...later]) this.assign(epoch, startOffset)
+  }
+
   /** Adds epochs that began before the first known one. If that one is among them, its earlier start is used. */
   prepend(earlier: readonly EpochStart[]): void {
     const known = new Set(earlier.map(({ epoch }) => epoch))

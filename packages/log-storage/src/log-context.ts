@@ -17,6 +17,16 @@ export interface LogWorld {
   openFiles?: OpenFiles | undefined
   /** @internal The reserve of one directory. Without it, a full disk takes the directory offline. */
   reserve?: DiskReserve | undefined
+  /** @internal Connects the logs to whoever verifies and repairs them. Without it, a log that is damaged at startup stays offline. */
+  scrubbing?: {
+    /** The lowest offset that each log was asked for lately. */
+    readonly reads: Map<object, number>
+    readonly damaged: Set<object>
+    /** Whether unsynced writes to this log directory may have been lost. */
+    hasLostPower(path: string): boolean
+    /** Called at startup for a log in this directory that ends before its high watermark. */
+    onLostRecords(path: string): Promise<void>
+  }
 }
 
 /** The objects that the logs of a directory share. */

@@ -147,7 +147,7 @@ export class LogDirectory {
     const waiting = await this.#findLogs(summaries)
     await this.#spellings.read(disk, waiting)
     const count = waiting.length
-    const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)))
+    const known = await this.#checkpoints.read(isClean, new Set(waiting.map(keyOf)), log)
     const configs = new Map<string, TopicLogConfig>()
     await each(waiting, next => this.#openKnown(next, known(keyOf(next)), { summaries, configs }))
     // Logs may be shorter than their recovery points say. New records there are not durable yet (KAFKA-10101).
@@ -437,13 +437,15 @@ export class LogDirectory {
     // Without this clean-shutdown marker, the next startup recovers the logs.
     if (this.#damaged.size > 0) return
     const { disk, log } = this.#world
-    await new SummaryFile(disk, this.path).write(this.#partitions.values()).catch(error => {
-      if (!isDiskError(error)) throw error
-      log.warn(
-        `The next startup will be slower, because the logs of ${this.path} could not be summarised`,
-        error,
-      )
-    })
+    await new SummaryFile(disk, this.path)
+      .write(this.#partitions.values().filter(one => !one.isDamaged))
+      .catch(error => {
+        if (!isDiskError(error)) throw error
+        log.warn(
+          `The next startup will be slower, because the logs of ${this.path} could not be summarised`,
+          error,
+        )
+      })
     await disk.replaceFile(join(this.path, cleanShutdownFile), '{"version":0,"brokerEpoch":-1}')
   }
 }

@@ -1,15 +1,18 @@
 import { join } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { MalformedBytesError } from '@vivarium/bytes'
 import type { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Clock, Log } from '@vivarium/platform'
-import { readCheckpoint, writeCheckpoint } from './checkpoint-file.ts'
+import { readCheckpoint, readIfPresent, writeCheckpoint } from './checkpoint-file.ts'
+import { readAt, scanValid } from './integrity/raw-segment.ts'
+import { Salvage } from './integrity/salvage.ts'
+import { fitsEpoch, type SegmentPart } from './integrity/survey.ts'
 import { finishInterruptedWork } from './interrupted-work.ts'
 import { LeaderEpochs } from './leader-epochs.ts'
 import { LogCatalogue } from './log-catalogue.ts'
 import { LogDirectoryError } from './log-error.ts'
-import { ProducerState, restored } from './producer-state.ts'
-import { offsetName, SegmentFiles, type SegmentLocation } from './segment-files.ts'
+import { loadProducers, removeSnapshotsAfter } from './producer-snapshots.ts'
+import { ProducerState } from './producer-state.ts'
+import { SegmentFiles, type SegmentLocation } from './segment-files.ts'
 import { SegmentInfo } from './segment-info.ts'
 import { isRemote, type TopicLogConfig } from './topic-log-config.ts'
 
@@ -36,6 +39,18 @@ export interface FoundState {
   unstoredEpochStart: number
   /** Whether every file is as after a graceful shutdown. */
   isComplete: boolean
+  damaged?: ReadonlyMap<SegmentInfo, readonly SegmentPart[]> | undefined
+  /** The damaged segment at which the replay of the producer state has stopped. */
+  stoppedAt?: SegmentInfo | undefined
+  hasRebuiltEpochs?: boolean
+}
+
+interface RecoveryOptions extends KnownState {
+  config: TopicLogConfig
+  log: Log
+  clock: Clock
+  /** Undefined if nobody would repair a damaged log, which then stays offline. */
+  hasLostPower: boolean | undefined
 }
 
 /**
@@ -50,7 +65,7 @@ export interface FoundState {
  * | … that ends before the next one begins           | power loss: a write was lost    | the same, but not where compaction  |
  * |                                                  |                                 | may have made the gap               |
  * | … with a batch of an older leader epoch          | power loss after a truncation   | truncated                           |
- * | corruption before the recovery point             | a disk that lost synced data    | stays offline: the operator decides |
+ * | corruption before the recovery point             | a disk that lost synced data    | kept for a repair (`salvage.ts`)    |
  * | index missing, too long, or full of zeros        | crash (preallocated)            | rebuilt                             |
  * | empty last segment inside the one before         | crash when a copy began inside  | removed                             |
  * |                                                  | a batch                         |                                     |
@@ -60,19 +75,26 @@ export interface FoundState {
  * | producer snapshot from the recovery point on     | crash                           | removed; rebuilt from the batches   |
  * | leader epoch that begins where the log ends      | leader that wrote nothing       | kept                                |
  */
-export async function recoverLog(
-  location: SegmentLocation,
-  options: KnownState & { config: TopicLogConfig; log: Log; clock: Clock },
-): Promise<FoundState> {
+export async function recoverLog(location: SegmentLocation, options: RecoveryOptions): Promise<FoundState> {
   const { disk, folder } = location
-  const { isClean, logStartOffset, log } = options
+  const { isClean, logStartOffset, log, hasLostPower } = options
   const found = await disk.list(folder)
   if (found === null) await disk.makeDirectory(folder)
   if (isClean && (found ?? []).length === 0) return beginLog(location, options)
-  const { names, replaced, wasInterrupted } = await finishInterruptedWork(disk, folder, found ?? [])
-  const epochs = await readEpochs(location)
+  const epochs = await readEpochs(location, log)
   const storedEpochs = epochs.entries
-  const { files, rebuilt } = await new Segments(location, { ...options, replaced }, epochs).open(names)
+  const salvage =
+    hasLostPower === undefined ? null : new Salvage(location, options, found ?? [], hasLostPower)
+  // Retention updates the epochs right after it has removed segments.
+  const [first] = isRemote(options.config) ? [] : storedEpochs
+  const all = await salvage?.restoreNames(
+    found ?? [],
+    first ? Math.max(first.startOffset, logStartOffset) : null,
+  )
+  const { names, replaced, wasInterrupted } = await finishInterruptedWork(disk, folder, all ?? found ?? [])
+  const { files, rebuilt } = await new Segments(location, { ...options, replaced, salvage }, epochs).open(
+    names,
+  )
   const last = files.at(-1)
   const endOffset = last?.info.nextOffset ?? logStartOffset
   // Nothing was removed or created, except indexes, which crash recovery always rebuilds.
@@ -92,7 +114,13 @@ export async function recoverLog(
   const producers = new ProducerState()
   const end = files.at(-1)!.info.nextOffset
   const snapshots = await removeSnapshotsAfter(location, rebuilt[0]?.info.baseOffset ?? end)
-  const snapshotOffset = await loadProducers(location, producers, files, { log, rebuilt, snapshots })
+  const damaged = salvage?.damaged
+  const { from, stoppedAt } = await loadProducers(location, producers, files, {
+    log,
+    rebuilt,
+    snapshots,
+    damaged,
+  })
   for (const each of rebuilt) {
     if (each !== files.at(-1)) await each.settle()
     // On a disk without a free byte, the entries stay in memory.
@@ -100,7 +128,7 @@ export async function recoverLog(
   }
   const start = startOffsetOf(files[0]!.info, logStartOffset, options.config)
   let unstoredEpochStart = Number.POSITIVE_INFINITY
-  if (!isClean) {
+  if (!isClean || (storedEpochs[0]?.startOffset ?? end) > start) {
     await restoreFirstEpochs(epochs, files, start)
     // Checkpointing the epochs also syncs the directory. Most logs have not changed, and a broker with thousands of them would need
     // minutes. Anything that a crash may have kept from reaching the disk is stored with the next record, and the recovery point
@@ -119,7 +147,10 @@ export async function recoverLog(
     durableOffset: isClean ? end : Math.min(options.recoveryPoint ?? 0, end),
     unsynced: isClean ? [] : rebuilt,
     unstoredEpochStart,
-    isComplete: isClean && rebuilt.length === 0 && snapshotOffset === end,
+    isComplete: isClean && rebuilt.length === 0 && from === end,
+    damaged,
+    stoppedAt,
+    hasRebuiltEpochs: storedEpochs.length === 0 && end > start,
   }
 }
 
@@ -168,39 +199,42 @@ function isLog(name: string): boolean {
   return /^\d{20}\.log$/.test(name)
 }
 
+type SegmentsOptions = RecoveryOptions & { replaced: ReadonlySet<number>; salvage: Salvage | null }
+
 class Segments {
   readonly #location: SegmentLocation
-  readonly #known: KnownState & { config: TopicLogConfig; log: Log; replaced: ReadonlySet<number> }
+  readonly #known: SegmentsOptions
   readonly #epochs: LeaderEpochs
+  readonly #storedEpochs: LeaderEpochs
   readonly #files: SegmentFiles[] = []
   readonly #rebuilt: SegmentFiles[] = []
 
-  constructor(
-    location: SegmentLocation,
-    known: KnownState & { config: TopicLogConfig; log: Log; replaced: ReadonlySet<number> },
-    epochs: LeaderEpochs,
-  ) {
+  constructor(location: SegmentLocation, known: SegmentsOptions, epochs: LeaderEpochs) {
     this.#location = location
     this.#known = known
     this.#epochs = epochs
+    this.#storedEpochs = new LeaderEpochs(epochs.entries)
   }
 
   async open(names: readonly string[]): Promise<{ files: SegmentFiles[]; rebuilt: SegmentFiles[] }> {
     const bases = names.filter(isLog).map(name => Number(name.slice(0, 20)))
     await this.#dropEmptyInside(bases)
-    const storedEpochs = [...this.#epochs.entries]
-    const { isClean, recoveryPoint } = this.#known
+    const { isClean, recoveryPoint, salvage } = this.#known
     for (const [i, base] of bases.entries()) {
       const next = bases[i + 1] ?? null
       // If the recovery point is exactly the end of a segment, that segment may have been incomplete when the point was stored.
       const isTrusted = isClean || (next !== null && next < (recoveryPoint ?? 0))
       const loaded = isTrusted ? await SegmentFiles.load(this.#location, base, next) : null
-      if (loaded !== null) {
+      if (
+        loaded !== null &&
+        (next !== null || salvage === null || loaded.info.nextOffset === salvage.provenEnd)
+      ) {
         this.#files.push(loaded)
         continue
       }
+      await loaded?.close()
       if (!isTrusted && this.#rebuilt.length === 0) this.#epochs.truncateFromEnd(base)
-      const isWhole = await this.#rebuild(base, next, isTrusted)
+      const isWhole = await this.#rebuild(base, next, isTrusted, salvage)
       if (isWhole) continue
       for (const later of bases.slice(i + 1).reverse())
         await removeNow(new SegmentFiles(this.#location, new SegmentInfo(later, 0), { isNew: false }))
@@ -208,7 +242,11 @@ class Segments {
       break
     }
     const end = this.#files.at(-1)?.info.nextOffset ?? 0
-    for (const { epoch, startOffset } of storedEpochs)
+    if (this.#files.length > 0 && salvage?.damaged.has(this.#files.at(-1)!.info)) {
+      this.#files.push(await beginSegment(this.#location, { ...this.#known, logStartOffset: end }))
+      await this.#files.at(-1)!.sync()
+    }
+    for (const { epoch, startOffset } of this.#storedEpochs.entries)
       if (startOffset === end && epoch > this.#epochs.latest) this.#epochs.assign(epoch, startOffset)
     this.#epochs.truncateFromEnd(end + 1)
     return { files: this.#files, rebuilt: this.#rebuilt }
@@ -229,21 +267,61 @@ class Segments {
     bases.pop()
   }
 
+  /** The checkpoint may lack the epochs after the recovery point. */
+  #storedEpochAt(offset: number): number {
+    return offset < (this.#known.recoveryPoint ?? 0) ? this.#storedEpochs.epochOf(offset) : -1
+  }
+
   /** Recovers a segment. Returns false if it ends too early: then later segments are no longer part of the log. */
-  async #rebuild(base: number, next: number | null, isTrusted: boolean): Promise<boolean> {
-    const { log, recoveryPoint, isClean, cleanedTo, replaced, config } = this.#known
+  async #rebuild(
+    base: number,
+    next: number | null,
+    isTrusted: boolean,
+    salvage: Salvage | null,
+  ): Promise<boolean> {
+    const { log, recoveryPoint, isClean, cleanedTo, replaced, config, clock } = this.#known
     const checked = new BatchOrder(base, this.#files.length === 0, recoveryPoint ?? 0)
-    const check = (batch: BatchCursor) => {
-      if (!checked.follows(batch)) return false
+    const isCompacted = config.cleanupPolicy.includes('compact') || base < cleanedTo
+    const check = (batch: BatchCursor, { info }: SegmentFiles) => {
+      if (
+        !checked.follows(batch) ||
+        batch.lastOffset >= Math.min(next ?? Number.POSITIVE_INFINITY, base + 2 ** 31)
+      )
+        return false
+      const isOdd =
+        (batch.baseOffset > info.nextOffset && (!isCompacted || next === null)) ||
+        !fitsEpoch(batch, this.#storedEpochAt(batch.baseOffset))
+      if (isOdd && salvage !== null) return false
       if (!isTrusted) this.#epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
       return true
     }
     // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery point would advance past
     // them.
     const rewriteFrom = isTrusted ? Number.POSITIVE_INFINITY : (recoveryPoint ?? 0)
-    const { files, droppedBytes } = await SegmentFiles.rebuild(this.#location, base, check, { rewriteFrom })
+    const { files, droppedBytes } = await SegmentFiles.rebuild(this.#location, base, check, {
+      rewriteFrom,
+      keepsRest: salvage !== null,
+    })
     const end = files.info.nextOffset
-    if (droppedBytes > 0 && (isClean || isTrusted || end < (recoveryPoint ?? 0))) {
+    if (salvage !== null && (droppedBytes > 0 || end < (next ?? salvage.provenEnd))) {
+      await files.close()
+      if (!isTrusted) this.#epochs.truncateFromEnd(base)
+      const kept = await salvage.open(base, next, {
+        epochs: this.#storedEpochs,
+        isCompacted,
+        nowMs: clock.wallMs(),
+      })
+      if (kept === null) return this.#rebuild(base, next, isTrusted, null)
+      this.#files.push(kept)
+      for (const { epoch, startOffset } of this.#storedEpochs.entries)
+        if (startOffset < kept.info.nextOffset) this.#epochs.assign(epoch, startOffset)
+      return kept.info.nextOffset === next
+    }
+    if (
+      this.#known.salvage === null &&
+      droppedBytes > 0 &&
+      (isClean || isTrusted || end < (recoveryPoint ?? 0))
+    ) {
       await files.close()
       throw new LogDirectoryError(
         files.path('log'),
@@ -295,35 +373,34 @@ async function removeNow(files: SegmentFiles): Promise<void> {
   await files.delete()
 }
 
-async function readEpochs({ disk, folder }: SegmentLocation): Promise<LeaderEpochs> {
-  const lines = await readCheckpoint(disk, join(folder, 'leader-epoch-checkpoint'), 2)
+async function readEpochs({ disk, folder }: SegmentLocation, log: Log): Promise<LeaderEpochs> {
+  const isAscending = (lines: string[][]) =>
+    lines.every((line, i) => line.every((word, at) => Number(word) >= Number(lines[i - 1]?.[at] ?? 0)))
+  const lines = await readCheckpoint({ disk, log }, join(folder, 'leader-epoch-checkpoint'), 2, isAscending)
   return new LeaderEpochs(
-    lines.map(([epoch, start]) => ({ epoch: Number(epoch), startOffset: Number(start) })),
+    lines?.map(([epoch, start]) => ({ epoch: Number(epoch), startOffset: Number(start) })),
   )
 }
 
-/** A power loss may restore records that were deleted shortly before. Restores their leader epochs, which were already removed. */
+/** Restores the epochs before the first known one: the checkpoint was lost, or a power loss has brought deleted records back. */
 async function restoreFirstEpochs(
   epochs: LeaderEpochs,
   files: readonly SegmentFiles[],
   startOffset: number,
 ): Promise<void> {
-  const known = epochs.entries[0]?.startOffset ?? startOffset
+  const known = epochs.entries[0]?.startOffset ?? Number.POSITIVE_INFINITY
   if (known <= startOffset) return
   const first = new LeaderEpochs()
   for (const each of files) {
-    if (each.info.baseOffset >= known || each.info.nextOffset <= startOffset) continue
-    await each.hold()
-    try {
-      await each.scan(Math.max(startOffset, each.info.baseOffset), batch => {
-        if (batch.baseOffset >= known) return false
-        first.assign(batch.partitionLeaderEpoch, Math.max(startOffset, batch.baseOffset))
-        return true
-      })
-    } finally {
-      each.release()
-    }
+    if (each.info.sizeBytes === 0 || each.info.baseOffset >= known || each.info.nextOffset <= startOffset)
+      continue
+    // The old message formats have no epochs, and would be read at every startup.
+    if ((await readAt(each, 16, 17))[0] === 1) continue
+    await scanValid(each, each.info.sizeBytes, ({ partitionLeaderEpoch, baseOffset }) => {
+      if (baseOffset < known) first.observe(partitionLeaderEpoch, Math.max(startOffset, baseOffset))
+    })
   }
+  if (Number.isFinite(known)) first.observe(epochs.entries[0]!.epoch, known)
   epochs.prepend(first.entries)
 }
 
@@ -339,94 +416,6 @@ export function storeTopicId({ disk, folder }: SegmentLocation, topicId: string)
 }
 
 async function readTopicId({ disk, folder }: SegmentLocation): Promise<string | null> {
-  try {
-    const text = (await disk.readFile(join(folder, 'partition.metadata'))).toString('utf8')
-    return /^topic_id: ([\w-]{22})$/m.exec(text)?.[1] ?? null
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error
-    return null
-  }
-}
-
-// ---- producers -------------------------------------------------------------------------------------------------------------
-
-async function snapshotOffsets({ disk, folder }: SegmentLocation): Promise<number[]> {
-  return ((await disk.list(folder)) ?? [])
-    .filter(name => /^\d{20}\.snapshot$/.test(name))
-    .map(name => Number(name.slice(0, 20)))
-}
-
-/**
- * Removes producer snapshots after `offset`, because the log may have lost their batches. Returns the offsets of the remaining
- * ones.
- */
-export async function removeSnapshotsAfter(location: SegmentLocation, offset: number): Promise<number[]> {
-  const all = await snapshotOffsets(location)
-  const later = all.filter(each => each > offset)
-  for (const each of later) await location.disk.remove(join(location.folder, `${offsetName(each)}.snapshot`))
-  if (later.length > 0) await location.disk.syncDirectory(location.folder)
-  return all.filter(each => each <= offset)
-}
-
-/** Writes a snapshot of the producer state before `offset`. */
-export function storeSnapshot(
-  location: SegmentLocation,
-  offset: number,
-  producers: ProducerState,
-): Promise<void> {
-  return location.disk.replaceFile(
-    join(location.folder, `${offsetName(offset)}.snapshot`),
-    producers.encode(),
-  )
-}
-
-/** Restores the producer state from the newest valid snapshot and the batches after it. Returns the offset of the snapshot. */
-export async function loadProducers(
-  location: SegmentLocation,
-  producers: ProducerState,
-  files: readonly SegmentFiles[],
-  { log, rebuilt, snapshots }: { log: Log; rebuilt: readonly SegmentFiles[]; snapshots: readonly number[] },
-): Promise<number> {
-  const from = await loadSnapshot(location, producers, snapshots, log)
-  for (const [i, each] of files.entries()) {
-    const end = files[i + 1]?.info.baseOffset ?? each.info.nextOffset
-    if (end <= from) continue
-    const mustIndex = rebuilt.includes(each)
-    // When older segments are deleted, only this snapshot still has the state of their producers.
-    if (mustIndex && i > 0 && each.info.baseOffset > from)
-      await storeSnapshot(location, each.info.baseOffset, producers)
-    await each.hold()
-    try {
-      await each.scan(Math.max(from, each.info.baseOffset), batch => {
-        const aborted = producers.update(batch, restored)
-        if (aborted !== null && mustIndex) each.noteAborted(aborted)
-        return true
-      })
-    } finally {
-      each.release()
-    }
-  }
-  return from
-}
-
-async function loadSnapshot(
-  location: SegmentLocation,
-  producers: ProducerState,
-  snapshots: readonly number[],
-  log: Log,
-): Promise<number> {
-  producers.clear()
-  for (const offset of snapshots.toReversed()) {
-    const path = join(location.folder, `${offsetName(offset)}.snapshot`)
-    try {
-      producers.decode(await location.disk.readFile(path))
-      return offset
-    } catch (error) {
-      if (!(error instanceof MalformedBytesError)) throw error
-      log.warn(`${path} is corrupt and will be rebuilt`)
-      producers.clear()
-      await location.disk.remove(path)
-    }
-  }
-  return 0
+  const bytes = await readIfPresent(disk, join(folder, 'partition.metadata'))
+  return /^topic_id: ([\w-]{22})$/m.exec(bytes?.toString('utf8') ?? '')?.[1] ?? null
 }

@@ -23,7 +23,7 @@ export interface LogSummary {
 
 /** Any other file is a leftover that recovery must deal with. */
 const ordinaryName =
-  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot)|leader-epoch-checkpoint|partition\.metadata)$/
+  /^(\d{20}\.(log|index|timeindex|txnindex|snapshot|\d+\.damaged)|leader-epoch-checkpoint|partition\.metadata)$/
 
 /** The state of a log according to its summary. Null if the directory does not hold exactly the segments that it describes. */
 export function resumeLog(

@@ -1,20 +1,14 @@
 import { basename, dirname, join } from 'node:path'
-import { AppendableLog } from './appendable-log.ts'
 import { type Compact, type CompactedGroup, type CompactionBudget, jobOf } from './compaction/compaction.ts'
 import { earliestHorizonIn } from './compaction/delete-horizons.ts'
+import { RepairableLog, type RepairSources } from './integrity/repairable-log.ts'
 import type { Dirtiness } from './log-catalogue.ts'
 import type { LogContext } from './log-context.ts'
 import type { LogCopy } from './log-copy.ts'
 import { locationOf } from './log-files.ts'
-import {
-  type KnownState,
-  loadProducers,
-  recoverLog,
-  removeSnapshotsAfter,
-  storeEpochs,
-  storeTopicId,
-} from './log-recovery.ts'
+import { type KnownState, recoverLog, storeEpochs, storeTopicId } from './log-recovery.ts'
 import { type LogSummary, resumeLog } from './log-summary.ts'
+import { removeSnapshotsAfter } from './producer-snapshots.ts'
 import { type RemotePart, remotePartBefore } from './remote/remote-segment.ts'
 import { explainExpiry } from './retention.ts'
 import { type FolderContents, offsetName } from './segment-files.ts'
@@ -29,9 +23,7 @@ const lastCopyMs = 1_000
  * One partition's log: opens, truncates, compacts, moves and closes it. A truncation waits for the writer and the maintenance
  * queue, and blocks appends while it runs.
  */
-export class PartitionLog extends AppendableLog {
-  /** End of the compacted part. */
-  cleanedTo = 0
+export class PartitionLog extends RepairableLog {
   /** Everything before it is in remote storage, according to the broker. Retention keeps later segments on the disk. */
   remoteEndOffset = 0
   /** Compaction has failed. As in Kafka, it is not retried until the next restart. */
@@ -47,9 +39,22 @@ export class PartitionLog extends AppendableLog {
     config: TopicLogConfig,
     known: KnownState,
   ): Promise<PartitionLog> {
-    const { log, clock } = context
-    const found = await recoverLog(locationOf(context, name.folder, config), { ...known, config, log, clock })
+    const { log, clock, scrubbing } = context
+    const options = {
+      ...known,
+      config,
+      log,
+      clock,
+      hasLostPower: scrubbing?.hasLostPower(dirname(name.folder)),
+    }
+    const found = await recoverLog(locationOf(context, name.folder, config), options)
     const opened = new PartitionLog(context, name, config, found).#withCheckpoints(known)
+    for (const [info, parts] of found.damaged ?? []) opened.noteDamage(info, { parts, blocksReads: true })
+    opened.hasRebuiltEpochs = found.hasRebuiltEpochs ?? false
+    opened.awaitRepairFrom(found.stoppedAt)
+    const isEndUnknown = !known.isClean && known.recoveryPoint === null && known.highWatermark === 0
+    if (isEndUnknown || opened.logEndOffset < Math.max(known.highWatermark, known.recoveryPoint ?? 0))
+      await scrubbing?.onLostRecords(dirname(name.folder))
     // A killed process may have left unsynced records. They must be synced before the log is used.
     await opened.written()
     return opened
@@ -129,11 +134,16 @@ export class PartitionLog extends AppendableLog {
       this.files.discard(whole!)
       this.files.add(shortened)
       this.catalogue.truncateTo(shortened.info)
-      const { location } = this.files
-      const snapshots = await removeSnapshotsAfter(location, this.logEndOffset)
-      const { log } = this.context
-      await loadProducers(location, this.producers, this.files.all(), { log, rebuilt: [], snapshots })
+      await this.reloadProducers()
     })
+  }
+
+  /** @internal Like `truncateTo`, but repairs come first: damaged epochs may be the cause, and the cut needs intact batches before it. */
+  async truncateDiverging(offset: number): Promise<void> {
+    await this.spotCheck(offset, 1)
+    if (this.isBeingRepaired) throw new Error('it will be truncated after its repair')
+    const [lost] = this.damage.get(this.segments[this.catalogue.indexOf(offset)]!)?.lost ?? []
+    return this.truncateTo(Math.min(offset, lost?.offset ?? offset))
   }
 
   /**
@@ -220,7 +230,7 @@ export class PartitionLog extends AppendableLog {
     const nowMs = clock.wallMs()
     const expired = this.catalogue.expired(config, highWatermark, nowMs)
     const count = expired.reduce((sum, { segments }) => sum + segments.length, 0)
-    if (count === 0) return
+    if (count === 0 || !this.mayExpire(expired, () => this.retain())) return
     for (const expiry of expired)
       log.info(`[Log partition=${this.name}] ${explainExpiry(expiry, config, nowMs)}`)
     if (count === this.segmentCount) this.roll(this.logEndOffset)
@@ -279,7 +289,9 @@ export class PartitionLog extends AppendableLog {
     const nowMs = this.context.clock.wallMs()
     const bounds = { cleanedTo, lastStableOffset, recoveryPoint, nowMs }
     const dirtiness = this.catalogue.dirtiness(this.config, bounds)
-    return this.isUsable && !this.#isMoving ? dirtiness : { ...dirtiness, cleanable: [], isDue: false }
+    return this.isUsable && !this.#isMoving && !this.isDamaged
+      ? dirtiness
+      : { ...dirtiness, cleanable: [], isDue: false }
   }
 
   /**
@@ -299,7 +311,8 @@ export class PartitionLog extends AppendableLog {
     } catch (error) {
       const isOutdated =
         !this.config.cleanupPolicy.includes('compact') || this.logStartOffset > logStartOffset
-      if (!abort.signal.aborted && !isOutdated) throw error
+      if (abort.signal.aborted || isOutdated) return
+      if (signal.aborted || !(await this.findsDamage(dirtiness.cleanable))) throw error
     } finally {
       this.#compaction = null
     }
@@ -326,6 +339,8 @@ export class PartitionLog extends AppendableLog {
       if (result === null) throw new Error(`segments of ${this.name} were removed during its compaction`)
       result.deleteHorizonMs = deleteHorizonMs ?? null
     }
+    // Afterwards, missing records would look like compacted ones.
+    if (await this.findsDamage(cleanable.filter(info => this.unverified.has(info)))) return
     await this.context.saveRecoveryPoints()
     const aborted = await this.abortedTransactions(cleanable[0]!.baseOffset, cleanable.at(-1)!.nextOffset)
     const state = { aborted, producers: this.producers.active(), nowMs: this.context.clock.wallMs() }
@@ -339,6 +354,12 @@ export class PartitionLog extends AppendableLog {
   async #stopCompaction(): Promise<void> {
     this.#compaction?.abort.abort()
     await this.#compaction?.ended
+  }
+
+  /** @internal Resolves to the number of segments that are whole again. Only one repair may run at a time. */
+  async repair(sources: RepairSources): Promise<number> {
+    await this.#stopCompaction()
+    return this.#isMoving ? 0 : this.repairSegments(sources)
   }
 
   // ---- moving --------------------------------------------------------------------------------------------------------------
@@ -387,6 +408,7 @@ export class PartitionLog extends AppendableLog {
     const { clock } = this.context
     const startMs = clock.monotonicMs()
     if (this.state !== 'being truncated') this.assertUsable()
+    if (this.isDamaged) throw new Error(`${this.name} is damaged, and can be moved after its repair`)
     if (this.isUsable && this.catalogue.active.sizeBytes > lastCopyBytes) this.roll(this.logEndOffset)
     await this.upkeep.idle()
     // The files of a segment that has only just been rolled are not complete yet.
@@ -424,7 +446,7 @@ export class PartitionLog extends AppendableLog {
         // If a power loss removes the other indexes, the next startup notices and rebuilds them. A missing transaction index would
         // go unnoticed.
         if (active.hasAborted) await this.context.disk.syncDirectory(this.folder)
-        await this.#writeLastSnapshot()
+        if (!this.lacksProducers) await this.#writeLastSnapshot()
         await this.storeEpochs()
       })
     }

@@ -157,10 +157,20 @@ export class ReadableLog {
       // Compaction or a move may have replaced the segment in the meantime, and its records must not be skipped.
       if (files === undefined && segments !== this.#catalogue.segments)
         return this.slice(offset, maxBytes, upTo)
-      const slice = files === undefined ? null : await files.slice(offset, maxBytes, upTo)
-      if (slice !== null) return slice
+      const slice = files === undefined ? null : await this.sliceOf(files, offset, maxBytes, upTo)
+      if (slice !== null) return slice === 'damaged' ? null : slice
     }
     return null
+  }
+
+  /** @internal */
+  protected sliceOf(
+    files: SegmentFiles,
+    offset: number,
+    maxBytes: number,
+    upTo: number,
+  ): Promise<LogSlice | null | 'damaged'> {
+    return files.slice(offset, maxBytes, upTo)
   }
 
   /** Returns the first record at or after `timestampMs`, or null. */

@@ -140,6 +140,7 @@ export class SegmentFiles {
       await this.learnFirstTimestamp()
       info.sizeBytes = position
       const note = (batch: BatchCursor) => {
+        if (batch.lastOffset < info.baseOffset || batch.lastOffset >= info.baseOffset + 2 ** 31) return false
         this.append(batch)
         return true
       }
@@ -222,7 +223,7 @@ export class SegmentFiles {
     location: SegmentLocation,
     baseOffset: number,
     visit: (batch: BatchCursor, files: SegmentFiles) => boolean,
-    { rewriteFrom }: { rewriteFrom: number },
+    { rewriteFrom, keepsRest }: { rewriteFrom: number; keepsRest?: boolean },
   ): Promise<{ files: SegmentFiles; droppedBytes: number }> {
     const path = join(location.folder, `${offsetName(baseOffset)}.log`)
     const { modifiedMs, sizeBytes } = (await location.disk.stat(path))!
@@ -249,7 +250,7 @@ export class SegmentFiles {
     const end = await files.#file.use(async file => {
       const end = await scanBatches(file, 0, sizeBytes, check, { afterChunk: () => rewrite(file) })
       await rewrite(file)
-      if (end < sizeBytes) await file.truncate(end)
+      if (end < sizeBytes && !keepsRest) await file.truncate(end)
       files.#file.noteChange()
       return end
     })
@@ -361,8 +362,8 @@ export class SegmentFiles {
     return this.#batches.slice(offset, maxBytes, upTo)
   }
 
-  /** Visits the batches, beginning with the one that holds `offset`. The caller must hold the segment. */
-  scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<void> {
+  /** Visits the batches, beginning with the one that holds `offset`. Resolves to whether it has reached the end. */
+  scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<boolean> {
     return this.#batches.scan(offset, visit)
   }
 
@@ -391,6 +392,11 @@ export class SegmentFiles {
       if (transaction.lastStableOffset >= upTo) return false
     }
     return true
+  }
+
+  /** @internal For `integrity/`. */
+  get raw(): { file: SegmentFile; batches: WrittenBatches; indexes: IndexFile[] } {
+    return { file: this.#file, batches: this.#batches, indexes: this.#indexes }
   }
 
   // ---- closing ------------------------------------------------------------------------------------------------------------
@@ -460,13 +466,14 @@ export class SegmentFiles {
   async erase(): Promise<void> {
     const { disk, folder } = this.#location
     await this.#file.pin()
-    await disk.remove(this.path('log'))
+    await this.delete()
     await disk.syncDirectory(folder)
     await this.#file.use(file => file.truncate(0))
   }
 
   /** Removes the files under their current names. */
   async delete(): Promise<void> {
-    for (const ending of segmentEndings) await this.#location.disk.remove(this.path(ending))
+    // Indexes without their log would look like a lost segment.
+    for (const ending of segmentEndings.toReversed()) await this.#location.disk.remove(this.path(ending))
   }
 }

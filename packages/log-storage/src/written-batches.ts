@@ -1,4 +1,9 @@
-import { BatchCursor, batchHeaderBytes, batchOverheadBytes } from '@vivarium/kafka-protocol'
+import {
+  BatchCursor,
+  batchHeaderBytes,
+  batchOverheadBytes,
+  CorruptBatchError,
+} from '@vivarium/kafka-protocol'
 import { scanBatches } from './batch-scan.ts'
 import type { IndexFile } from './index-file.ts'
 import type { LogSlice } from './readable-log.ts'
@@ -62,20 +67,20 @@ export class WrittenBatches {
       const length = Math.min(end, limit) - position
       const endOffset = await this.#baseOffsetAt(position + length)
       isFound = true
-      return {
-        file: this.#file.held,
-        position,
-        length,
-        endOffset,
-        read: async allocate => {
-          const bytes = allocate(length)
-          return (await this.#file.held.read(bytes, position)) < length ? null : bytes
-        },
-        release: () => this.#file.release(),
-      }
+      return this.heldSlice(position, length, endOffset)
     } finally {
       if (!isFound) this.#file.release()
     }
+  }
+
+  /** The caller must hold the file, which the slice releases. */
+  heldSlice(position: number, length: number, endOffset: number): LogSlice {
+    const file = this.#file.held
+    const read: LogSlice['read'] = async allocate => {
+      const bytes = allocate(length)
+      return (await file.read(bytes, position)) < length ? null : bytes
+    }
+    return { file, position, length, endOffset, read, release: () => this.#file.release() }
   }
 
   /** Returns the position of the first batch that ends at or after `offset`; the end of the file if there is none. */
@@ -112,7 +117,9 @@ export class WrittenBatches {
       do {
         header.start = at
         const end = at + batchOverheadBytes + chunk.readInt32BE(at + 8)
-        if (end <= at || !passes(header, position + end)) return position + at
+        if (end <= at + batchOverheadBytes || position + end > this.#sizeBytes)
+          throw new CorruptBatchError(`${this.#file.path} has no batch at position ${position + at}`)
+        if (!passes(header, position + end)) return position + at
         at = end
       } while (at + batchHeaderBytes <= count && position + at < this.#sizeBytes)
       position += at
@@ -141,17 +148,24 @@ export class WrittenBatches {
   async indexedPosition(offset: number): Promise<number> {
     const relativeOffset = offset - this.#baseOffset
     const count = await this.#offsets.countWhile(entry => entry.readInt32BE(0) <= relativeOffset)
-    return count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
+    const position = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
+    // A damaged entry must not make the segment look empty.
+    return position >= 0 && position <= this.#sizeBytes ? position : 0
   }
 
-  /** Visits the batches, beginning with the one that holds `offset`. The caller must hold the segment. */
-  async scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<void> {
-    const position = await this.indexedPosition(offset)
-    await scanBatches(
-      this.#file.held,
-      position,
-      this.#sizeBytes,
-      (batch, at) => batch.lastOffset < offset || visit(batch, at),
-    )
+  /** Visits the batches, beginning with the one that holds `offset`. Resolves to whether it has reached the end. */
+  scan(offset: number, visit: (batch: BatchCursor, position: number) => boolean): Promise<boolean> {
+    return this.#file.use(async file => {
+      const end = this.#sizeBytes
+      const position = offset <= this.#baseOffset ? 0 : await this.indexedPosition(offset)
+      return (
+        (await scanBatches(
+          file,
+          position,
+          end,
+          (batch, at) => batch.lastOffset < offset || visit(batch, at),
+        )) === end
+      )
+    })
   }
 }

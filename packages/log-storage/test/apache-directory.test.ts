@@ -121,3 +121,12 @@ test('every offset of Apache’s segments is found, even after a graceful shutdo
     await directory.close()
   }
 })
+
+test('a scrub finds no damage in what Apache Kafka has written', async t => {
+  const directory = await open(apacheDirectory(t))
+  for (const log of directory.partitions()) {
+    for (const info of log.segments) await log.verify(info)
+    assert.equal(log.isDamaged, false, log.name)
+  }
+  await directory.close()
+})

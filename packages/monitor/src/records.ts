@@ -157,7 +157,13 @@ export interface BrokerStatus {
   faults?: BrokerFault[]
 }
 
-export type FaultKind = 'hanging-transaction' | 'dead-letters-failing' | 'disk-full' | 'disk-hung'
+export type FaultKind =
+  | 'hanging-transaction'
+  | 'dead-letters-failing'
+  | 'disk-full'
+  | 'disk-hung'
+  | 'log-damaged'
+  | 'log-unrepairable'
 
 /** A fault that a Vivarium broker reports about itself, with the labels of its metric. */
 export interface BrokerFault {

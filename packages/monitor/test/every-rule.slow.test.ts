@@ -156,6 +156,10 @@ const scenes: Record<string, Scene> = {
   DeadLettersFailing: brokers({ faults: [{ kind: 'dead-letters-failing', labels: { group: 'workers' } }] }),
   DiskReserveReached: brokers({ faults: [{ kind: 'disk-full', labels: { path: '/kafka' } }] }),
   DiskHung: brokers({ faults: [{ kind: 'disk-hung', labels: { path: '/kafka' } }] }),
+  LogDamaged: brokers({ faults: [{ kind: 'log-damaged', labels: { state: 'repaired' } }] }),
+  RecordsDamaged: brokers({
+    faults: [{ kind: 'log-unrepairable', labels: { topic: 'orders', partition: '0', offsets: '51-53' } }],
+  }),
   RemoteSegmentsOrphaned: brokers({ orphanedSegments: [{ topic: 'orders', count: 12 }] }),
 }
 

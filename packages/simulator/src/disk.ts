@@ -146,6 +146,13 @@ export class SimulatedDisk {
     return `${path}: sector ${lost} ${kind}${hit === lost ? '' : ` to ${hit}`}`
   }
 
+  /** @internal Changes a file behind the back of the process that may have it open. */
+  tamper(path: string, content: Buffer): void {
+    const file = this.#existingFile(path)
+    file.truncate(0)
+    file.settle([file.put([content], 0)])
+  }
+
   /** The machine loses power. */
   loseUnsyncedData(): void {
     this.#root.losePower(this.#chance)

@@ -57,7 +57,7 @@ export function problemsOf(broker: Broker): string[] {
         `Partitions in ${path} that are offline, because their logs have failed: ${damaged.slice(0, 20).join(', ')}${damaged.length > 20 ? ', …' : ''}.`,
       )
   }
-  problems.push(...diskProblems(replicas))
+  problems.push(...diskProblems(broker))
   const { problem } = broker.rebalancer.status
   if (problem !== '') problems.push(`The rebalance is waiting: ${problem}`)
   let refusing = 0

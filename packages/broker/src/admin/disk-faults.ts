@@ -1,23 +1,24 @@
 import type { Metric, Sample } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
-import type { ReplicaManager } from '../replication/replica-manager.ts'
+import { lostRanges } from '../disks/repairs.ts'
 
 const maxStallMs = 1_500
+const repairedForMs = 300_000
 const maxReported = 100
 
-type Labels = Record<string, string>
+type Labels = Sample[0]
 
 /** Each occurrence of a fault is a line of `/health` and a series of a metric, from which the monitor makes an alert. */
 const faults: readonly {
   metric: string
   help: string
-  find(replicas: ReplicaManager): Labels[]
+  find(broker: Broker): Labels[]
   describe(labels: Labels): string
 }[] = [
   {
     metric: 'vivarium_log_directory_full',
     help: 'A log directory that has only its reserve left.',
-    find: ({ disks }) =>
+    find: ({ replicas: { disks } }) =>
       [...disks.reserves.values()].filter(({ isFull }) => isFull).map(({ path }) => ({ path })),
     describe: ({ path }) =>
       `The disk of ${path} is full, so producers are refused. Lower the retention, or enlarge it.`,
@@ -25,17 +26,40 @@ const faults: readonly {
   {
     metric: 'vivarium_log_directory_hung',
     help: 'A log directory that completes no writes.',
-    find: replicas =>
+    find: ({ replicas }) =>
       replicas
         .directories()
         .filter(({ progress }) => progress.stalledMs > maxStallMs)
         .map(({ path }) => ({ path })),
     describe: ({ path }) => `The disk of ${path} hangs: it completes no writes.`,
   },
+  {
+    metric: 'vivarium_log_damaged',
+    help: 'Logs are being repaired, or were in the last five minutes.',
+    find: ({ replicas: { disks }, repairs, clock }) => {
+      if (disks.damaged.size > 0) return [{ state: 'unrepaired' }]
+      return clock.monotonicMs() - repairs.lastMs < repairedForMs ? [{ state: 'repaired' }] : []
+    },
+    describe: ({ state }) => `A disk has damaged some files, which are ${state}. The log names them.`,
+  },
+  {
+    metric: 'vivarium_log_unrepairable',
+    help: 'Damaged offsets of which no good copy was found.',
+    find: ({ replicas }) =>
+      [...replicas.disks.damaged].flatMap(log =>
+        lostRanges(log).map(({ offset, nextOffset }) => ({
+          topic: log.topic,
+          partition: log.partition,
+          offsets: `${offset}-${nextOffset - 1}`,
+        })),
+      ),
+    describe: ({ topic, partition, offsets }) =>
+      `Offsets ${offsets} of ${topic}-${partition} are damaged, and no good copy was found. See vivarium skip-damaged.`,
+  },
 ]
 
-export function diskProblems(replicas: ReplicaManager): string[] {
-  return faults.flatMap(({ find, describe }) => find(replicas).slice(0, maxReported).map(describe))
+export function diskProblems(broker: Broker): string[] {
+  return faults.flatMap(({ find, describe }) => find(broker).slice(0, maxReported).map(describe))
 }
 
 export const diskMetrics: readonly Metric<{ broker: Broker }>[] = faults.map(({ metric, help, find }) => ({
@@ -43,7 +67,7 @@ export const diskMetrics: readonly Metric<{ broker: Broker }>[] = faults.map(({ 
   kind: 'gauge',
   about: `${help} Not in Apache Kafka.`,
   read: ({ broker }) =>
-    find(broker.replicas)
+    find(broker)
       .slice(0, maxReported)
       .map((labels): Sample => [labels, 1]),
 }))

@@ -6,7 +6,7 @@ import {
   decodeRecords,
   errorCode,
 } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { RecentTimes } from '../metrics/recent-times.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
@@ -57,6 +57,7 @@ interface Held<S> extends Coordinated<S> {
   isLoaded: boolean
 }
 
+const repairPollMs = 200
 const maxConvertedBytes = 256 * 1024 * 1024
 /** Types of control records. Others do not end a transaction. */
 const abort = 0
@@ -184,8 +185,11 @@ export class CoordinatorRuntime<S extends CoordinatorState> {
     const isWanted = () => this.#partitions.get(held.index) === held
     let offset = log.logStartOffset
     while (offset < log.logEndOffset && isWanted()) {
+      await log.spotCheck(offset, loadBufferBytes)
+      const { isDamaged } = log
       const pieces = await log.read(offset, loadBufferBytes, log.logEndOffset)
-      if (pieces.length === 0) break
+      if (pieces.length === 0 && !(log.isOpen && (isDamaged || log.isDamaged))) break
+      if (pieces.length === 0) await sleep(clock, repairPollMs)
       for (const piece of pieces) offset = replayAll(piece, held.state)
     }
     if (!isWanted()) return

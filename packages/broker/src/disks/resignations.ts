@@ -1,31 +1,20 @@
 import { errorCode, errorName } from '@vivarium/kafka-protocol'
 import { checkReplicas, resignReplicas } from '@vivarium/kafka-protocol/internal'
-import { sleep } from '@vivarium/platform'
 import type { Broker } from '../broker.ts'
 import { isEssential } from '../replication/disk-watch.ts'
 import type { Partition } from '../replication/partition.ts'
 
-const checkMs = 1_000
 const requestOptions = { timeoutMs: 5_000, purpose: 'resignation' }
 
 /**
- * Gives up the roles that this broker's disks cannot serve, until `signal` is aborted. A leader hands over to a replica that is fit,
+ * Gives up the roles that this broker's disks cannot serve. A leader hands over to a replica that is fit,
  * and a follower without space leaves the ISR at once, so that producers do not wait for `replica.lag.time.max.ms`.
  */
-export async function resignWhereUnfit(broker: Broker, signal: AbortSignal): Promise<void> {
-  const { clock, replicas, features, log } = broker
-  for (; !signal.aborted; await sleep(clock, checkMs, signal)) {
-    const hasTrouble = replicas.disks.reserves.values().some(({ isFull }) => isFull)
-    if (!hasTrouble || !features.hasDiskRecovery) continue
-    await resign(broker).catch((error: Error) => {
-      if (!signal.aborted)
-        log.warn(`Cannot hand over the replicas of a full or damaged disk: ${error.message}`)
-    })
-  }
-}
-
-async function resign(broker: Broker): Promise<void> {
-  const { id, replicas, metadata, controlChannels } = broker
+export async function resignWhereUnfit(broker: Broker): Promise<void> {
+  const { id, replicas, metadata, controlChannels, features } = broker
+  const { reserves, damaged } = replicas.disks
+  if (!features.hasDiskRecovery || (damaged.size === 0 && !reserves.values().some(({ isFull }) => isFull)))
+    return
   const all = [...replicas.partitions()]
   const fit = await fitFollowers(
     broker,
@@ -59,6 +48,7 @@ async function resign(broker: Broker): Promise<void> {
 
 /** How many fit followers it takes for a change of leader to help; 0 if this leader is fit. */
 function neededSuccessors(one: Partition): number {
+  if (one.log.isDamaged) return 1
   return one.log.reserve?.isFull && !isEssential(one.topic) ? one.effectiveMinIsr : 0
 }
 

@@ -199,7 +199,8 @@ function respond(
     const isChanged = highWatermark !== from.lastHighWatermark || logStartOffset !== from.lastLogStartOffset
     // An incremental response lists only partitions that have changed.
     if (verdict.kind === 'incremental' && one.sizeBytes === 0 && !one.isSettled && !isChanged) continue
-    from.lastHighWatermark = highWatermark
+    // A follower that must truncate ignores the high watermark, so it is sent again.
+    from.lastHighWatermark = one.isSettled ? -1 : highWatermark
     from.lastLogStartOffset = logStartOffset
     const key = usesIds ? from.topicId : from.topic
     const topic = topics.get(key) ?? { topic: from.topic, topicId: from.topicId, partitions: [] }

@@ -7,7 +7,7 @@ export { permission } from './20003-trace-producers.ts'
 const service = handler(checkReplicas, [0, 0], ({ partitions }, _context, { replicas }) => ({
   areFit: partitions.map(({ topic, partition }) => {
     const log = replicas.partition(topic, partition)?.log
-    return log?.reserve?.isAmple === true
+    return log?.reserve?.isAmple === true && !log.isDamaged
   }),
 }))
 

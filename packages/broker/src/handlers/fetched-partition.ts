@@ -199,6 +199,7 @@ export class FetchedPartition {
     const { partition, from } = this
     if (partition === null) return
     this.#seenEpoch = partition.leaderEpoch
+    if (this.#diverging !== null) return this.#confirmDivergence(partition)
     if (this.isSettled || maxBytes <= 0) return
     const { replicaId } = this.#reader
     const { leaderThrottle } = this.#broker.replicas
@@ -206,6 +207,15 @@ export class FetchedPartition {
     const limits = { maxBytes, mayExceed }
     if (this.#isRemote(partition)) return this.#readRemotely(partition, limits, memory)
     if (from.fetchOffset < this.#seenEnd) return this.#readLocally(partition, limits, memory)
+  }
+
+  /** If this log's epochs are damaged, the follower would discard records that the repair needs. */
+  async #confirmDivergence({ log }: Partition): Promise<void> {
+    await log.spotCheck(this.from.fetchOffset - 1, 1)
+    const { endOffset } = this.#diverging!
+    if (!log.isBeingRepaired && log.damage.keys().every(({ nextOffset }) => nextOffset < endOffset)) return
+    this.#diverging = null
+    this.#errorCode = errorCode.KAFKA_STORAGE_ERROR
   }
 
   async #readLocally(partition: Partition, limits: ReadLimits, memory: ResponseMemory): Promise<void> {

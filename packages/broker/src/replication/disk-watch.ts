@@ -1,5 +1,5 @@
-import type { LogDirectory } from '@vivarium/log-storage'
-import { background, type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
+import type { LogDirectory, PartitionLog } from '@vivarium/log-storage'
+import { type Clock, type Disk, type Log, sleep } from '@vivarium/platform'
 import { DiskReserve } from '@vivarium/platform/internal'
 import type { BrokerSettings } from '../settings.ts'
 
@@ -20,6 +20,9 @@ export function isEssential(topic: string): boolean {
 export class DiskWatch {
   /** By the path of the log directory. */
   readonly reserves: ReadonlyMap<string, DiskReserve>
+  /** The logs report to these two (`scrubber.ts`). */
+  readonly reads = new Map<PartitionLog, number>()
+  readonly damaged = new Set<PartitionLog>()
   readonly #clock: Clock
   readonly #log: Log
   readonly #reclaimers: ((directory: LogDirectory) => void | Promise<void>)[] = []
@@ -53,34 +56,32 @@ export class DiskWatch {
   }
 
   start(directories: readonly LogDirectory[]): void {
-    const timer = this.#clock.every(checkMs, () => {
-      for (const { progress } of directories) if (progress.stalledMs === 0) void progress.probe()
+    for (const directory of directories) {
+      const reserve = this.reserves.get(directory.path)!
+      this.repeat(`Probing ${directory.path}`, checkMs, () => directory.progress.probe())
+      this.repeat(`Checking the space of ${directory.path}`, checkMs, async () => {
+        while (directory.failure === null && !this.stopping.aborted) {
+          await reserve.check()
+          if (!reserve.isFull) return
+          await this.#reclaim(directory)
+          await sleep(this.#clock, checkWhileFullMs, this.stopping)
+        }
+      })
+    }
+  }
+
+  /** Runs a task again and again, each time after a pause, until the broker stops. */
+  repeat(what: string, pauseMs: number, task: () => Promise<void>): void {
+    void sleep(this.#clock, pauseMs, this.stopping).then(async () => {
+      if (this.stopping.aborted) return
+      await task().catch(error => this.stopping.aborted || this.#log.warn(`${what} has failed`, error))
+      this.repeat(what, pauseMs, task)
     })
-    this.#stopping.signal.addEventListener('abort', () => timer.cancel())
-    for (const directory of directories)
-      background(this.#watchSpace(directory), error =>
-        this.#log.error(`Stopped watching ${directory.path}`, error),
-      )
   }
 
   stop(): void {
     this.#stopping.abort()
     for (const reserve of this.reserves.values()) reserve.stop()
-  }
-
-  async #watchSpace(directory: LogDirectory): Promise<void> {
-    const reserve = this.reserves.get(directory.path)!
-    const { signal } = this.#stopping
-    for (;;) {
-      await sleep(this.#clock, reserve.isFull ? checkWhileFullMs : checkMs, signal)
-      if (signal.aborted || directory.failure !== null) return
-      try {
-        await reserve.check()
-        if (reserve.isFull && !signal.aborted) await this.#reclaim(directory)
-      } catch (error) {
-        this.#log.warn(`Cannot check or free the space of ${directory.path}`, error)
-      }
-    }
   }
 
   async #reclaim(directory: LogDirectory): Promise<void> {

@@ -1,4 +1,4 @@
-import { BatchCursor } from '@vivarium/kafka-protocol'
+import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
 import { isEssential } from './disk-watch.ts'
 import type { Partition } from './partition.ts'
 
@@ -12,4 +12,24 @@ export function hasSpaceFor(partition: Partition, records: Buffer): boolean {
   if (hasSpace(partition)) return true
   for (const batch = new BatchCursor(records); batch.next(); ) if (!batch.isControl) return false
   return true
+}
+
+/**
+ * Checks the offsets and leader epochs, which no checksum covers, so that the leader's damage does not spread. Only the next batch
+ * shows that one of them is too high, so a last batch with a jump is left for the next fetch. Throws a CorruptBatchError.
+ */
+export function plausibleBatches({ leaderEpoch }: Partition, records: Buffer): Buffer {
+  let nextOffset = 0
+  let epoch = -1
+  let end = records.length
+  for (const batch = new BatchCursor(records); batch.next(); nextOffset = batch.lastOffset + 1) {
+    const { baseOffset, partitionLeaderEpoch: own, start } = batch
+    if (baseOffset < nextOffset || own < -1 || (own < epoch && epoch > leaderEpoch))
+      throw new CorruptBatchError(
+        `the leader sent a batch with offset ${baseOffset} and epoch ${own} out of order`,
+      )
+    end = start > 0 && (baseOffset > nextOffset || own > leaderEpoch) ? start : records.length
+    epoch = own
+  }
+  return end === records.length ? records : records.subarray(0, end)
 }

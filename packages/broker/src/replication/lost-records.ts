@@ -31,6 +31,8 @@ export class LostRecords {
   readonly failed = new Map<string, Error>()
   /** @internal These are the first writes of a startup, which may find the disk full. */
   reserves: ReadonlyMap<string, DiskReserve> = new Map()
+  /** @internal Directories that still have every write of the last run, synced or not. */
+  readonly untorn = new Set<string>()
   /** Called when a controller knows of the losses. */
   onNoted: () => void = () => {}
 
@@ -73,7 +75,16 @@ export class LostRecords {
     if (mayLack) await disk.replaceFile(join(folder, lossFile), '')
     // Do this last, because from then on the directory no longer shows that the machine went down.
     if (bootId !== null && !isSameBoot) await disk.replaceFile(join(folder, ownBootId), bootId)
-    return mayLack || (await exists(lossFile))
+    const isLacking = mayLack || (await exists(lossFile))
+    if (isSameBoot && !isLacking) this.untorn.add(folder)
+    return isLacking
+  }
+
+  /** @internal Call when a log turns out to be too short. Only damage explains that without a power loss. */
+  async add(folder: string): Promise<void> {
+    if (this.#folders.has(folder) || !this.untorn.has(folder)) return
+    this.#folders.add(folder)
+    await this.#disk.replaceFile(join(folder, lossFile), '')
   }
 
   /**

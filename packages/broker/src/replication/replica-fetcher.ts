@@ -13,7 +13,7 @@ import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { Release } from '../requests/block-pool.ts'
 import { byTopic } from './by-topic.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
-import { hasSpace, hasSpaceFor } from './fetched-batches.ts'
+import { hasSpace, hasSpaceFor, plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
 import type { ReplicationThrottle } from './replication-throttle.ts'
 import { truncationOffset } from './truncation.ts'
@@ -296,13 +296,13 @@ export class ReplicaFetcher {
     }
     const { divergingEpoch, records, highWatermark, logStartOffset } = fetched
     if (divergingEpoch.epoch >= 0) {
-      this.#cut(one, () => log.truncateTo(truncationOffset(log, divergingEpoch)))
+      this.#cut(one, () => log.truncateDiverging(truncationOffset(log, divergingEpoch)))
       return false
     }
     try {
       partition.lacksSpace = records !== null && !hasSpaceFor(partition, records)
       if (records !== null && records.length > 0 && !partition.lacksSpace) {
-        log.appendAsFollower(records)
+        log.appendAsFollower(plausibleBatches(partition, records))
         this.#options.throttle.record(partition, records.length)
         partition.traffic.replicationBytesIn += records.length
         if (partition.state.adding.includes(this.#options.broker.id))

@@ -168,6 +168,12 @@ export class ReplicaManager implements ControlledReplicas {
         log: log.named('kafka.log.LogManager'),
         onSync: durationMs => metrics.logSyncs.record(durationMs, clock.monotonicMs()),
         inspect,
+        scrubbing: {
+          reads: this.disks.reads,
+          damaged: this.disks.damaged,
+          hasLostPower: path => !this.losses.untorn.has(path),
+          onLostRecords: path => this.losses.add(path),
+        },
       },
       {
         paths: settings.logDirs,
@@ -350,7 +356,7 @@ export class ReplicaManager implements ControlledReplicas {
   async #follow(partition: Partition): Promise<void> {
     const { log } = partition
     // Without epochs, only the records below the high watermark are certain to equal the leader's.
-    if (log.leaderEpochs.latest === -1) await log.truncateTo(log.highWatermark)
+    if (log.leaderEpochs.latest === -1 && !log.isDamaged) await log.truncateTo(log.highWatermark)
     this.#fetchers.add(partition)
   }
 

@@ -176,6 +176,7 @@ export const brokerKeys = {
   'log.retention.hours': int(168, 'Retention time in hours, if neither log.retention.ms nor log.retention.minutes is set.'),
   'log.retention.bytes': long(-1, 'Retention size: the size of a partition above which its oldest segments are deleted; -1: no limit.', { ...live }),
   'vivarium.disk.reserve.bytes': long(268435456, 'Free space below which a log directory refuses producers, so that everything else can go on. At most a tenth of the disk is reserved.', { min: 0 }),
+  'vivarium.scrub.bytes.per.second': long(8388608, 'I/O budget for verifying segments in the background; 0: verify only where a reader or a compaction meets damage.', { min: 0 }),
   'log.retention.check.interval.ms': long(300000, 'How often to check for segments that are past retention.', { min: 1 }),
   'log.cleanup.policy': list(['delete'], 'Default cleanup policy. delete: delete old records. compact: keep the latest record of each key.', { oneOf: ['compact', 'delete'], ...live }),
   'log.cleaner.enable': boolean(true, 'Whether to compact topics with cleanup.policy=compact.'),

@@ -15,6 +15,8 @@ export function featuresOf(seed: number) {
     hasOperator: seed % 11 < 6,
     /** Runs exactly-once.ts, without the other features. */
     isAboutExactlyOnce: seed % 13 === 6,
+    /** Runs damage.ts, without the other features. */
+    isAboutDamage: seed % 13 === 10 || process.env.ONLY === 'damage',
     /** Runs rolling-restart.ts instead. */
     isAboutRestarts: seed % 39 === 20,
   }

@@ -1,6 +1,6 @@
 import { type PlantedBug, plant, staleAmong } from '@vivarium/simulator'
 import { requireFeatures } from './features.ts'
-import { diskBugs } from './planted-disk-bugs.ts'
+import { diskBugs, repairBugs } from './planted-disk-bugs.ts'
 import { tieringMistakes } from './planted-tiering-bugs.ts'
 
 const replication = 'broker/src/replication'
@@ -184,11 +184,13 @@ export const bugs: Readonly<Record<string, PlantedBug>> = {
   },
   ...tieringMistakes,
   ...diskBugs,
+  ...repairBugs,
 }
 
 /** The features that a seed needs to find a bug. */
 const requirements: Readonly<Record<string, Parameters<typeof requireFeatures>[0]>> = {
   'does not notice that the replicas of a reassignment are in sync': ['hasAdministrator'],
+  ...Object.fromEntries(Object.keys(repairBugs).map(name => [name, ['isAboutDamage'] as const])),
   'counts records as durable that are not synced': ['isSynced'],
   'takes a sync for proof that the one before, which failed, did its work': ['isSynced'],
   'lets a fenced producer end the transaction of the next one': ['hasTransactions'],

@@ -17,3 +17,22 @@ export const diskBugs: Readonly<Record<string, PlantedBug>> = {
     wrong: '',
   },
 }
+
+/** `damage.ts` finds these. */
+export const repairBugs: Readonly<Record<string, PlantedBug>> = {
+  'scrubs without checking checksums': {
+    file: 'log-storage/src/integrity/raw-segment.ts',
+    right: 'batch.validate()',
+    wrong: '',
+  },
+  'gives up the intact batches after a damaged one': {
+    file: 'log-storage/src/integrity/raw-segment.ts',
+    right: 'position = await nextHeader(files, end + 1, sizeBytes)',
+    wrong: 'position = sizeBytes',
+  },
+  'repairs a segment without its aborted transactions': {
+    file: 'log-storage/src/integrity/repairable-log.ts',
+    right: 'if (aborted !== null) files.noteAborted(aborted)',
+    wrong: '',
+  },
+}

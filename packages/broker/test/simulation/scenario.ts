@@ -10,6 +10,7 @@ import {
 import { SimulatedStore } from '../../../test-support/src/simulation/remote-store.ts'
 import { Administrator } from './administrator.ts'
 import { Counting, countsPartitions, countsTopic, transactionLimits } from './counting.ts'
+import { damageSettings, runDamage } from './damage.ts'
 import { Duplicates } from './duplicates.ts'
 import { exactlyOnceSettings, runExactlyOnce } from './exactly-once.ts'
 import { unprovokedFailures } from './failures.ts'
@@ -90,7 +91,8 @@ export async function live(seed: number): Promise<Outcome> {
   }
 }
 
-function focusOf({ isAboutExactlyOnce, isAboutRestarts }: Features) {
+function focusOf({ isAboutDamage, isAboutExactlyOnce, isAboutRestarts }: Features) {
+  if (isAboutDamage) return { settings: damageSettings, run: runDamage }
   if (isAboutExactlyOnce) return { settings: exactlyOnceSettings, run: runExactlyOnce }
   return isAboutRestarts ? { settings: rollingRestartSettings, run: runRollingRestart } : null
 }

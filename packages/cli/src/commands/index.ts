@@ -58,6 +58,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     drain: entry('Move all replicas away from brokers.', async () => ({
       run: (await import('./rebalance.ts')).drain,
     })),
+    'skip-damaged': entry('Skip records that cannot be repaired.', () => import('./skip-damaged.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

@@ -1,5 +1,5 @@
 import { apis, describeProducerTraffic } from '@vivarium/kafka-protocol'
-import { rebalance } from '@vivarium/kafka-protocol/internal'
+import { rebalance, skipDamaged } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
 import { tool } from '../tool/tool.ts'
@@ -24,7 +24,7 @@ export const run = tool(spec, async (options, io, out) => {
     for (const { nodeId, host, port, rack } of brokers.sort((a, b) => a.nodeId - b.nodeId)) {
       const versions = new Map((await cluster.connection(nodeId)).versions)
       // Brokers do not announce these to Apache's tool.
-      for (const { key } of [describeProducerTraffic, rebalance]) versions.delete(key)
+      for (const { key } of [describeProducerTraffic, rebalance, skipDamaged]) versions.delete(key)
       const keys = new Set([...apis.keys(), ...versions.keys()])
       const lines = [...keys].sort((a, b) => a - b).map(key => `\t${line(key, versions.get(key))}`)
       const requests = Object.fromEntries(

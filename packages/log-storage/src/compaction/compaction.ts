@@ -303,7 +303,7 @@ class Compaction {
     const file = await this.#disk.open(path, 'read')
     try {
       let isStopped = false
-      const sizeBytes = await file.size()
+      const { sizeBytes } = this.#job.segments.find(one => one.baseOffset === baseOffset)!
       const check = (batch: BatchCursor) => {
         batch.validate()
         isStopped = !visit(batch)

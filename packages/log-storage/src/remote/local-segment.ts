@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import { BatchCursor } from '@vivarium/kafka-protocol'
 import type { Disk } from '@vivarium/platform'
-import { nullIfMissing } from '@vivarium/platform/internal/base'
+import { readIfPresent } from '../checkpoint-file.ts'
 import { type EpochStart, LeaderEpochs } from '../leader-epochs.ts'
 import type { PartitionLog } from '../partition-log.ts'
 import { ProducerState } from '../producer-state.ts'
@@ -31,6 +31,10 @@ export async function openSegment(
 ): Promise<LocalSegment | null> {
   const { baseOffset, nextOffset, sizeBytes } = info
   const end = log.segments.find(later => later.baseOffset > baseOffset)?.baseOffset ?? nextOffset
+  // Damaged offsets or indexes must not outlive the good ones of the other replicas.
+  await log.findsDamage([info])
+  if (log.damage.has(info))
+    throw new Error(`segment ${baseOffset} of ${log.name} is corrupt, and must be repaired first`)
   // Compaction may have left no batch at all.
   const slice = sizeBytes === 0 ? null : await log.slice(baseOffset, Number.MAX_SAFE_INTEGER, nextOffset)
   const held = slice === null ? null : new HeldSlice(slice)
@@ -100,10 +104,6 @@ class HeldSlice {
     this.#isReading = false
     if (this.#isReleased) this.#slice.release()
   }
-}
-
-async function readIfPresent(disk: Disk, path: string): Promise<Buffer | null> {
-  return disk.readFile(path).catch(nullIfMissing)
 }
 
 /** Rebuilds the producer state from the local batches. Needed for logs whose previous broker removed the snapshot. */

@@ -7,6 +7,8 @@ const metricNames: Readonly<Record<FaultKind, string>> = {
   'dead-letters-failing': 'vivarium_share_group_dead_letters_failing',
   'disk-full': 'vivarium_log_directory_full',
   'disk-hung': 'vivarium_log_directory_hung',
+  'log-damaged': 'vivarium_log_damaged',
+  'log-unrepairable': 'vivarium_log_unrepairable',
 }
 const maxFaultsOfKind = 100
 

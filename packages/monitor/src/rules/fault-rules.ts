@@ -83,4 +83,34 @@ export const faultRules: readonly Rule[] = [
       summary: `The disk of ${path} on ${broker} hangs`,
     }),
   ),
+  faultRule(
+    'log-damaged',
+    {
+      name: 'LogDamaged',
+      when: 'a broker has damaged segments or indexes, or has repaired some in the last five minutes',
+      severity: 'warning',
+      forSeconds: 0,
+      advice:
+        "The broker repairs them from other copies, and its log names the files. Check the drive's SMART data and the machine's memory, and replace the disk if this recurs.",
+    },
+    ({ state }, broker) => ({
+      labels: { broker },
+      summary: `${broker} has found damaged files, which are ${state}`,
+    }),
+  ),
+  faultRule(
+    'log-unrepairable',
+    {
+      name: 'RecordsDamaged',
+      when: 'no running replica and no remote segment has a good copy of some records',
+      severity: 'critical',
+      forSeconds: 0,
+      advice:
+        'Consumers wait before these offsets. Start any replica that is down, because it may have them. Otherwise run the command in the summary, which gives the records up.',
+    },
+    ({ topic = '', partition = '', offsets = '' }, broker) => ({
+      labels: { broker, topic, partition, offsets },
+      summary: `Offsets ${offsets} of ${topic}-${partition} cannot be repaired. To skip them: vivarium skip-damaged --topic ${topic} --partition ${partition} --offsets ${offsets}`,
+    }),
+  ),
 ]

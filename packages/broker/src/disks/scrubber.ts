@@ -1,0 +1,46 @@
+import { type PartitionLog, Throttle } from '@vivarium/log-storage'
+import { sleep } from '@vivarium/platform'
+import type { Broker } from '../broker.ts'
+import { resignWhereUnfit } from './resignations.ts'
+
+const spotCheckBytes = 1024 * 1024
+/** The cost of the seeks for a segment. */
+const seekBytes = 64 * 1024
+/** After each pass the disks rest this many times as long, but at most a day. */
+const restRatio = 100
+const maxRestMs = 24 * 3_600_000
+
+/** Starts the tasks that find damage, repair it, and move leadership away meanwhile. */
+export function startScrubbing(broker: Broker): void {
+  const { clock, random, replicas, repairs, settings } = broker
+  const { disks } = replicas
+  const bytesPerSecond = settings.values['vivarium.scrub.bytes.per.second']
+  const throttle = new Throttle(clock, () => bytesPerSecond || Number.POSITIVE_INFINITY)
+  let earlierReads = new Map<PartitionLog, number>()
+
+  // Batches go to their readers unchecked (sendfile). A reader that rejects one stops advancing, and then its offset is checked.
+  disks.repeat('Checking stalled reads', 1_000, async () => {
+    const stalled = [...disks.reads].filter(([log, offset]) => offset <= (earlierReads.get(log) ?? offset))
+    earlierReads = new Map(disks.reads)
+    disks.reads.clear()
+    for (const [log, offset] of stalled) await throttle.take(await log.spotCheck(offset, spotCheckBytes))
+  })
+  disks.repeat('Repairing logs', 1_000, () => repairs.runDue())
+  disks.repeat('Handing over the replicas of a full or damaged disk', 1_000, () => resignWhereUnfit(broker))
+  if (bytesPerSecond === 0) return
+  disks.repeat('Scrubbing', Math.max(1_000, settings.values['log.initial.task.delay.ms']), async () => {
+    let readBytes = 0
+    const logs = Array.from(replicas.partitions(), ({ log }) => log)
+    // A broker that restarts often would otherwise never reach the last ones.
+    logs.push(...logs.splice(0, random.below(logs.length + 1)))
+    for (const log of logs)
+      for (const info of log.segments) {
+        if (disks.stopping.aborted || info.nextOffset === info.baseOffset || log.damage.has(info)) continue
+        readBytes += info.sizeBytes + seekBytes
+        await log
+          .verify(info, sizeBytes => throttle.take(sizeBytes || seekBytes))
+          .catch(error => broker.log.error(`Cannot verify ${log.name}`, error))
+      }
+    await sleep(clock, Math.min(maxRestMs, (restRatio * 1000 * readBytes) / bytesPerSecond), disks.stopping)
+  })
+}

@@ -1,0 +1,59 @@
+import { Cluster, KafkaError } from '@vivarium/kafka-client'
+import { errorCode, errorName } from '@vivarium/kafka-protocol'
+import { skipDamaged } from '@vivarium/kafka-protocol/internal'
+import { clusterOptions, securityIn } from '../kafka-tools/client-properties.ts'
+import { ToolError, tool } from '../tool/tool.ts'
+
+const spec = {
+  name: 'vivarium skip-damaged',
+  about: 'Give up damaged records of which no good copy exists, so that consumers move on.',
+  defaultCluster: 'local',
+  misuseExitCode: 2,
+  options: {
+    ...clusterOptions,
+    topic: { argument: '<topic>', about: 'The topic.' },
+    partition: { argument: '<number>', about: 'The partition.' },
+    offsets: {
+      argument: '<first-last>',
+      about: 'The offsets, as the alert names them. Intact records among them stay.',
+    },
+  },
+  examples: ['vivarium skip-damaged --topic orders --partition 0 --offsets 51-53'],
+} as const
+
+/** A broker rewrites the segment before it responds. */
+const timeoutMs = 600_000
+
+export const run = tool(spec, async (options, io, out) => {
+  const topic = options.required('topic')
+  const partition = options.integer('partition', { min: 0 }) ?? Number(options.required('partition'))
+  const [, offset = 1, last = 0] =
+    /^(\d{1,15})-(\d{1,15})$/.exec(options.required('offsets'))?.map(Number) ?? []
+  if (offset > last) throw new ToolError('--offsets must be the first and the last offset, such as 51-53')
+  const security = await securityIn(options.value('command-config'), io)
+  try {
+    await using cluster = new Cluster({
+      bootstrapServers: options.required('bootstrap-server'),
+      retryForMs: 5_000,
+      ...security,
+    })
+    const replicas = (await cluster.topic(topic)).partitions[partition]?.replicas ?? []
+    let total = 0
+    for (const broker of replicas.filter(id => cluster.brokers.has(id))) {
+      const request = { topic, partition, offset, nextOffset: last + 1 }
+      const { errorCode: code, skippedCount } = await cluster.broker(broker, skipDamaged, request, {
+        timeoutMs,
+      })
+      if (code !== errorCode.NONE) throw new ToolError(`Broker ${broker} returned ${errorName(code)}`)
+      if (skippedCount > 0)
+        out.result({ broker, skippedCount }, `Offsets skipped by broker ${broker}: ${skippedCount}\n`)
+      total += skippedCount
+    }
+    if (total > 0) return 0
+    throw new ToolError(
+      `Nothing of ${topic}-${partition} was skipped. Fix: name a whole range that the alert or /health reports, and see the broker's log`,
+    )
+  } catch (error) {
+    throw error instanceof KafkaError ? new ToolError(error.message) : error
+  }
+})
