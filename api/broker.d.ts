@@ -51,6 +51,7 @@ export interface Broker extends BrokerWorld {
     readonly transactions: TransactionCoordinator;
     readonly verification: TransactionVerification;
     readonly hanging: HangingTransactions;
+    readonly keptTopics: KeptTopics;
     readonly lastBackupMs: () => number;
     readonly repairs: Repairs;
     readonly channels: BrokerChannels;
@@ -180,6 +181,8 @@ export declare class KafkaBroker implements Broker {
     problems(): string[];
     start(): Promise<void>;
     stop(): Promise<void>;
+}
+export declare class KeptTopics {
 }
 export interface Listed {
     readonly right: Right;
@@ -392,6 +395,7 @@ export declare const brokerKeys: {
     readonly 'inter.broker.protocol.version': $platform.ConfigKey<string>;
     readonly 'auto.create.topics.enable': $platform.ConfigKey<boolean>;
     readonly 'delete.topic.enable': $platform.ConfigKey<boolean>;
+    readonly 'vivarium.deleted.topic.retention.ms': $platform.ConfigKey<number>;
     readonly 'num.partitions': $platform.ConfigKey<number>;
     readonly 'default.replication.factor': $platform.ConfigKey<number>;
     readonly 'message.max.bytes': $platform.ConfigKey<number>;

@@ -148,6 +148,7 @@ spec:
             - name: KAFKA_BROKER_RACK
               valueFrom: { fieldRef: { fieldPath: "metadata.labels['topology.kubernetes.io/zone']" } }
             - { name: KAFKA_DEFAULT_REPLICATION_FACTOR, value: "3" }
+            - { name: KAFKA_VIVARIUM_DELETED_TOPIC_RETENTION_MS, value: "86400000" }
             - { name: KAFKA_MIN_INSYNC_REPLICAS, value: "2" }
             - { name: VIVARIUM_LOG_LISTEN, value: ":9181" }
             - name: VIVARIUM_MONITOR_SECRET

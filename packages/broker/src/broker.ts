@@ -14,6 +14,7 @@ import type { MetadataCache } from './metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from './metrics/broker-metrics.ts'
 import type { Rebalancer } from './rebalance/rebalancer.ts'
+import type { KeptTopics } from './recovery/kept-topics.ts'
 import type { FetchSessions } from './replication/fetch-sessions.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { EarlyRequests } from './requests/early-requests.ts'
@@ -86,6 +87,8 @@ export interface Broker extends BrokerWorld {
   readonly verification: TransactionVerification
   /** @internal */
   readonly hanging: HangingTransactions
+  /** @internal */
+  readonly keptTopics: KeptTopics
   /** @internal */
   readonly lastBackupMs: () => number
   /** @internal */

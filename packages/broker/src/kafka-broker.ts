@@ -48,6 +48,7 @@ import { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import { BrokerMetrics } from './metrics/broker-metrics.ts'
 import { Listeners } from './network/listeners.ts'
 import { Rebalancer } from './rebalance/rebalancer.ts'
+import { KeptTopics } from './recovery/kept-topics.ts'
 import { followLastBackup } from './recovery/last-backup.ts'
 import { FetchSessions } from './replication/fetch-sessions.ts'
 import { ReplicaManager } from './replication/replica-manager.ts'
@@ -106,6 +107,8 @@ export class KafkaBroker implements Broker {
   readonly verification: TransactionVerification
   /** @internal */
   readonly hanging: HangingTransactions
+  /** @internal */
+  readonly keptTopics: KeptTopics
   /** @internal */
   readonly lastBackupMs: () => number
   /** @internal */
@@ -183,6 +186,7 @@ export class KafkaBroker implements Broker {
     this.transactions = new TransactionCoordinator(this)
     this.verification = new TransactionVerification(this, id => this.transactions.partitionFor(id))
     this.hanging = new HangingTransactions(this)
+    this.keptTopics = new KeptTopics(this)
     this.lastBackupMs = followLastBackup(this.zookeeper, this.log)
     this.controller = new Controller(this)
     this.rebalancer = new Rebalancer(this)
@@ -350,6 +354,7 @@ export class KafkaBroker implements Broker {
     this.tiered?.start()
     this.hanging.start()
     startScrubbing(this)
+    this.keptTopics.start()
     this.#isStarted = true
     this.log.named('kafka.server.KafkaServer').info(`[KafkaServer id=${this.#id}] started`)
   }
@@ -446,6 +451,7 @@ export class KafkaBroker implements Broker {
     this.transactions.stop()
     this.hanging.stop()
     this.rebalancer.stop()
+    this.keptTopics.stop()
     this.controller.stop()
     this.configs.stop()
     this.features.stop()

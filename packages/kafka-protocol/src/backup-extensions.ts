@@ -1,6 +1,6 @@
 import { api, array, bool, bytes, int16, int32, int64, string, uuid } from './schema.ts'
 
-// The requests of `vivarium backup` and `restore`. ApiVersions lists them only for Vivarium's own client.
+// The requests of `vivarium backup`, `restore` and `undelete`. ApiVersions lists them only for Vivarium's own client.
 
 const outcome = {
   throttleTimeMs: int32(),
@@ -39,5 +39,33 @@ export const restoreRecords = api(
 export const restoreOffsets = api(
   { key: 20_022, name: 'RestoreOffsets', versions: [0, 0], flexibleFrom: 0 },
   { groupId: string(), topic: string(), topicId: uuid(), offsets },
+  outcome,
+)
+
+/** Lists the deleted topics that are still kept, with this broker's replicas of them. */
+export const describeKeptTopics = api(
+  { key: 20_023, name: 'DescribeKeptTopics', versions: [0, 0], flexibleFrom: 0 },
+  { name: string({ nullableSince: 0 }) },
+  {
+    ...outcome,
+    topics: array({
+      name: string(),
+      topicId: uuid(),
+      deletedMs: int64(),
+      expiresMs: int64(),
+      /** Whether the controller still waits for a replica. */
+      isDeleting: bool(),
+      partitions: array({ isr: array(int32()) }),
+      replicas: array({ partition: int32(), logEndOffset: int64(), sizeBytes: int64() }),
+      /** Empty unless the request has a name. */
+      groups: array({ groupId: string(), offsets }),
+    }),
+  },
+)
+
+/** Undeletes a kept topic, with this ISR for each partition, or purges it. */
+export const alterKeptTopic = api(
+  { key: 20_024, name: 'AlterKeptTopic', versions: [0, 0], flexibleFrom: 0 },
+  { topicId: uuid(), isPurge: bool(), partitions: array({ isr: array(int32()) }) },
   outcome,
 )

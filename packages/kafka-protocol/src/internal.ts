@@ -1,6 +1,8 @@
 // For Vivarium's own packages. Not part of the public API.
 
 export {
+  alterKeptTopic,
+  describeKeptTopics,
   pauseCommits,
   restoreOffsets,
   restoreRecords,

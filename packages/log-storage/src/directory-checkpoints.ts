@@ -88,6 +88,10 @@ export class DirectoryCheckpoints {
     return saved
   }
 
+  async saveAll(): Promise<void> {
+    await Promise.all(names.map(name => this.save(name)))
+  }
+
   async #write(name: CheckpointName): Promise<void> {
     const { file, offsetOf, kept } = checkpoints[name]
     const { open, arriving, damaged } = this.#logs

@@ -6,6 +6,7 @@ import { DiskProgress } from './disk-progress.ts'
 import { folderNameFor, parseFolderName } from './folder-names.ts'
 import { FolderSpellings } from './folder-spellings.ts'
 import { PageCache } from './index-file.ts'
+import { type KeptLog, KeptLogs } from './kept-logs.ts'
 import type { LogContext, LogWorld } from './log-context.ts'
 import { isDeviceError, LogDirectoryError } from './log-error.ts'
 import type { KnownState } from './log-recovery.ts'
@@ -35,6 +36,8 @@ export class LogDirectory {
   readonly path: string
   /** @internal */
   readonly progress: DiskProgress
+  /** @internal */
+  readonly kept: KeptLogs
   readonly #world: LogWorld
   readonly #options: LogDirectoryOptions
   readonly #context: LogContext
@@ -60,6 +63,7 @@ export class LogDirectory {
     this.progress = new DiskProgress(world)
     this.#world = world
     this.#options = options
+    this.kept = new KeptLogs(world)
     this.#spellings = new FolderSpellings(this.path)
     const logs = { open: this.#partitions, arriving: this.#arriving, damaged: this.#damaged }
     const queue = new WorkQueue(error => this.#fail(error))
@@ -178,9 +182,10 @@ export class LogDirectory {
       }
       if (folder === 'foreign') continue
       if (folder.kind === 'log') found.push(folder)
-      else if (folder.kind === 'stray')
-        log.warn(`${path} belongs to no topic of this cluster and is left alone`)
-      else {
+      else if (folder.kind === 'stray') {
+        if (!(await this.kept.load(path)))
+          log.warn(`${path} belongs to no topic of this cluster and is left alone`)
+      } else {
         if (folder.kind === 'future') this.#expected.push(folder)
         await disk.removeTree(path)
       }
@@ -292,6 +297,23 @@ export class LogDirectory {
   async setAside(topic: string, partition: number, uniqueName: string): Promise<string | null> {
     if (!(await this.#close(topic, partition))) return null
     return this.#renameFolder(topic, partition, 'stray', uniqueName)
+  }
+
+  /**
+   * Opens a kept log again.
+   * @internal
+   */
+  async revive(kept: KeptLog): Promise<PartitionLog> {
+    const name = this.#nameOf(kept.topic, kept.partition)
+    this.#spellings.claim(kept.topic, kept.partition)
+    // The log counts as offline until it is open. So the checkpoints have its offsets if a crash follows the rename.
+    this.#damaged.set(keyOf(kept), kept)
+    await this.#checkpoints.saveAll()
+    await this.kept.moveBack(kept, name.folder)
+    const log = await PartitionLog.open(this.#context, name, this.#options.configOf(kept.topic), kept)
+    this.#damaged.delete(keyOf(kept))
+    this.#partitions.set(keyOf(kept), log)
+    return log
   }
 
   /** Closes a partition. Returns false if it is not here. */

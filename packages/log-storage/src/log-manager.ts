@@ -200,6 +200,32 @@ export class LogManager {
     return null
   }
 
+  /**
+   * Removes a partition, but keeps its files for `revive`.
+   * @internal
+   */
+  async keep(log: PartitionLog): Promise<void> {
+    if (log.reserve?.isFull) throw new Error('its disk is full')
+    const move = this.#requested.get(log)
+    move?.abort.abort()
+    // The move reports its own error.
+    await move?.done.catch(() => {})
+    const directory = this.#directories.find(each => each.get(log.topic, log.partition) === log)
+    await directory?.kept.add(log, () => this.setAside(log.topic, log.partition))
+  }
+
+  /**
+   * Opens the kept log of an undeleted topic. Returns null if there is none.
+   * @internal
+   */
+  revive(topicId: string, partition: number): Promise<PartitionLog> | null {
+    for (const directory of this.#directories) {
+      const kept = directory.kept.all.find(log => log.topicId === topicId && log.partition === partition)
+      if (kept !== undefined && directory.failure === null) return directory.revive(kept)
+    }
+    return null
+  }
+
   /** Closes a log and cancels its move. Afterwards it stays in one directory. */
   async #abandon(topic: string, partition: number, { isDeleted = false } = {}): Promise<void> {
     const log = this.get(topic, partition)

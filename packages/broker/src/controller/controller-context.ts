@@ -86,6 +86,11 @@ export interface ControllerSettings {
   /** Whether a replica outside the ISR may become leader, which can lose records. Topics can override it. */
   uncleanLeaderElection: boolean
   deleteTopicEnable: boolean
+  /**
+   * Whether, and for how long, a topic that is deleted now can be kept.
+   * @internal
+   */
+  keeping?: () => { nowMs: number; retentionMs: number; isSupported: boolean }
   /** `min.insync.replicas` of topics without an override. */
   minIsr: number
   /** If more than this percentage of a broker's preferred partitions have another leader, leadership is moved back. */

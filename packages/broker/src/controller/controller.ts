@@ -38,6 +38,8 @@ export interface ControllerHost {
   readonly settings: BrokerSettings
   readonly zookeeper: ZooKeeperSession
   readonly configs: EntityConfigs
+  /** @internal */
+  readonly features: { readonly keepsDeletedTopics: boolean }
   readonly controlChannels: BrokerChannels
   readonly clock: Clock
   readonly random: Random
@@ -418,6 +420,11 @@ export class Controller {
       settings: {
         uncleanLeaderElection: values['unclean.leader.election.enable'],
         deleteTopicEnable: values['delete.topic.enable'],
+        keeping: () => ({
+          nowMs: this.#broker.clock.wallMs(),
+          retentionMs: values['vivarium.deleted.topic.retention.ms'],
+          isSupported: this.#broker.features.keepsDeletedTopics,
+        }),
         minIsr: values['min.insync.replicas'],
         imbalancePercentage: values['leader.imbalance.per.broker.percentage'],
         interBrokerListener,

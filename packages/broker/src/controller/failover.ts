@@ -14,7 +14,7 @@ import { adopt, bringAllOnline, bringOnline, cleanOnly } from './partition-state
 import { renewReassignments, resumeReassignments } from './reassignment.ts'
 import { moveReplicas, noteLosses, type Replica, removeFromIsr, replicasOf } from './replica-states.ts'
 import { loadTopics } from './topic-changes.ts'
-import { deletionsRequested } from './topic-deletion.ts'
+import { deletionsRequested, markForDeletion } from './topic-deletion.ts'
 
 /**
  * Controller failover: a newly elected controller reads the cluster from ZooKeeper and updates the brokers, in the same order as
@@ -35,9 +35,7 @@ export function* takeOver(context: ControllerContext): Deciding<void> {
   yield* metadata.flush()
   // Mark topics that are being deleted first, so that no leaders are elected for them.
   const marked = yield* children(paths.deleteTopics)
-  if (context.settings.deleteTopicEnable) {
-    for (const topic of marked) if (context.topics.has(topic)) context.deleting.add(topic)
-  }
+  if (context.settings.deleteTopicEnable) yield* markForDeletion(context, marked)
   // The last member stays in the ISR, so first remove those that are least fit to lead.
   yield* removeFromIsr(context, doubtful.unfit)
   yield* removeFromIsr(context, doubtful.gone)

@@ -1,4 +1,5 @@
-import { paths } from '../metadata/zookeeper-layout.ts'
+import { type KeptTopic, keptTopicPath, keptTopicsPath } from '../metadata/kept-topic-znode.ts'
+import { paths, readConfig } from '../metadata/zookeeper-layout.ts'
 import { ControlBatch } from './control-batch.ts'
 import type { ControlledPartition, ControllerContext } from './controller-context.ts'
 import { children, type Deciding, read, type SingleWrite, write, znodeCode } from './effects.ts'
@@ -17,10 +18,52 @@ export function* deletionsRequested(context: ControllerContext, watch = true): D
   const dropped = context.settings.deleteTopicEnable ? unknown : requested
   yield* write(dropped.map(topic => ({ op: 'delete', path: paths.deleteTopic(topic), version: -1 })))
   if (!context.settings.deleteTopicEnable) return
-  for (const topic of requested) {
-    if (context.topics.has(topic)) context.deleting.add(topic)
-  }
+  yield* markForDeletion(context, requested)
   yield* resumeDeletions(context)
+}
+
+export function* markForDeletion(context: ControllerContext, topics: readonly string[]): Deciding<void> {
+  for (const topic of topics) {
+    if (!context.topics.has(topic) || context.isDeleting(topic)) continue
+    const problem = yield* keep(context, topic)
+    if (problem !== null) context.note(`The deleted topic ${topic} is not kept, because ${problem}`)
+    context.deleting.add(topic)
+  }
+}
+
+/** An undelete creates two znodes for each partition in one transaction, which ZooKeeper limits to 1 MB. */
+const maxKeptPartitions = (name: string) => Math.floor(900_000 / (2 * name.length + 320))
+
+/** Stores what an undelete needs, before the deletion shrinks the ISRs. Returns the reason if it cannot. */
+function* keep(context: ControllerContext, name: string): Deciding<string | null> {
+  const keeping = context.settings.keeping?.()
+  if (keeping === undefined || keeping.retentionMs === 0) return null
+  const [request, config] = yield* read([paths.deleteTopic(name), paths.config('topics', name)])
+  // An earlier controller has kept it, and it may have been purged since.
+  if (String(request?.data) === 'kept') return null
+  if (!keeping.isSupported) return 'not every broker has vivarium.deleted.topic.retention.ms'
+  const partitions = context.partitionsOf(name).sort((a, b) => a.index - b.index)
+  if (partitions.length > maxKeptPartitions(name)) return `it has over ${maxKeptPartitions(name)} partitions`
+  const kept: KeptTopic = {
+    version: 1,
+    name,
+    topicId: context.topics.get(name)!.topicId,
+    deletedMs: keeping.nowMs,
+    expiresMs: Math.min(keeping.nowMs + keeping.retentionMs, Date.UTC(9999, 0)),
+    config: readConfig(paths.config('topics', name), config?.data ?? null),
+    partitions: partitions.map(({ replicas, leadership }) => ({
+      replicas,
+      isr: leadership?.isr ?? replicas,
+      leaderEpoch: leadership?.leaderEpoch ?? 0,
+    })),
+  }
+  const [, created] = yield* write([
+    { op: 'create', path: keptTopicsPath, data: null },
+    { op: 'create', path: keptTopicPath(kept.topicId), data: JSON.stringify(kept) },
+    { op: 'set', path: paths.deleteTopic(name), data: 'kept', version: -1 },
+  ])
+  const { code } = created!
+  return code === znodeCode.OK || code === znodeCode.NODEEXISTS ? null : `ZooKeeper returned ${code}`
 }
 
 /** Retries topic deletions after a broker has come back. */

@@ -16,6 +16,7 @@ import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
+import type { KeptTopics } from '../recovery/kept-topics.ts'
 import type { ReplicaManager } from '../replication/replica-manager.ts'
 import { LateRequests } from '../requests/late-requests.ts'
 import { type GroupNumber, groupValue } from '../settings/group-settings.ts'
@@ -25,9 +26,11 @@ import { assignorName } from './consumer/assignors.ts'
 import { type GroupHost, LiveGroup } from './consumer/live-group.ts'
 import { topicsFor } from './consumer/topics.ts'
 import type { Change } from './decisions.ts'
+import { dropDeletedOffsets } from './deleted-offsets.ts'
 import { Group } from './group.ts'
 import { GroupKinds } from './group-kinds.ts'
 import { type AnyGroup, GroupsOfPartition } from './groups-of-partition.ts'
+import { uuidText } from './members.ts'
 import type { GroupOptions } from './membership.ts'
 import { LiveShareGroup, type ShareGroupHost } from './share/membership/live-share-group.ts'
 import { createShareStates, deleteShareStates } from './share/membership/partition-states.ts'
@@ -56,6 +59,8 @@ export interface CoordinatorHost {
   readonly replicas: ReplicaManager
   readonly zookeeper: ZooKeeperSession
   readonly shareStore: ShareStateStore
+  /** @internal */
+  readonly keptTopics: KeptTopics
   readonly clock: Clock
   readonly random: Random
   readonly log: Log
@@ -420,6 +425,7 @@ export class GroupCoordinator {
   partitionsDeleted(partitions: readonly TopicPartition[]): void {
     for (const coordinated of this.#runtime.all()) {
       for (const partition of partitions) coordinated.state.deleted.add(partitionKey(partition))
+      for (const [topic, id] of this.#broker.metadata.deletedIds) coordinated.state.deletedIds.set(topic, id)
       if (!coordinated.isLoaded) continue
       this.#forgetDeleted(coordinated)
       for (const groupId of [...coordinated.state.groups.keys()])
@@ -429,16 +435,14 @@ export class GroupCoordinator {
     }
   }
 
-  #forgetDeleted({ state: { offsets, deleted } }: Coordinated<GroupsOfPartition>): void {
-    for (const groupId of deleted.size === 0 ? [] : [...offsets.groupIds()]) {
-      const gone = [...offsets.of(groupId).keys()].filter(key => deleted.has(key))
-      // Remove them from memory before the tombstones are written, because a commit for a re-created topic may arrive at any time.
-      for (const key of gone) offsets.delete(groupId, key, Number.POSITIVE_INFINITY)
-      background(this.deleteOffsets(groupId, gone.map(splitPartition)), error =>
-        this.#log.error(`Could not delete the offsets of group ${groupId} for deleted topics`, error),
+  #forgetDeleted({ state }: Coordinated<GroupsOfPartition>): void {
+    for (const id of state.deleted.size === 0 ? [] : [...state.offsets.groupIds()])
+      background(
+        dropDeletedOffsets(state, id, this.#broker.keptTopics, gone => this.deleteOffsets(id, gone)),
+        error => this.#log.error(`Could not delete the offsets of group ${id} for deleted topics`, error),
       )
-    }
-    deleted.clear()
+    state.deleted.clear()
+    state.deletedIds.clear()
   }
 
   /** Deletes a group without members, together with its offsets, and returns the error code. */
@@ -490,11 +494,4 @@ export class GroupCoordinator {
 
 function offsetKey(group: string, { topic, partition }: TopicPartition): Buffer {
   return encodeStored(offsetCommitKey, 1, { group, topic, partition })
-}
-
-/** Formats a random UUID as Java does: 8-4-4-4-12 digits. */
-function uuidText(bytes: Buffer): string {
-  bytes[6] = (bytes[6]! & 0x0f) | 0x40
-  bytes[8] = (bytes[8]! & 0x3f) | 0x80
-  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
 }

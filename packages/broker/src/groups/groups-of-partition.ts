@@ -35,6 +35,8 @@ export class GroupsOfPartition implements CoordinatorState {
   readonly offsets = new CommittedOffsets()
   /** Deleted partitions, as `topic partition`, whose offsets must still be deleted. */
   readonly deleted = new Set<string>()
+  /** @internal */
+  readonly deletedIds = new Map<string, string>()
   readonly #options: GroupsOptions
 
   constructor(options: GroupsOptions) {

@@ -88,3 +88,10 @@ export class Members implements Iterable<Member> {
     for (const [id, expiresAtMs] of this.#promised) if (expiresAtMs <= nowMs) this.#promised.delete(id)
   }
 }
+
+/** Formats a random UUID as Java does: 8-4-4-4-12 digits. */
+export function uuidText(bytes: Buffer): string {
+  bytes[6] = (bytes[6]! & 0x0f) | 0x40
+  bytes[8] = (bytes[8]! & 0x3f) | 0x80
+  return bytes.toString('hex').replace(/^(.{8})(.{4})(.{4})(.{4})(.{12})$/, '$1-$2-$3-$4-$5')
+}

@@ -22,6 +22,7 @@ const fastFailover = 'vivarium.fast.failover.version'
 /** The requests with which brokers recover from disk faults. */
 const diskRecovery = 'vivarium.disk.recovery.version'
 const rebalancer = 'vivarium.rebalance.version'
+const keptTopics = 'vivarium.kept.topics.version'
 
 /** The registration of another broker. */
 export interface Peer extends Pick<BrokerZnode, 'endpoints' | 'features'> {
@@ -42,6 +43,7 @@ export function featuresOf({ values }: Pick<BrokerSettings, 'values'>): BrokerZn
   return {
     ...Object.fromEntries(names.filter(name => !isOff(name)).map(name => [name, upTo(newestLevels[name])])),
     [diskRecovery]: upTo(1),
+    ...(values['vivarium.deleted.topic.retention.ms'] > 0 && { [keptTopics]: upTo(1) }),
     ...(values['vivarium.fast.failover.enable'] && {
       [fastFailover]: upTo(values['vivarium.fast.failover.timeout.ms'] === 0 ? 1 : 2),
     }),
@@ -121,6 +123,11 @@ export class ClusterFeatures {
   get fastFailoverLevel(): number {
     const all = [featuresOf(this.#broker.settings), ...this.#peers.values().map(({ features }) => features)]
     return Math.min(...all.map(features => features[fastFailover]?.max_version ?? 0))
+  }
+
+  /** @internal */
+  get keepsDeletedTopics(): boolean {
+    return this.#peers.values().every(({ features }) => keptTopics in features)
   }
 
   /** @internal */

@@ -44,6 +44,11 @@ export class MetadataCache {
   #topics = new Map<string, { topicId: string; partitions: Map<number, CachedPartition> }>()
   readonly #names = new Map<string, string>()
   #brokers = new Map<number, LiveBroker>()
+  /**
+   * The ids of the topics whose partitions the last update has deleted, by name.
+   * @internal
+   */
+  readonly deletedIds = new Map<string, string>()
   #controllerId: number | null = null
   #topicsVersion = 0
   readonly #listeners = new Set<() => void>()
@@ -142,6 +147,7 @@ export class MetadataCache {
         return [id, { id, rack: rack === '' ? null : rack, listeners }]
       }),
     )
+    this.deletedIds.clear()
     const deleted = request.type === updateMetadataType.full ? this.#keepOnly(request.topicStates) : []
     for (const { topicName, topicId, partitionStates } of request.topicStates) {
       this.#setTopicId(topicName, topicId)
@@ -198,6 +204,7 @@ export class MetadataCache {
     const topic = this.#topics.get(name)
     if (topic?.partitions.delete(index) === true) {
       this.#topicsVersion++
+      this.deletedIds.set(name, topic.topicId)
       deleted.push({ topic: name, partition: index })
     }
     if (topic?.partitions.size !== 0) return

@@ -42,6 +42,8 @@ export interface ReplicationHost {
   readonly earlyRequests: EarlyRequests
   readonly metrics: BrokerMetrics
   readonly zookeeper: ZooKeeperSession
+  /** @internal */
+  readonly keptTopics: { isKept(topicId: string): Promise<boolean> }
   readonly channels: BrokerChannels
   readonly controlChannels: BrokerChannels
   readonly clock: Clock
@@ -375,7 +377,13 @@ export class ReplicaManager implements ControlledReplicas {
     )
   }
 
-  async #getOrCreate({ topic, index, isNew, configReads = new Map() }: ReplicaRole): Promise<Partition> {
+  async #getOrCreate({
+    topic,
+    topicId,
+    index,
+    isNew,
+    configReads = new Map(),
+  }: ReplicaRole): Promise<Partition> {
     const known = this.partition(topic, index)
     if (known !== null) return known
     const { id, settings, configs, metadata, metrics } = this.#broker
@@ -385,8 +393,9 @@ export class ReplicaManager implements ControlledReplicas {
       if (!configReads.has(topic)) configReads.set(topic, configs.loadTopic(topic))
       await configReads.get(topic)
     }
-    const log = present ?? (await this.#logs.create(topic, index, { isNew }))
-    if (present === null && !isNew) this.#missing.add(log.name)
+    const revived = present === null ? this.#logs.revive(topicId, index) : null
+    const log = present ?? (await (revived ?? this.#logs.create(topic, index, { isNew })))
+    if (present === null && revived === null && !isNew) this.#missing.add(log.name)
     const partition = new Partition(log, {
       brokerId: id,
       topic,
@@ -413,7 +422,13 @@ export class ReplicaManager implements ControlledReplicas {
     if (isDamaged) this.#offline.delete(`${topic}-${index}`)
     if (partition === null && this.#offline.has(`${topic}-${index}`)) return errorCode.KAFKA_STORAGE_ERROR
     if (partition !== null) await this.#forget(partition)
-    const { id, random } = this.#broker
+    const { id, random, keptTopics } = this.#broker
+    const log = this.#logs.get(topic, index)
+    if (log?.topicId && (await keptTopics.isKept(log.topicId)))
+      await this.#logs.keep(log).then(
+        () => this.#log.info(`[Broker id=${id}] Keeping the files of ${log.name} for vivarium undelete`),
+        error => this.#log.warn(`${log.name} is not kept: ${error.message}`),
+      )
     await this.#logs.delete(topic, index, random.bytes(16).toString('hex'))
     this.#log.info(`[Broker id=${id}] Deleted the log of ${topic}-${index}`)
     return errorCode.NONE

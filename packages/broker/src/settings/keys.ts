@@ -44,6 +44,7 @@ export const brokerKeys = {
   'inter.broker.protocol.version': checked(string('3.9-IV0', 'Version of the inter-broker protocol, as a Kafka version.'), versionProblem),
   'auto.create.topics.enable': boolean(true, 'Whether a topic is created automatically when a client first requests it.'),
   'delete.topic.enable': boolean(true, 'Whether topics can be deleted.'),
+  'vivarium.deleted.topic.retention.ms': long(0, 'How long a deleted topic is kept, so that vivarium undelete can bring it back; 0: not at all. Works only while it is set on every broker.', { min: 0 }),
   'num.partitions': int(1, 'Default number of partitions of a new topic.', { min: 1 }),
   'default.replication.factor': int(1, 'Default replication factor of a new topic.'),
   'message.max.bytes': int(1048588, 'Maximum size of a record batch. A topic can override it with max.message.bytes.', { min: 0, ...live }),

@@ -2,6 +2,7 @@ import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { paths, readTopic } from '../metadata/zookeeper-layout.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
+import type { KeptTopics } from '../recovery/kept-topics.ts'
 import { usesRemoteStorage } from '../settings/log-config.ts'
 import type { RemoteLog } from './remote-log.ts'
 
@@ -15,11 +16,15 @@ export async function isGivenUp(
     metadata,
     configs,
     zookeeper,
-  }: { metadata: MetadataCache; configs: EntityConfigs; zookeeper: ZooKeeperSession },
+    keptTopics,
+  }: { metadata: MetadataCache; configs: EntityConfigs; zookeeper: ZooKeeperSession; keptTopics: KeptTopics },
 ): Promise<boolean> {
   const known = metadata.topic(topic)
   if (known?.topicId === topicId && usesRemoteStorage(configs.topicTexts(topic))) return false
   const stored = await zookeeper.read(paths.topic(topic))
-  if (stored === null || readTopic(topic, stored.data).topicId !== topicId) return known?.topicId !== topicId
-  return !usesRemoteStorage(new Map(Object.entries(await configs.read('topics', topic))))
+  if (stored === null || readTopic(topic, stored.data).topicId !== topicId)
+    return known?.topicId !== topicId && !(await keptTopics.isNeeded(topicId, topic))
+  const config = new Map(Object.entries(await configs.read('topics', topic)))
+  // The configuration is also missing if the topic's deletion has just been completed.
+  return !usesRemoteStorage(config) && !(await keptTopics.isKept(topicId))
 }

@@ -13,6 +13,7 @@ import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { autoCreateTopic } from '../metadata/topic-creation.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
+import type { KeptTopics } from '../recovery/kept-topics.ts'
 import type { Partition } from '../replication/partition.ts'
 import type { LeaderChange, ReplicaManager } from '../replication/replica-manager.ts'
 import type { EarlyRequests } from '../requests/early-requests.ts'
@@ -38,6 +39,8 @@ const toleratedReadFailureMs = 3_000
 
 /** The parts of the broker that `TieredStorage` uses. */
 export interface TieringHost extends SegmentMaintenanceHost {
+  /** @internal */
+  readonly keptTopics: KeptTopics
   readonly replicas: ReplicaManager
   readonly metadata: MetadataCache
   readonly configs: EntityConfigs

@@ -59,6 +59,7 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
       run: (await import('./rebalance.ts')).drain,
     })),
     'skip-damaged': entry('Skip records that cannot be repaired.', () => import('./skip-damaged.ts')),
+    undelete: entry('Bring back a deleted topic.', () => import('./undelete.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

@@ -17,6 +17,7 @@ const readOnly = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
 const brokerSettings = {
   'authorizer.class.name': 'kafka.security.authorizer.AclAuthorizer',
   'super.users': 'User:ANONYMOUS',
+  'vivarium.deleted.topic.retention.ms': 86_400_000,
 }
 
 async function open(more = {}) {
@@ -35,6 +36,7 @@ async function open(more = {}) {
         place,
         ...line.split(' ').filter(Boolean),
       ]),
+    undelete: (line: string) => runCommand('undelete', [...brokers, ...line.split(' ')]),
     [Symbol.asyncDispose]: () => Promise.all([zk.close(), cluster.close()]).then(() => servers.stop()),
   }
 }
@@ -225,6 +227,22 @@ const stateOf = async (topic: string) => [
 test('a topic is restored under a new name', async () => {
   ok(await source.run('restore', place, '--topic orders --to copy --execute'))
   assert.deepEqual(await stateOf('copy'), await stateOf('orders'))
+})
+
+test('a topic is deleted, undeleted and purged', async () => {
+  const { admin, undelete } = source
+  const expected = await stateOf('copy')
+  await admin.deleteTopics(['copy'])
+  await admin.createTopics([{ name: 'copy', partitions: 1 }])
+  assert.deepEqual(await stateOf('copy'), [[], [], '1048588'])
+  assert.match((await undelete('copy')).stderr, /another topic has its name/)
+  await admin.deleteTopics(['copy'])
+  assert.match((await undelete('copy')).stderr, /2 deleted topics are named copy/)
+  const [first] = JSON.parse(ok(await undelete('list --json')))
+  assert.match(ok(await undelete(`--topic-id ${first.topicId}`)), /Topic copy is back/)
+  assert.deepEqual(await stateOf('copy'), expected)
+  assert.match(ok(await undelete('purge copy')), /^Purged topic copy/)
+  assert.match((await undelete('copy')).stderr, /No deleted topic copy is kept/)
 })
 
 test('later backups copy only what is new, and pruning removes what none of the rest needs', async () => {

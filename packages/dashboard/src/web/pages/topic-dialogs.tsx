@@ -88,7 +88,7 @@ export function DeleteTopic({ topic }: { topic: TopicDetails }) {
     >
       <p>
         {counted(partitions.length, 'partition')} with {counted(recordsIn(topic), 'record')} will be deleted
-        from all brokers. This cannot be undone.
+        from all brokers. This cannot be undone, unless the brokers keep deleted topics.
       </p>
     </Dialog>
   )

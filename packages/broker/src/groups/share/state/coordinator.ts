@@ -4,6 +4,7 @@ import { coordinatorErrors } from '../../../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'
 import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../../../metrics/broker-metrics.ts'
+import type { KeptTopics } from '../../../recovery/kept-topics.ts'
 import type { ReplicaManager } from '../../../replication/replica-manager.ts'
 import type { BrokerSettings } from '../../../settings.ts'
 import { type KnownProgress, ProgressOfPartition, shareKey } from './progress-of-partition.ts'
@@ -28,6 +29,8 @@ export interface ShareStateHost {
   readonly settings: BrokerSettings
   /** Tells whether the topic metadata is complete. */
   readonly earlyRequests: { readonly isClusterKnown: boolean }
+  /** @internal */
+  readonly keptTopics: KeptTopics
   readonly clock: Clock
   readonly log: Log
 }
@@ -205,7 +208,7 @@ export class ShareStateCoordinator {
    * the next pass can prune more. Drops the state of deleted topics.
    */
   async #prune(statePartition: StatePartition): Promise<void> {
-    const { replicas, metadata, earlyRequests } = this.#broker
+    const { replicas, metadata, earlyRequests, keptTopics } = this.#broker
     const partition = replicas.partition(shareStateTopic, statePartition.index)
     if (partition === null || !partition.isSureLeader) return
     const { log } = partition
@@ -217,7 +220,8 @@ export class ShareStateCoordinator {
     const known = [...statePartition.state.all()]
     if (earlyRequests.isClusterKnown)
       for (const { id } of known)
-        if (metadata.topicName(id.topicId) === null) await this.#replace(statePartition, id, null)
+        if (metadata.topicName(id.topicId) === null && !(await keptTopics.isNeeded(id.topicId)))
+          await this.#replace(statePartition, id, null)
     // New snapshots pay off only if they make more records obsolete than they add.
     if (log.logEndOffset - log.logStartOffset <= 2 * known.length) return
     for (const { id } of known)

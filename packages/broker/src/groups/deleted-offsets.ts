@@ -1,0 +1,30 @@
+import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
+import type { KeptTopics } from '../recovery/kept-topics.ts'
+import type { GroupsOfPartition } from './groups-of-partition.ts'
+
+/**
+ * Forgets a group's offsets in deleted partitions at once, because a topic may be re-created at any time. Those of kept topics are
+ * saved before `writeTombstones` is called.
+ */
+export async function dropDeletedOffsets(
+  { offsets, deleted, deletedIds }: GroupsOfPartition,
+  groupId: string,
+  keptTopics: KeptTopics,
+  writeTombstones: (partitions: TopicPartition[]) => Promise<unknown>,
+): Promise<void> {
+  const gone = [...offsets.of(groupId)]
+    .filter(([key]) => deleted.has(key))
+    .map(([key, commit]) => ({ key, ...splitPartition(key), ...commit }))
+  for (const { key } of gone) offsets.delete(groupId, key, Number.POSITIVE_INFINITY)
+  if (!keptTopics.isEnabled) return void (await writeTombstones(gone))
+  try {
+    for (const [topicId, list] of Map.groupBy(gone, ({ topic }) => deletedIds.get(topic)!)) {
+      const kept = list.map(({ partition, offset, metadata }) => ({ partition, offset, metadata }))
+      await keptTopics.keepOffsets(topicId, { version: 1, groupId, offsets: kept })
+    }
+  } finally {
+    await writeTombstones(
+      gone.filter(({ key }) => !offsets.of(groupId).has(key) && !offsets.isUnstable(groupId, key)),
+    )
+  }
+}

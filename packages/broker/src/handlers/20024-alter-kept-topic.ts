@@ -1,0 +1,15 @@
+import { errorCode } from '@vivarium/kafka-protocol'
+import { alterKeptTopic } from '@vivarium/kafka-protocol/internal'
+import { handler } from '../requests/handler.ts'
+import { forOwnTools } from './recovery-requests.ts'
+
+export { permission } from './recovery-requests.ts'
+
+export default forOwnTools(
+  handler(alterKeptTopic, [0, 0], async ({ topicId, isPurge, partitions }, _context, { keptTopics }) => {
+    const isrs = partitions.map(({ isr }) => isr)
+    if (!isPurge) return { errorCode: await keptTopics.undelete(topicId, isrs) }
+    await keptTopics.purge(topicId)
+    return { errorCode: errorCode.NONE }
+  }),
+)

@@ -1,0 +1,88 @@
+import { type Cluster, KafkaError } from '@vivarium/kafka-client'
+import { metadata } from '@vivarium/kafka-protocol'
+import { alterKeptTopic, describeKeptTopics } from '@vivarium/kafka-protocol/internal'
+import { ToolError } from '../tool/tool-error.ts'
+import { brokersWith, checked, commitRestored, inParallel } from './common.ts'
+
+export type KeptTopic = Awaited<ReturnType<typeof listKept>>[number]
+
+/** How long to wait for a deletion that has only just been confirmed. */
+const deletionTimeoutMs = 3_000
+
+function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>): Promise<T[]> {
+  return cluster.retry(async () =>
+    Promise.all((await brokersWith(cluster, describeKeptTopics, 'keep deleted topics')).map(ask)),
+  )
+}
+
+/** Lists kept topics, oldest first. Each partition's `isr` has the live brokers with the longest log among those that were in sync. */
+export async function listKept(cluster: Cluster, name: string | null) {
+  const answers = await askAll(cluster, async broker => {
+    const { topics } = checked(
+      await cluster.broker(broker, describeKeptTopics, { name }),
+      'Listing deleted topics',
+    )
+    return topics.map(topic => ({
+      ...topic,
+      replicas: topic.replicas.map(replica => ({ broker, ...replica })),
+    }))
+  })
+  const topics = Array.from(Map.groupBy(answers.flat(), ({ topicId }) => topicId).values(), views => {
+    const all = views.flatMap(({ replicas }) => replicas)
+    const replicas = Map.groupBy(all, ({ partition }) => partition)
+    const partitions = views[0]!.partitions.map(({ isr: formerIsr }, index) => {
+      const complete = (replicas.get(index) ?? []).filter(({ broker }) => formerIsr.includes(broker))
+      const endOffset = Math.max(...complete.map(({ logEndOffset }) => logEndOffset))
+      return {
+        formerIsr,
+        isr: complete.filter(one => one.logEndOffset === endOffset).map(({ broker }) => broker),
+      }
+    })
+    return { ...views[0]!, partitions, sizeBytes: all.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0) }
+  })
+  return topics.sort((a, b) => a.deletedMs - b.deletedMs)
+}
+
+/** Returns the brokers that may have a replica, but are down. */
+export async function purge(cluster: Cluster, { name, topicId, partitions }: KeptTopic): Promise<number[]> {
+  await askAll(cluster, async id =>
+    checked(await cluster.broker(id, alterKeptTopic, { topicId, isPurge: true }), `Purging ${name}`),
+  )
+  return [...new Set(partitions.flatMap(({ formerIsr }) => formerIsr))].filter(id => !cluster.brokers.has(id))
+}
+
+/** Brings a topic back, and waits until all brokers know it. The offsets come first, so that no running consumer resets its position. */
+export async function undelete(cluster: Cluster, { name, topicId }: KeptTopic): Promise<KeptTopic> {
+  const refusal = (reason: string) =>
+    new KafkaError(`Cannot undelete topic ${name}: ${reason}`, { isRetriable: true })
+  const attempt = async () => {
+    if ((await cluster.refresh([name])).length > 0)
+      throw refusal(
+        'another topic has its name. Fix: stop the clients that create it, delete it, and undelete with --topic-id',
+      )
+    const kept = (await listKept(cluster, name)).find(one => one.topicId === topicId)
+    if (kept === undefined) throw new ToolError(`Topic ${name} is no longer kept`)
+    const { partitions, groups } = kept
+    const lost = partitions.findIndex(({ isr }) => isr.length === 0)
+    if (lost >= 0)
+      throw refusal(
+        `no live broker has partition ${lost}. It was on brokers ${partitions[lost]!.formerIsr}, which are down or have needed the space`,
+      )
+    const request = { topicId, isPurge: false, partitions }
+    // A refused undelete must leave no offsets behind for the next topic of this name.
+    if (kept.isDeleting)
+      throw refusal('its deletion still waits for a broker. Fix: start all brokers that have replicas of it')
+    await inParallel(groups, group => commitRestored(cluster, { ...group, topic: name, topicId }))
+    checked(await cluster.any(alterKeptTopic, request), `Undeleting ${name}`)
+    return kept
+  }
+  const kept = await cluster.retry(attempt, deletionTimeoutMs)
+  await askAll(cluster, async id => {
+    const { topics } = await cluster.broker(id, metadata, {
+      topics: [{ name }],
+      allowAutoTopicCreation: false,
+    })
+    for (const part of [...topics, ...topics[0]!.partitions]) checked(part, `Topic ${name} on broker ${id}`)
+  })
+  return kept
+}

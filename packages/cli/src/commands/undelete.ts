@@ -1,0 +1,62 @@
+import { megabytes } from '../backup/common.ts'
+import { type KeptTopic, listKept, purge, undelete } from '../backup/kept-topics.ts'
+import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
+import { tabTable } from '../kafka-tools/table.ts'
+import { UsageError } from '../tool/options.ts'
+import { ToolError, tool } from '../tool/tool.ts'
+
+const spec = {
+  name: 'vivarium undelete',
+  about: 'Bring back a deleted topic, with its records, configuration and committed offsets.',
+  defaultCluster: 'local',
+  misuseExitCode: 2,
+  plainWords: { actions: ['list', 'purge'], subject: 'topic' },
+  options: {
+    ...clusterOptions,
+    topic: { argument: '<topic>', about: 'The deleted topic.' },
+    'topic-id': { argument: '<id>', about: 'Which topic, if several have had the name.' },
+    list: { about: 'List the deleted topics that are still kept.' },
+    purge: { about: 'Erase the kept topics of this name now, for good.' },
+  },
+  examples: ['vivarium undelete list', 'vivarium undelete orders', 'vivarium undelete purge orders'],
+  notes: 'Brokers keep deleted topics for vivarium.deleted.topic.retention.ms, or until a disk fills.',
+} as const
+
+export const run = tool<keyof typeof spec.options>(spec, async (options, io, out) => {
+  if (options.has('list') && options.has('purge')) throw new UsageError('Pass either list or purge')
+  const id = options.filled('topic-id')
+  const name = options.has('list') || id !== null ? options.filled('topic') : options.required('topic')
+  await withCluster(options, io, async cluster => {
+    const found = (await listKept(cluster, name)).filter(({ topicId }) => id === null || topicId === id)
+    if (options.has('list'))
+      return tabTable(out, ['TOPIC', 'TOPIC-ID', 'DELETED', 'EXPIRES', 'SIZE', 'STATE'], found.map(rowOf))
+    if (found.length === 0) throw new ToolError(`No deleted topic ${id ?? name} is kept. ${spec.notes}`)
+    if (options.has('purge')) {
+      for (const topic of found) {
+        for (const broker of await purge(cluster, topic))
+          io.stderr.write(`Warning: broker ${broker} is down, and erases its replicas when it is back\n`)
+        out.result(rowOf(topic).data, `Purged topic ${topic.name} with id ${topic.topicId}.\n`)
+      }
+      return
+    }
+    if (found.length > 1)
+      throw new ToolError(
+        `${found.length} deleted topics are named ${name}. Fix: pass the --topic-id that vivarium undelete list shows`,
+      )
+    const topic = await undelete(cluster, found[0]!)
+    out.result(
+      rowOf(topic).data,
+      `Topic ${topic.name} is back; partitions: ${topic.partitions.length}, consumer groups: ${topic.groups.length}.\n`,
+    )
+  })
+  return 0
+})
+
+function rowOf({ name, topicId, deletedMs, expiresMs, sizeBytes, partitions }: KeptTopic) {
+  const state = partitions.every(({ isr }) => isr.length > 0) ? 'complete' : 'incomplete'
+  const times = [deletedMs, expiresMs].map(ms => new Date(ms).toISOString())
+  return {
+    data: { topic: name, topicId, deletedMs, expiresMs, sizeBytes, state },
+    cells: [name, topicId, ...times, megabytes(sizeBytes), state],
+  }
+}
