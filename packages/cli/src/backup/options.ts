@@ -71,7 +71,7 @@ export async function openRepository(options: Options<PlaceOption>): Promise<Rep
 }
 
 /** Connects to the ensemble of `--zookeeper`, or of the named or local cluster. The client ignores the chroot. */
-async function openEnsemble(
+export async function openEnsemble(
   options: Options<EnsembleOption>,
 ): Promise<{ zk: SnapshotClient; chroot: string }> {
   const profile = options.has('zookeeper')

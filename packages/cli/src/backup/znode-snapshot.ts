@@ -21,9 +21,9 @@ const maxAttempts = 1_000
 const maxHotBytes = 768 * 1024
 
 type Content = { data: Buffer | null; stat: Stat }
-type LiveZnode = Content & { acl: readonly Acl[] }
+export type LiveZnode = Content & { acl: readonly Acl[] }
 
-const isEphemeral = (stat: { ephemeralOwner: bigint }): boolean =>
+export const isEphemeral = (stat: { ephemeralOwner: bigint }): boolean =>
   ownerKind(stat.ephemeralOwner, true) === 'session'
 
 /** A client sees twice the number of children ever created, less the current ones, as `cversion`. */
@@ -140,7 +140,7 @@ export class SnapshotClient extends ZooKeeper {
   }
 }
 
-function savedOf(path: string, { data, acl, stat }: LiveZnode): SavedZnode {
+export function savedOf(path: string, { data, acl, stat }: LiveZnode): SavedZnode {
   return {
     path,
     data: data?.toString('base64') ?? null,

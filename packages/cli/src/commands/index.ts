@@ -60,6 +60,8 @@ export const groups: Readonly<Record<string, Readonly<Record<string, Entry>>>> =
     })),
     'skip-damaged': entry('Skip records that cannot be repaired.', () => import('./skip-damaged.ts')),
     undelete: entry('Bring back a deleted topic.', () => import('./undelete.ts')),
+    'zk-history': entry('Show the changes of a znode.', () => import('./zk-history/zk-history.ts')),
+    'zk-restore': entry('Write znodes back as they were.', () => import('./zk-history/zk-restore.ts')),
     bench: entry('Measure a cluster in ten seconds.', () => import('./bench.ts')),
     streams: entry(
       'Show stream applications: instances, tasks, lag, restore progress.',

@@ -11,6 +11,7 @@ const help = `Usage: zkCli.sh [-server host:port,…[/chroot]] [-timeout ms] [-r
 
 Runs one command. Without a command, runs the lines of standard input, or a shell in a terminal.
 As "vivarium zk", a command with -w waits for its event, and addWatch prints events until Ctrl-C.
+"vivarium zk history PATH" shows the changes of a znode, and "vivarium zk restore PATH" undoes them.
 
 Options:
   -server host:port   servers of the ensemble (default: localhost:2181)
@@ -44,6 +45,11 @@ interface Given extends ShellOptions {
 
 /** Apache's zkCli: one command, or a shell. */
 export async function run(argv: string[], io: CommandIo): Promise<number> {
+  const [first, ...rest] = argv
+  if (io.isShortName && first === 'restore') return (await import('./zk-history/zk-restore.ts')).run(rest, io)
+  // Without a path, it is the shell's own command.
+  if (io.isShortName && first === 'history' && rest.length > 0)
+    return (await import('./zk-history/zk-history.ts')).run(rest, io)
   const given = parse(argv)
   if (typeof given === 'string') {
     const isHelp = given === ''

@@ -17,7 +17,9 @@ export interface Snapshot {
 }
 
 /** Loads a snapshot file as a server does. Without a path, returns the tree of a new server. */
-async function loadTree(path: string | null): Promise<{ tree: DataTree; sessions: Map<bigint, number> }> {
+export async function loadTree(
+  path: string | null,
+): Promise<{ tree: DataTree; sessions: Map<bigint, number> }> {
   const tree = new DataTree({ hashSeed: 0, extendedTypes: true, digests: false })
   if (path === null) return { tree, sessions: new Map() }
   const sessions = await readInto(nodeDisk, { path, name: basename(path), zxid: 0n }, tree).catch(error => {

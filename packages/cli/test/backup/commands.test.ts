@@ -269,3 +269,23 @@ test('a znode that cannot be read fails the backup, unless it is excluded', asyn
   ok(await source.run('backup', join(folder, 'denied'), '--exclude-znode /private'))
   await source.zk.delete('/private')
 })
+
+test('backups give the history of a znode, and restoring the root leaves the brokers alone', async () => {
+  const zk = (line: string) =>
+    runCommand('zk', [...line.split(' '), '--backup', place], '', { isShortName: true })
+  const at = new Date().toISOString()
+  await source.zk.setData('/config/shop', 'wrong')
+  ok(await source.run('backup', place))
+  assert.match(
+    ok(await zk('history /config/shop')),
+    /change \/config\/shop\n {4}-own\n {4}\+wrong\nThe history reaches from/,
+  )
+  const plan = JSON.parse(
+    ok(await zk(`restore / --at ${at} --zookeeper ${source.servers.zookeeperConnect} --execute --json`)),
+  )
+  assert.deepEqual(
+    plan.map(({ path }: { path: string }) => path),
+    ['/config/shop'],
+  )
+  assert.equal(String((await source.zk.getData('/config/shop')).data), 'own')
+})

@@ -1,0 +1,86 @@
+import { isUtf8 } from 'node:buffer'
+import { isDeepStrictEqual } from 'node:util'
+import { structuredPatch } from 'diff'
+import type { SavedZnode } from '../../backup/format.ts'
+import { dataOf } from '../../backup/znode-creation.ts'
+import { aclLines, hexDump } from '../../zk-shell/format.ts'
+
+/** Znodes by path. */
+export type Tree = Map<string, SavedZnode>
+
+export interface Difference {
+  path: string
+  before: SavedZnode | undefined
+  after: SavedZnode | undefined
+}
+
+export interface Change extends Difference {
+  timeMs: number
+  zxid: string
+  /** Null in a backup, which has only the outcome of the changes since the one before. */
+  session: string | null
+}
+
+export interface Query {
+  isWanted(path: string): boolean
+  untilMs: number
+  listsChanges: boolean
+  warn(message: string): void
+}
+
+export interface History {
+  /** The first and the last moment for which the source knows the tree. */
+  fromMs: number
+  toMs: number
+  /** The wanted persistent znodes at `untilMs`. */
+  tree: Tree
+  changes: Change[]
+  /** False for the paths that the source leaves out. */
+  covers(path: string): boolean
+}
+
+export const iso = (timeMs: number): string => new Date(timeMs).toISOString()
+
+/** Parents come before their children. */
+export function differences(from: Tree, to: Tree): Difference[] {
+  return [...new Set([...from.keys(), ...to.keys()])]
+    .sort()
+    .map(path => ({ path, before: from.get(path), after: to.get(path) }))
+    .filter(
+      ({ before, after }) => before?.data !== after?.data || !isDeepStrictEqual(before?.acl, after?.acl),
+    )
+}
+
+/** Describes a difference for `--json`, where data is in base64, and as a unified diff. */
+export function describe({ path, before, after }: Difference) {
+  const action = before === undefined ? 'create' : after === undefined ? 'delete' : 'change'
+  const showsAcl = action === 'change' && !isDeepStrictEqual(before!.acl, after!.acl)
+  const [from, to] = [before, after].map(znode => (znode === undefined ? [] : linesOf(znode, showsAcl)))
+  const contentOf = (znode?: SavedZnode) =>
+    znode === undefined ? null : { data: znode.data, acl: znode.acl }
+  const lines = diffOf(from!, to!).map(line => `    ${line}\n`)
+  return {
+    data: { action, path, before: contentOf(before), after: contentOf(after) },
+    text: `${action} ${path}\n${lines.join('')}`,
+  }
+}
+
+function diffOf(from: readonly string[], to: readonly string[]): string[] {
+  const textOf = (lines: readonly string[]) => lines.map(line => `${line}\n`).join('')
+  const patch = structuredPatch('', '', textOf(from), textOf(to), '', '', {
+    context: 2,
+    maxEditLength: 1_000,
+  })
+  if (patch === undefined) return [...from.map(line => `-${line}`), ...to.map(line => `+${line}`)]
+  return patch.hunks.flatMap(({ lines }, at) => (at === 0 ? lines : ['…', ...lines]))
+}
+
+function linesOf(znode: SavedZnode, showsAcl: boolean): string[] {
+  const data = dataOf(znode) ?? Buffer.alloc(0)
+  // Control characters would reach the terminal.
+  const isText = isUtf8(data) && !/[^\P{Cc}\t\n]/u.test(String(data).replaceAll('\r\n', '\n'))
+  const lines = data.length === 0 ? [] : (isText ? String(data) : hexDump(data)).split('\n')
+  return showsAcl
+    ? [...lines, ...znode.acl.map(entry => `ACL ${aclLines([entry]).replace('\n', '')}`)]
+    : lines
+}

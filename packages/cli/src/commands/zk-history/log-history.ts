@@ -1,0 +1,123 @@
+import { basename } from 'node:path'
+import { nodeDisk } from '@vivarium/platform/node'
+import { versionFolder } from '@vivarium/zookeeper-server/files'
+import {
+  DataError,
+  type DataTree,
+  decodeEntry,
+  type Entry,
+  listFiles,
+  type NamedFile,
+  readLog,
+} from '@vivarium/zookeeper-server/internal'
+import { savedOf } from '../../backup/znode-snapshot.ts'
+import { ToolError } from '../../tool/tool-error.ts'
+import { loadTree } from '../../zookeeper-files/snapshot.ts'
+import type { Change, History, Query } from './history.ts'
+
+const hex = (value: bigint) => `0x${BigInt.asUintN(64, value).toString(16)}`
+const folderOf = (path: string) => (basename(path) === 'version-2' ? path : versionFolder(path))
+const missingAfter = (zxid: bigint) => new ToolError(`the logs lack the transactions after ${hex(zxid)}`)
+
+/** Replays a server's transaction logs on the oldest snapshot from which they are unbroken. The server may be running. */
+export async function historyInLogs(dataDir: string, logDir: string, query: Query): Promise<History> {
+  const snapshots = await listFiles(nodeDisk, folderOf(dataDir), 'snapshot')
+  const [first] = await listFiles(nodeDisk, folderOf(logDir), 'log')
+  if (first === undefined)
+    throw new ToolError(`${logDir} has no transaction logs. Fix: pass the dataDir and dataLogDir of zoo.cfg`)
+  // Before ZooKeeper 3.5, the first log has no snapshot before it.
+  const isFromStart = (first.zxid === 1n || first.zxid === 0x1_0000_0001n) && snapshots[0]?.zxid !== 0n
+  for (const base of isFromStart ? [null, ...snapshots] : snapshots) {
+    try {
+      return await replay(base, snapshots, folderOf(logDir), query)
+    } catch (error) {
+      if (!(error instanceof ToolError || error instanceof DataError)) throw error
+      query.warn(`The history cannot begin at ${(base ?? first).name}: ${error.message}`)
+    }
+  }
+  throw new ToolError(`${dataDir} has no snapshot with complete logs after it. Fix: try another server`)
+}
+
+/** A snapshot is fuzzy: it may already have any of the transactions up to `newestZxid`. */
+async function load(file: NamedFile | null) {
+  const { tree } = await loadTree(file?.path ?? null)
+  let [newestZxid, newestMs] = [0n, 0]
+  for (const { mzxid, pzxid, mtimeMs } of tree.nodes) {
+    for (const zxid of [mzxid, pzxid]) if (zxid > newestZxid) newestZxid = zxid
+    newestMs = Math.max(newestMs, mtimeMs)
+  }
+  return { tree, newestZxid, newestMs }
+}
+
+async function replay(
+  base: NamedFile | null,
+  snapshots: NamedFile[],
+  folder: string,
+  query: Query,
+): Promise<History> {
+  const { tree, newestZxid, newestMs } = await load(base)
+  const changes: Change[] = []
+  let [lastZxid, fromMs, toMs] = [base?.zxid ?? 0n, newestMs, newestMs]
+  // A server that has got a snapshot from its leader has not logged the transactions in it.
+  const checkNoneBefore = async (nextZxid: bigint) => {
+    const isBetween = (zxid: bigint) => zxid > lastZxid && zxid < nextZxid
+    for (const file of snapshots)
+      if (isBetween(file.zxid) && isBetween((await load(file)).newestZxid)) throw missingAfter(lastZxid)
+  }
+  for await (const entry of entriesFrom(folder, lastZxid)) {
+    const { zxid, time } = entry.header
+    if (zxid > lastZxid + 1n) {
+      if (BigInt.asUintN(32, zxid) > 1n) throw missingAfter(lastZxid)
+      await checkNoneBefore(zxid)
+    }
+    toMs = Math.max(toMs, Number(time))
+    if (zxid <= newestZxid || fromMs === 0) fromMs = toMs
+    else if (toMs > query.untilMs) break
+    if (zxid === lastZxid) continue
+    lastZxid = zxid
+    changes.push(
+      ...apply(tree, entry, path => query.listsChanges && zxid > newestZxid && query.isWanted(path)),
+    )
+  }
+  if (toMs <= query.untilMs) await checkNoneBefore(2n ** 63n)
+  const wanted = Iterator.from(tree.nodes).filter(
+    ({ path, kind }) => kind !== 'session' && query.isWanted(path),
+  )
+  const znodes = new Map(wanted.map(node => [node.path, savedOf(node.path, node)]))
+  return { tree: znodes, changes, fromMs, toMs: Math.min(toMs, query.untilMs), covers: () => true }
+}
+
+async function* entriesFrom(folder: string, fromZxid: bigint): AsyncGenerator<Entry> {
+  let nextZxid = fromZxid
+  try {
+    for await (const { records } of readLog(nodeDisk, folder, fromZxid))
+      for (const { zxid, entry } of records) {
+        nextZxid = zxid + 1n
+        yield decodeEntry(entry)
+      }
+  } catch (error) {
+    // The end of a log looks damaged if the server writes there meanwhile. Then a second reader finds the next transaction.
+    for await (const { records } of readLog(nodeDisk, folder, nextZxid))
+      if (
+        records.length > 0 &&
+        (error as { path?: string }).path === (await listFiles(nodeDisk, folder, 'log')).at(-1)?.path
+      )
+        return
+    throw error
+  }
+}
+
+/** Applies a transaction, and returns its changes of the wanted znodes. */
+function apply(tree: DataTree, { header, txn }: Entry, isWanted: Query['isWanted']): Change[] {
+  const parts = txn.type === 'multi' ? txn.txns.map(part => part.txn) : [txn]
+  if (parts.some(({ type }) => type === 'error')) return []
+  const written = parts.flatMap(part => ('path' in part && part.type !== 'check' ? [part.path] : []))
+  const paths = txn.type === 'closeSession' ? tree.ephemeralsOf(header.clientId) : new Set(written)
+  const read = (path: string) => (tree.nodes.has(path) ? savedOf(path, tree.nodes.get(path)!) : undefined)
+  const touched = [...paths].filter(isWanted).map(path => ({ path, before: read(path) }))
+  tree.apply(header, txn, null)
+  const origin = { timeMs: Number(header.time), zxid: hex(header.zxid), session: hex(header.clientId) }
+  return touched
+    .map(one => ({ ...one, ...origin, after: read(one.path) }))
+    .filter(one => one.before ?? one.after)
+}

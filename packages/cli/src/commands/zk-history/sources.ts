@@ -1,0 +1,64 @@
+import { join } from 'node:path'
+import { pathProblem } from '@vivarium/zookeeper-protocol'
+import { isSaved } from '../../backup/kafka-znodes.ts'
+import { openRepository, placeOptions } from '../../backup/options.ts'
+import type { Repository } from '../../backup/repository.ts'
+import { defaultDataDirectory } from '../../installation.ts'
+import { type Options, UsageError } from '../../tool/options.ts'
+import { differences, type History, type Query } from './history.ts'
+import { historyInLogs } from './log-history.ts'
+
+export const sourceOptions = {
+  path: { argument: '<path>', about: 'The znode.' },
+  'data-dir': {
+    argument: '<directory>',
+    about: 'The dataDir of a ZooKeeper server, which may be running.',
+    default: 'that of the cluster on this machine',
+  },
+  'data-log-dir': { argument: '<directory>', about: 'Its dataLogDir, if it has one.' },
+  ...placeOptions,
+} as const
+
+export function pathIn(options: Options<'path'>): string {
+  const path = options.required('path')
+  if (pathProblem(path) !== null) throw new UsageError(`${path} is not a valid path: ${pathProblem(path)}`)
+  return path
+}
+
+export async function readHistory(options: Options, query: Query): Promise<History> {
+  const sources = options.among(['backup', 'data-dir'])
+  const isRemote = options.has('zookeeper') || options.has('cluster') || Boolean(process.env.VIVARIUM_CLUSTER)
+  if (sources.length > 1 || (sources.length === 0 && isRemote))
+    throw new UsageError('Pass either --data-dir or --backup')
+  if (options.has('backup')) return historyInBackups(await openRepository(options), query)
+  const dataDir = options.filled('data-dir') ?? join(defaultDataDirectory, 'server-1')
+  return historyInLogs(dataDir, options.filled('data-log-dir') ?? dataDir, query)
+}
+
+async function historyInBackups(
+  repository: Repository,
+  { isWanted, untilMs, listsChanges }: Query,
+): Promise<History> {
+  const ids = await repository.ids()
+  const { timeMs: fromMs } = await repository.find(ids[0] ?? null)
+  let history: History = { tree: new Map(), changes: [], fromMs, toMs: fromMs, covers: () => true }
+  for (const id of ids) {
+    const backup = await repository.read(id)
+    const { timeMs, chroot, znodes } = backup
+    if (timeMs > untilMs) break
+    const wanted = (await repository.znodesOf(backup)).filter(({ path }) => isWanted(path))
+    const tree = new Map(wanted.map(znode => [znode.path, znode]))
+    const covers = (path: string) => isSaved(path, chroot, znodes.excluded)
+    for (const one of differences(history.tree, tree).filter(({ path }) => listsChanges && covers(path))) {
+      const isWritten = one.after !== undefined && one.after.data !== one.before?.data
+      history.changes.push({
+        ...one,
+        timeMs: isWritten ? one.after!.modifiedMs : timeMs,
+        zxid: znodes.zxid,
+        session: null,
+      })
+    }
+    history = { ...history, tree, toMs: timeMs, covers }
+  }
+  return history
+}

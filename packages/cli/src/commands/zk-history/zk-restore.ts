@@ -1,0 +1,104 @@
+import { isDeepStrictEqual } from 'node:util'
+import { paths } from '@vivarium/broker/metadata'
+import { parentOf } from '@vivarium/zookeeper-protocol'
+import { dryRunNotice, isWithin } from '../../backup/common.ts'
+import { kindOf } from '../../backup/kafka-znodes.ts'
+import { ensembleOptions, explain, openEnsemble, reporterOn } from '../../backup/options.ts'
+import { createZnodes, dataOf } from '../../backup/znode-creation.ts'
+import { isEphemeral, type LiveZnode, savedOf } from '../../backup/znode-snapshot.ts'
+import type { CommandIo } from '../../io.ts'
+import { UsageError } from '../../tool/options.ts'
+import type { Output } from '../../tool/output.ts'
+import { timeOfSince } from '../../tool/since.ts'
+import { type Given, ToolError, tool } from '../../tool/tool.ts'
+import { type Difference, describe, differences, iso, type Tree } from './history.ts'
+import { pathIn, readHistory, sourceOptions } from './sources.ts'
+
+const spec = {
+  name: 'vivarium zk restore',
+  about: 'Write a subtree of znodes back as it was at a time.',
+  misuseExitCode: 2,
+  plainWords: { subject: 'path' },
+  options: {
+    ...sourceOptions,
+    ...ensembleOptions,
+    at: { argument: '<time>', about: 'A time such as 2026-01-31T08:00:00Z, or an age such as 10m.' },
+    'dry-run': { about: 'Show the changes, and make none.' },
+    execute: { about: 'Make the changes.' },
+  },
+  examples: [
+    'vivarium zk restore /app --at 10m --dry-run',
+    'vivarium zk restore /app --at 2026-01-31T08:00:00Z --data-dir /var/lib/zookeeper --zookeeper zk1:2181 --execute',
+    'vivarium zk restore /app --at 1d --backup /mnt/backups --execute',
+  ],
+  notes: 'Znodes that were created since are deleted. Ephemeral znodes are neither restored nor deleted.',
+} as const
+
+const kafkaFolder = /^(.*)\/(config|brokers)\/topics$/
+
+export const run = tool<keyof typeof spec.options>(spec, (...given) => restore(...given).catch(explain))
+
+async function restore(options: Given<typeof spec>, io: CommandIo, out: Output): Promise<number> {
+  const path = pathIn(options)
+  const untilMs = timeOfSince(options.required('at'), Date.now(), 'at')
+  if (options.has('dry-run') === options.has('execute'))
+    throw new UsageError('Pass either --dry-run or --execute')
+  const ensemble = await openEnsemble(options)
+  await using zk = ensemble.zk
+  const root = (ensemble.chroot + path).replace(/(?<=.)\/$/, '')
+  const isWanted = (one: string) => isWithin(one, root) && !isWithin(one, '/zookeeper')
+  const reporter = reporterOn(io)
+  const query = { isWanted, untilMs, listsChanges: false, warn: reporter.warn }
+  const { tree, fromMs, toMs, covers } = await readHistory(options, query)
+  if (untilMs < fromMs) throw new ToolError(`The history reaches back only to ${iso(fromMs)}`)
+  if (root !== '/' && !tree.has(root)) throw new ToolError(`The history has no znode ${root} at ${iso(toMs)}`)
+  await zk.sync()
+  const live = await zk.walk(root, one => isWanted(one) && covers(one))
+  // Epochs and producer ids must never go back, and running brokers would not notice other changes.
+  const chroots: string[] = []
+  for (const chroot of new Set([...live.keys()].flatMap(one => kafkaFolder.exec(one)?.[1] ?? [])))
+    if ((await zk.exists(chroot + paths.controllerEpoch)) !== null) chroots.push(chroot)
+  for (const chroot of chroots) reporter.warn(`Kafka's own znodes in ${chroot || '/'} are left as they are`)
+  const changes = plan(live, tree, chroots, reporter.warn)
+  out.text(
+    `The history reaches back to ${iso(fromMs)}. Changes that return ${root} to ${iso(toMs)}: ${changes.length}.\n`,
+  )
+  for (const { data, text } of changes.map(describe)) out.result(data, text)
+  if (options.has('execute')) {
+    // The versions make sure that nothing is overwritten which the plan has not shown.
+    for (const { path, before, after } of changes.filter(({ before }) => before !== undefined).reverse()) {
+      const { version, aversion } = live.get(path)!.stat
+      if (after === undefined) await zk.delete(path, version)
+      if (after !== undefined && after.data !== before!.data) await zk.setData(path, dataOf(after), version)
+      if (after !== undefined && !isDeepStrictEqual(after.acl, before!.acl))
+        await zk.setAcl(path, after.acl, aversion)
+    }
+    const created = changes.flatMap(({ before, after }) => (before === undefined ? [after!] : []))
+    const parents = new Set(created.map(znode => parentOf(znode.path)!).filter(parent => live.has(parent)))
+    await createZnodes(
+      zk,
+      created,
+      [...parents].flatMap(parent => tree.get(parent) ?? []),
+      reporter,
+    )
+  }
+  out.text(options.has('execute') ? 'The restore is complete.\n' : dryRunNotice)
+  return 0
+}
+
+function plan(
+  live: ReadonlyMap<string, LiveZnode>,
+  past: Tree,
+  chroots: readonly string[],
+  warn: (message: string) => void,
+): Difference[] {
+  const ephemerals = [...live.keys()].filter(path => isEphemeral(live.get(path)!.stat))
+  const now = new Map(Array.from(live, ([path, znode]) => [path, savedOf(path, znode)]))
+  return differences(now, past).filter(({ path, after }) => {
+    if (path === '/' || chroots.some(chroot => kindOf(path, chroot) !== 'application')) return false
+    const blocker = ephemerals.find(one => (after === undefined ? isWithin(one, path) : isWithin(path, one)))
+    if (blocker !== undefined && (blocker !== path || after !== undefined))
+      warn(`${path} is left as it is, because ${blocker} is ephemeral`)
+    return blocker === undefined
+  })
+}

@@ -1,0 +1,118 @@
+import assert from 'node:assert/strict'
+import { copyFile, cp, mkdir, mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { after, before, test } from 'node:test'
+import { gunzipSync } from 'node:zlib'
+import { ZooKeeper } from '@vivarium/zookeeper-client'
+import { until } from '../../../test-support/src/until.ts'
+import { startCluster, type TestCluster } from '../../../testing/src/index.ts'
+import { runCommand } from '../run-command.ts'
+
+let servers: TestCluster
+let zk: ZooKeeper
+let folder: string
+
+before(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'history-'))
+  const serverSettings = {
+    dataLogDir: join(folder, 'live'),
+    dataDir: join(folder, 'live'),
+    snapCount: 20,
+    preAllocSize: 64,
+    'snapshot.compression.method': 'snappy',
+  }
+  servers = await startCluster({ brokers: 0, serverSettings })
+  zk = await ZooKeeper.connect(servers.zookeeperConnect)
+})
+
+after(async () => {
+  await zk.close()
+  await servers.stop()
+  await rm(folder, { recursive: true })
+})
+
+const run = (line: string, directory = 'live') =>
+  runCommand('zk', [...line.split(' '), '--data-dir', join(folder, directory)], '', { isShortName: true })
+
+test('the history has each change with its session and a diff, but no failed one', async () => {
+  await using other = await ZooKeeper.connect(servers.zookeeperConnect)
+  await zk.create('/motd', 'a\nb')
+  await other.multi([{ op: 'setData', path: '/motd', data: 'a\nc' }])
+  await assert.rejects(
+    zk.multi([
+      { op: 'setData', path: '/motd', data: 'never' },
+      { op: 'delete', path: '/missing' },
+    ]),
+  )
+  await other.create('/motd/lock', '\u001b[2J', { mode: 'ephemeral' })
+  const session = BigInt.asUintN(64, other.sessionId).toString(16)
+  await other.close()
+  const { stdout } = await run('history /motd --recursive')
+  assert.ok(stdout.includes(`session 0x${session}  change /motd\n     a\n    -b\n    +c\n`), stdout)
+  assert.match(stdout, /delete \/motd\/lock\n.*Changes of \/motd: 4/s)
+  assert.ok(!stdout.includes('\u001b'))
+})
+
+test('a subtree is written back with its ACLs, and ephemeral znodes stay as they are', async () => {
+  const acl = [{ perms: 1, id: { scheme: 'world', id: 'anyone' } }]
+  await zk.createRecursive('/app/a/b', 'deep')
+  await zk.create('/app/fixed', 'x', { acl })
+  const { stat } = await zk.create('/app/old-lock', '', { mode: 'ephemeral' })
+  await until(async () => (await zk.setData('/', '')).mtime > stat.mtime, 'the clock stands still')
+  for (const path of ['/app/a/b', '/app/a', '/app/fixed', '/app/old-lock']) await zk.delete(path)
+  for (const path of ['/app/new/child', '/app/locks']) await zk.createRecursive(path)
+  await zk.create('/app/locks/1', '', { mode: 'ephemeral' })
+  await zk.setData('/app', 'wrong')
+  const restore = (at: string, mode: string) =>
+    run(`restore /app --at ${at} --zookeeper ${servers.zookeeperConnect} ${mode}`)
+  const at = new Date(Number(stat.mtime)).toISOString()
+  const mistaken = await servers.znodes('/app')
+  assert.match((await restore(at, '--dry-run')).stdout, /: 6\.\nchange \/app\n {4}-wrong.*dry run/s)
+  assert.match((await restore('2001-01-01', '--execute')).stderr, /reaches back only to/)
+  assert.deepEqual(await servers.znodes('/app'), mistaken)
+  assert.match((await restore(at, '--execute')).stderr, /\/app\/locks is left as it is/)
+  assert.deepEqual(await servers.znodes('/app'), {
+    '/app': '',
+    '/app/a': '',
+    '/app/a/b': 'deep',
+    '/app/fixed': 'x',
+    '/app/locks': '',
+    '/app/locks/1': '',
+  })
+  assert.deepEqual((await zk.getAcl('/app/fixed')).acl, acl)
+})
+
+test('after a missing or damaged log, the history begins at a later snapshot, and says so', async () => {
+  await zk.create('/count', '0')
+  let count = 0
+  const logsIn = async (name: string) =>
+    (await readdir(join(folder, name, 'version-2')))
+      .filter(one => one.startsWith('log.'))
+      .sort((a, b) => a.length - b.length || (a < b ? -1 : 1))
+  while ((await logsIn('live')).length < 9) await zk.setData('/count', `${++count}`)
+  await servers.server(1).stop()
+  assert.equal(JSON.parse((await run('history /count --json')).stdout).length, count + 1)
+  for (const name of ['missing', 'damaged']) {
+    await cp(join(folder, 'live'), join(folder, name), { recursive: true })
+    const file = join(folder, name, 'version-2', (await logsIn(name))[4]!)
+    await (name === 'missing' ? rm(file) : writeFile(file, (await readFile(file)).fill(7, 60, 64)))
+    const { stdout, stderr } = await run('history /count --json', name)
+    assert.match(stderr, /cannot begin at snapshot\.0/)
+    const changes: { before: { data: string }; after: { data: string } }[] = JSON.parse(stdout)
+    assert.ok(changes.every(one => Number(atob(one.after.data)) === Number(atob(one.before.data)) + 1))
+    assert.equal(atob(changes.at(-1)!.after.data), `${count}`)
+  }
+})
+
+test('the directory of an Apache server has a history too', async () => {
+  const fixture = (name: string) =>
+    new URL(`../../../zookeeper-server/test/fixtures/apache-3.9-${name}`, import.meta.url)
+  const to = join(folder, 'apache', 'version-2')
+  await mkdir(to, { recursive: true })
+  await copyFile(fixture('snapshot.0'), join(to, 'snapshot.0'))
+  await writeFile(join(to, 'log.100000001'), gunzipSync(await readFile(fixture('log.100000001.gz'))))
+  const { stdout, stderr } = await run('history / --recursive', 'apache')
+  assert.equal(stderr, '')
+  assert.match(stdout, /zxid 0x1000000\w\w {2}session 0x\w+ {2}create \//)
+})
