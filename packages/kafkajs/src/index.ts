@@ -3,56 +3,8 @@ export { CompressionCodecs } from './client/compression.ts'
 export { AssignerProtocol, PartitionAssigners } from './consumer/assigners.ts'
 export { Kafka } from './kafka.ts'
 export { Partitioners } from './producer/partitioners.ts'
-export type {
-  Acl,
-  AclEntry,
-  AclFilter,
-  AclResource,
-  Admin,
-  AdminConfig,
-  ConfigEntries,
-  ConfigSynonyms,
-  DeleteAclFilterResponses,
-  DeleteAclResponse,
-  DeleteGroupsResult,
-  DescribeAclResource,
-  DescribeAclResponse,
-  DescribeConfigResponse,
-  FetchOffsetsPartition,
-  GroupDescriptions,
-  GroupOverview,
-  IResourceConfig,
-  IResourceConfigEntry,
-  ITopicConfig,
-  ITopicMetadata,
-  ITopicPartitionConfig,
-  ListPartitionReassignmentsResponse,
-  MatchingAcl,
-  OngoingPartitionReassignment,
-  OngoingTopicReassignment,
-  PartitionReassignment,
-  ReplicaAssignment,
-  ResourceConfigQuery,
-  SeekEntry,
-} from './types/admin.ts'
-export type {
-  AuthenticationProviderArgs,
-  Authenticator,
-  BrokersFunction,
-  ISocketFactory,
-  ISocketFactoryArgs,
-  KafkaConfig,
-  LogEntry,
-  Logger,
-  LoggerEntryContent,
-  logCreator,
-  Mechanism,
-  OauthbearerProviderResponse,
-  RetryOptions,
-  SASLMechanism,
-  SASLOptions,
-  SaslAuthenticateArgs,
-} from './types/client.ts'
+export * from './types/admin.ts'
+export * from './types/client.ts'
 export {
   AclOperationTypes,
   AclPermissionTypes,
@@ -63,32 +15,7 @@ export {
   logLevel,
   ResourcePatternTypes,
 } from './types/constants.ts'
-export type {
-  Assigner,
-  Assignment,
-  Batch,
-  BrokerMetadata,
-  Cluster,
-  Consumer,
-  ConsumerConfig,
-  ConsumerEachBatchPayload,
-  ConsumerEachMessagePayload,
-  ConsumerRunConfig,
-  ConsumerSubscribeTopic,
-  ConsumerSubscribeTopics,
-  CoordinatorMetadata,
-  EachBatchHandler,
-  EachBatchPayload,
-  EachMessageHandler,
-  EachMessagePayload,
-  GroupMember,
-  GroupMemberAssignment,
-  GroupState,
-  ISerializer,
-  MemberAssignment,
-  MemberMetadata,
-  PartitionAssigner,
-} from './types/consumer.ts'
+export * from './types/consumer.ts'
 export * from './types/errors.ts'
 export type {
   AdminEvents,

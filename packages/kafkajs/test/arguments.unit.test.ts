@@ -6,7 +6,7 @@ import { errorCodes, ServerError } from '@vivarium/kafka-client'
 import original from 'kafkajs'
 import { protocolErrorOf } from '../src/common/protocol-errors.ts'
 import * as adapter from '../src/index.ts'
-import type { Untyped } from '../src/types/client.ts'
+import type { Untyped } from '../src/types/helpers.ts'
 
 const [topic, groupId] = ['t', 'g']
 const acl = {

@@ -8,7 +8,7 @@ import {
   KafkaJSNonRetriableError,
   PartitionAssigners,
 } from '../src/index.ts'
-import type { Untyped } from '../src/types/client.ts'
+import type { Untyped } from '../src/types/helpers.ts'
 import { cluster, numbered, scene, waitFor } from './scene.ts'
 
 function payloadsOf(consumer: Consumer, key: keyof ConsumerEvents): Untyped[] {

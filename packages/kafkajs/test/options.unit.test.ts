@@ -23,7 +23,7 @@ import {
   PartitionAssigners,
   Partitioners,
 } from '../src/index.ts'
-import type { Untyped } from '../src/types/client.ts'
+import type { Untyped } from '../src/types/helpers.ts'
 
 function setUp(given: Partial<KafkaConfig> = {}) {
   const lines: string[] = []

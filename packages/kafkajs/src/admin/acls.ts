@@ -1,19 +1,14 @@
 import { Admin, type Acl as ClientAcl, type AclFilter as ClientFilter } from '@vivarium/kafka-client'
 import type { Connection } from '../client/connection.ts'
 import { need } from '../common/checks.ts'
-import type {
-  AclEntry,
-  AclFilter,
-  AdminArgument,
-  DeleteAclResponse,
-  DescribeAclResponse,
-} from '../types/admin.ts'
+import type { AclEntry, AclFilter, DeleteAclResponse, DescribeAclResponse } from '../types/admin.ts'
 import {
   AclOperationTypes,
   AclPermissionTypes,
   AclResourceTypes,
   ResourcePatternTypes,
 } from '../types/constants.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 
 /** The fields that kafkajs has as numbers, and the client as names. */
 const enums = [

@@ -1,13 +1,9 @@
 import { Admin, type ConfigResource, type ConfigValue } from '@vivarium/kafka-client'
 import type { Connection } from '../client/connection.ts'
 import { need } from '../common/checks.ts'
-import type {
-  AdminArgument,
-  ConfigSynonyms,
-  DescribeConfigResponse,
-  ResourceConfigQuery,
-} from '../types/admin.ts'
+import type { ConfigSynonyms, DescribeConfigResponse, ResourceConfigQuery } from '../types/admin.ts'
 import { ConfigResourceTypes, ConfigSource } from '../types/constants.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 
 const resourceTypes = new Map<number, ConfigResource['type']>([
   [ConfigResourceTypes.TOPIC, 'topic'],

@@ -6,13 +6,13 @@ import { currentPartitionsOf } from '../common/metadata.ts'
 import { offsetsAt } from '../common/offsets.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
 import type {
-  AdminArgument,
   DeleteGroupsResult,
   FetchOffsetsPartition,
   GroupDescriptions,
   GroupOverview,
 } from '../types/admin.ts'
 import { KafkaJSDeleteGroupsError, type KafkaJSDeleteGroupsErrorGroups } from '../types/errors.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 import type { ConsumerGroupState } from '../types/records.ts'
 
 export async function listGroups(connection: Connection): Promise<{ groups: GroupOverview[] }> {

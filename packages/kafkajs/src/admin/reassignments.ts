@@ -4,8 +4,9 @@ import type { Connection } from '../client/connection.ts'
 import { ignoredTimeout as timeout } from '../client/context.ts'
 import { checkTopicList, need } from '../common/checks.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
-import type { AdminArgument, ListPartitionReassignmentsResponse } from '../types/admin.ts'
+import type { ListPartitionReassignmentsResponse } from '../types/admin.ts'
 import { KafkaJSAggregateError, KafkaJSAlterPartitionReassignmentsError } from '../types/errors.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 
 const isId = (id: number) => Number.isInteger(id) && id >= 0
 

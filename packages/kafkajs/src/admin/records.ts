@@ -4,12 +4,13 @@ import { checkTopic, latest, need, offsetOf, partitionOf } from '../common/check
 import { currentPartitionsOf } from '../common/metadata.ts'
 import { offsetsAt } from '../common/offsets.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
-import type { AdminArgument, SeekEntry } from '../types/admin.ts'
+import type { SeekEntry } from '../types/admin.ts'
 import {
   KafkaJSBrokerNotFound,
   KafkaJSDeleteTopicRecordsError,
   KafkaJSNonRetriableError,
 } from '../types/errors.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 
 export async function fetchTopicOffsets(
   connection: Connection,

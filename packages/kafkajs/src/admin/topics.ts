@@ -4,8 +4,9 @@ import { ignoredTimeout as timeout } from '../client/context.ts'
 import { checkTopic, checkTopicList, need } from '../common/checks.ts'
 import { partitionMetadataOf } from '../common/metadata.ts'
 import { protocolErrorOf } from '../common/protocol-errors.ts'
-import type { AdminArgument, ITopicConfig, ITopicMetadata } from '../types/admin.ts'
+import type { ITopicConfig, ITopicMetadata } from '../types/admin.ts'
 import { KafkaJSAggregateError, KafkaJSCreateTopicError } from '../types/errors.ts'
+import type { AdminArgument } from '../types/helpers.ts'
 
 export function listTopics(connection: Connection): Promise<string[]> {
   return connection.use(cluster => new Admin(cluster).listTopics({ listInternal: true }))

@@ -2,9 +2,9 @@ import { promisify } from 'node:util'
 import { gunzip, gzip } from 'node:zlib'
 import type { ClusterOptions, Codec, ProducerOptions } from '@vivarium/kafka-client'
 import { need } from '../common/checks.ts'
-import type { Untyped } from '../types/client.ts'
 import { CompressionTypes } from '../types/constants.ts'
 import { KafkaJSNotImplemented } from '../types/errors.ts'
+import type { Untyped } from '../types/helpers.ts'
 
 type CodecType = Exclude<CompressionTypes, 0>
 

@@ -1,5 +1,6 @@
-import type { Logger, Untyped } from '../types/client.ts'
+import type { Logger } from '../types/client.ts'
 import type { InstrumentationEvent, Payloads } from '../types/events.ts'
+import type { Untyped } from '../types/helpers.ts'
 import { need } from './checks.ts'
 
 type Listener = (event: InstrumentationEvent<Untyped>) => unknown

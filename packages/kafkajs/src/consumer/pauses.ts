@@ -1,6 +1,6 @@
 import type { TopicPartition } from '@vivarium/kafka-client'
 import { checkTopic, need, partitionOf } from '../common/checks.ts'
-import type { PausedTopic } from '../types/consumer.ts'
+import type { PausedTopic } from '../types/helpers.ts'
 
 export function checkPausedTopics(topics: readonly PausedTopic[]): void {
   for (const entry of topics) {

@@ -1,4 +1,4 @@
-import type { Logger, RetryOptions, Untyped } from './client.ts'
+import type { Logger, RetryOptions } from './client.ts'
 import type {
   AclOperationTypes,
   AclPermissionTypes,
@@ -9,6 +9,7 @@ import type {
 } from './constants.ts'
 import type { KafkaJSProtocolError } from './errors.ts'
 import type { AdminEvents, Instrumented } from './events.ts'
+import type { Untyped } from './helpers.ts'
 import type { GroupDescription, PartitionMetadata, PartitionOffset, TopicPartitions } from './records.ts'
 
 export interface AdminConfig {
@@ -139,6 +140,3 @@ export interface OngoingPartitionReassignment {
   addingReplicas?: number[]
   removingReplicas?: number[]
 }
-
-/** The first argument of a method of `Admin`. */
-export type AdminArgument<Name extends Exclude<keyof Admin, 'events'>> = Parameters<Admin[Name]>[0]

@@ -1,9 +1,7 @@
 import type { Socket } from 'node:net'
 import type { ConnectionOptions } from 'node:tls'
 import type { logLevel } from './constants.ts'
-
-// biome-ignore lint/suspicious/noExplicitAny: programs for kafkajs use these values without a cast
-export type Untyped = any
+import type { Untyped } from './helpers.ts'
 
 export interface KafkaConfig {
   brokers: string[] | BrokersFunction

@@ -1,5 +1,6 @@
 import type { Logger, RetryOptions } from './client.ts'
 import type { ConsumerEvents, Instrumented } from './events.ts'
+import type { PausedTopic } from './helpers.ts'
 import type {
   GroupDescription,
   KafkaMessage,
@@ -50,9 +51,6 @@ export interface Consumer extends Instrumented<ConsumerEvents> {
   describeGroup(): Promise<GroupDescription>
   logger(): Logger
 }
-
-/** Without `partitions`, the whole topic. */
-export type PausedTopic = { topic: string; partitions?: number[] }
 
 export type ConsumerSubscribeTopics = { topics: (string | RegExp)[]; fromBeginning?: boolean }
 /** @deprecated Use `ConsumerSubscribeTopics`. */

@@ -1,5 +1,5 @@
-import type { Untyped } from './client.ts'
 import type { adminEvents, consumerEvents, producerEvents, ValueOf } from './constants.ts'
+import type { Untyped } from './helpers.ts'
 import type { TopicOffsets } from './records.ts'
 
 export type AdminEvents = typeof adminEvents
