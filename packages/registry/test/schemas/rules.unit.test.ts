@@ -176,6 +176,10 @@ check('JSON arrays', 'JSON', [
 const list = (value: unknown) => ({
   $defs: { node: { properties: { next: withA({ $ref: '#/$defs/node' }), value } } },
 })
+const overlappingRefs = {
+  ...list(string),
+  anyOf: [{ $ref: '#/$defs/node' }, { $ref: '#/$defs/node/properties/next' }],
+}
 const twice = (value: unknown) => ({
   ...list(value),
   properties: { x: { $ref: '#/$defs/node' }, y: { $ref: '#/$defs/node/properties/next' } },
@@ -218,6 +222,10 @@ check('JSON combinations', 'JSON', [
     [tagged(1, { required: ['id', 'kind'] }), { allOf: [{ minProperties: 1 }, tagged(2, { required: [] })] }],
     [string, { anyOf: [nil, number] }],
   ].map((disjoint): Change => [{ anyOf: disjoint }, { oneOf: disjoint }, '']),
+  // Apicurio Registry got these wrong (#1367, #1406, #1443).
+  [{ allOf: [{ maximum: 9 }, { multipleOf: 2 }] }, { anyOf: [{ maximum: 9 }, { multipleOf: 2 }] }, '', 'MAXIMUM_ADDED MULTIPLE_OF_ADDED'],
+  [{}, { $schema: 'http://json-schema.org/draft-07/schema#', dependencies: { b: withA(string) } }, 'DEPENDENCY_SCHEMA_ADDED'],
+  [overlappingRefs, overlappingRefs, ''],
   [twice(string), twice(short), 'MAX_LENGTH_ADDED MAX_LENGTH_ADDED'],
 ])
 
@@ -236,6 +244,8 @@ check('Avro', 'AVRO', [
   [{ type: 'map', values: 'long' }, { type: 'map', values: 'int' }, mismatch],
   [['null', 'long'], ['int', 'null'], 'MISSING_UNION_BRANCH'],
   [['null', record([])], record([]), mismatch],
+  // Confluent's registry overlooked a new field inside a union (#391).
+  [[record([])], [record([a])], 'MISSING_UNION_BRANCH'],
   [[record([], { namespace: 'x' })], [record([], { namespace: 'y' })], ''],
   [[record([], { name: 'S', aliases: ['R'] })], [record([])], 'MISSING_UNION_BRANCH'],
   [record([], { name: 'S', aliases: ['R'] }), record([]), 'NAME_MISMATCH'],

@@ -1,0 +1,58 @@
+// Retries and commits that meet a rebalance, after bug reports about other clients.
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { GroupConsumer, type GroupConsumerOptions, Producer } from '../src/index.ts'
+import { type Scene, simulated } from './simulated.ts'
+
+const join = (scene: Scene, options: Partial<GroupConsumerOptions> = {}) =>
+  new GroupConsumer(scene.connect(), { groupId: 'g', topics: ['t'], startAt: 'earliest', ...options })
+
+for (const protocol of ['classic', 'consumer'] as const)
+  test(
+    `a backoff holds up neither a rebalance nor close, and its record is retried: ${protocol} (kafkaflow#581, micronaut-kafka#611)`,
+    simulated(async scene => {
+      await scene.admin.createTopics([{ name: 't', partitions: 2 }])
+      await new Producer(scene.cluster).send([0, 1].map(partition => ({ topic: 't', partition, value: '' })))
+      const failing = join(scene, { protocol })
+      const running = [failing.eachRecord(() => assert.fail('down'), { retryBackoffMs: 60_000 })]
+      await scene.waitFor(() => scene.warnings.length === 2)
+      const [working, done] = [join(scene, { protocol }), [] as number[]]
+      running.push(working.eachRecord(({ partition }) => done.push(partition)))
+      await scene.waitFor(() => done.length === 1, 20_000)
+      assert.ok((await scene.timeOf(() => failing.close())) < 1_000)
+      await scene.waitFor(() => done.length === 2, 20_000)
+      await Promise.all([working.close(), ...running])
+      assert.deepEqual(await scene.committed('g'), [1, 1])
+    }),
+  )
+
+test(
+  'a commit waits out a long rebalance, and the consumer goes on (librdkafka#2933, fs2-kafka#1312, reactor-kafka#394)',
+  simulated(async scene => {
+    await scene.topicWith('t', 2)
+    await scene.topicWith('other', 0)
+    const consumer = join(scene, { commits: false, maxRecords: 1 })
+    const slow = join(scene, { topics: ['other'], onRevoked: () => scene.sleep(40_000) })
+    await scene.waitFor(() => slow.assignment.length + consumer.assignment.length === 2, 90_000)
+    join(scene, { topics: ['other'] })
+    await scene.waitFor(() => consumer.groupMetadata === null)
+    assert.ok((await scene.timeOf(() => consumer.commit([{ topic: 't', partition: 0, offset: 1 }]))) > 30_000)
+    assert.ok((await scene.committed('g')).includes(1))
+    assert.equal((await consumer.poll(5_000)).length, 1)
+  }),
+)
+
+test(
+  'a commit is retried with backoff until its broker is back (reactor-kafka#127)',
+  simulated(async scene => {
+    await scene.topicWith('t', 1)
+    const consumer = join(scene, { commits: false })
+    await consumer.poll(10_000)
+    scene.brokers[0]!.kill()
+    const committing = consumer.commit()
+    await scene.sleep(10_000)
+    await scene.brokers[0]!.boot()
+    await committing
+    assert.deepEqual(await scene.committed('g'), [1])
+  }),
+)
