@@ -42,7 +42,7 @@ for (const name of positionals.length > 0 ? positionals : Object.keys(areas)) {
     const startMs = performance.now()
     if ((await runTests(pattern, {}, 600_000)) !== 'survived')
       throw new Error(`${pattern} fails without a mutant`)
-    stages.push({ pattern, timeoutMs: 4 * (performance.now() - startMs) + 10_000 })
+    stages.push({ pattern, timeoutMs: 4 * Math.ceil(performance.now() - startMs) + 10_000 })
   }
   const all = await mutantsIn(sources.flatMap(filesOf))
   const rankOf = ({ id }: Mutant) => hash('sha1', `${values.seed} ${id}`)
