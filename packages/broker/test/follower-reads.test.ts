@@ -6,8 +6,9 @@ import { InspectableCluster } from '../../test-support/src/inspectable-cluster.t
 import { until } from '../../test-support/src/until.ts'
 
 const timeoutMs = 15_000
-/** A follower learns of new partitions and of the high watermark only between two fetches. */
+/** Without a selector, a follower learns of the high watermark only between two fetches. */
 const shortFetches = 'replica.fetch.wait.max.ms=50'
+const selector = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
 
 /** `replicas`: the first one is the preferred leader. */
 async function createTopic(cluster: InspectableCluster, name: string, replicas: number[]): Promise<void> {
@@ -146,7 +147,6 @@ test('since Fetch 11, consumers can read from followers, up to the follower’s 
 })
 
 test('a leader sends consumers to the follower in their rack', async () => {
-  const selector = 'replica.selector.class=org.apache.kafka.common.replica.RackAwareReplicaSelector'
   await using cluster = await InspectableCluster.start(1, [selector, shortFetches])
   await cluster.startBroker(1, ['broker.rack=east'])
   await createTopic(cluster, 'orders', [0, 1])
@@ -158,4 +158,26 @@ test('a leader sends consumers to the follower in their rack', async () => {
   const fromWest = await fetched(cluster, 0, { ...options, rackId: 'west' })
   assert.equal(fromWest.preferredReadReplica, -1)
   assert.ok(fromWest.records!.length > 0)
+})
+
+test('with a selector, a lone record reaches consumers at followers before the followers’ fetches time out', async () => {
+  const endlessFetches = ['fetch.wait.max', 'lag.time.max', 'socket.timeout'].map(
+    key => `replica.${key}.ms=600000`,
+  )
+  await using cluster = await InspectableCluster.start(3, [selector, ...endlessFetches])
+  await createTopic(cluster, 'orders', [0, 1, 2])
+  for (let offset = 0; offset < 3; offset++) {
+    await send(cluster, 0, 'orders', 'a')
+    for (const follower of [1, 2]) {
+      const { highWatermark } = await fetched(cluster, follower, {
+        topic: 'orders',
+        offset,
+        version: 11,
+        maxWaitMs: 10_000,
+      })
+      assert.equal(highWatermark, offset + 1)
+    }
+  }
+  const { totalFetchRequests } = cluster.brokers.get(0)!.replicas.partition('orders', 0)!.traffic
+  assert.ok(totalFetchRequests <= 20, `the followers have fetched ${totalFetchRequests} times`)
 })

@@ -139,7 +139,7 @@ function mustWait(
   if (fetched.length === 0 && (session?.size ?? 0) === 0) return false
   let sizeBytes = 0
   for (const one of fetched) {
-    if (one.isSettled) return false
+    if (one.isSettled || one.owesHighWatermark) return false
     sizeBytes += one.sizeBytes
   }
   return sizeBytes < minBytes

@@ -85,8 +85,7 @@ export class FetchedPartition {
       this.#errorCode = errorCode.INCONSISTENT_TOPIC_ID
     if (this.#errorCode !== errorCode.NONE) return
     if (replicaId >= 0) this.#noteFollower(partition)
-    else if (!needsLeader && broker.settings.values['replica.selector.class'] !== null)
-      this.#sendToItsRack(partition)
+    else if (!needsLeader && this.#hasSelector) this.#sendToItsRack(partition)
   }
 
   #noteFollower(partition: Partition): void {
@@ -175,12 +174,27 @@ export class FetchedPartition {
     return this.#sizeBytes === 0 && !this.isSettled && this.#end <= this.from.fetchOffset
   }
 
+  /**
+   * Whether the reader is a follower whose own consumers are waiting for a new high watermark. Without a session, nothing shows what
+   * it already knows.
+   */
+  get owesHighWatermark(): boolean {
+    const { lastHighWatermark } = this.from
+    if (this.#reader.replicaId < 0 || this.partition === null || lastHighWatermark < 0) return false
+    return this.partition.highWatermark > lastHighWatermark && this.#hasSelector
+  }
+
+  get #hasSelector(): boolean {
+    return this.#broker.settings.values['replica.selector.class'] !== null
+  }
+
   /** Whether there are more records than at the last attempt, or another leader. */
   get hasMoved(): boolean {
     const { partition, from } = this
     if (partition === null) return false
     return (
       this.#remote?.isReady === true ||
+      this.owesHighWatermark ||
       this.#end > Math.max(this.#seenEnd, from.fetchOffset) ||
       partition.leaderEpoch !== this.#seenEpoch ||
       (this.#reader.needsLeader && !partition.isLeader)
