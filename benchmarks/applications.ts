@@ -70,7 +70,7 @@ export function applicationLoad(servers: Servers, program: LineProgram, codec: s
   }
 }
 
-function warm(servers: Servers, name: string, load: Load, { warmUpSeconds }: Options): Promise<void> {
+export function warm(servers: Servers, name: string, load: Load, { warmUpSeconds }: Options): Promise<void> {
   const second = async () => {
     const { cpu, records } = await load(warmUpRate, 1)
     return { cpu: cpu * 1e6, requests: records }
@@ -78,7 +78,7 @@ function warm(servers: Servers, name: string, load: Load, { warmUpSeconds }: Opt
   return warmUp(servers, name, second, warmUpSeconds)
 }
 
-async function measure(name: string, load: Load): Promise<Figure[]> {
+export async function measure(name: string, load: Load): Promise<Figure[]> {
   const { cpu, seconds, p50Ms, p99Ms } = await load(steadyRate, secondsPerTurn)
   return [
     less(`${name}, ${steadyRate} records/s: CPU`, 'cores', cpu / seconds),

@@ -18,8 +18,8 @@
 #include <stddef.h>
 #include <sys/epoll.h>
 
-enum { PRODUCE = 0, FETCH = 1, METADATA = 3, VALUE = 100, MAX_WINDOW = 64, MAX_PARTITIONS = 64, OUT_OF_RANGE = 1 };
-enum { MAX_HEAD = 512, MAX_ANSWER = 4096 };
+enum { PRODUCE = 0, FETCH = 1, METADATA = 3, VALUE = 100, MAX_WINDOW = 64, MAX_PARTITIONS = 128, OUT_OF_RANGE = 1 };
+enum { MAX_HEAD = 512, MAX_ANSWER = 8192 };
 
 struct connection {
   door broker;

@@ -1,6 +1,8 @@
+import type { NewTopic } from '@vivarium/kafka-client'
 import { compareApplications } from './applications.ts'
 import { compareColdReads } from './cold-reads.ts'
 import { type Codec, compressedBatch } from './compressed-batch.ts'
+import { compareConsumers } from './consumers.ts'
 import { compareFailovers } from './failover.ts'
 import { compareWithJavasTools, javaWorkloads } from './java-tools.ts'
 import { compileTlsLoad, runLoadProgram } from './load-program.ts'
@@ -22,6 +24,8 @@ interface Load {
   hasTls?: boolean
   /** Number of partitions without traffic that are created first. */
   idlePartitions?: number
+  /** A topic for this load alone. */
+  topic?: NewTopic
 }
 
 interface Loaded {
@@ -78,6 +82,21 @@ const replicatedLoads = produceLoads
 const replicated = replicatedLoads[0]!
 const amongFew: Load = { ...replicated, name: 'write, 50 partitions', idlePartitions: 50 - 2 * partitions }
 const amongMany: Load = { ...replicated, name: 'write, 5,000 partitions', idlePartitions: 4950 }
+/** With `flush.messages=1`, each replica syncs before it acknowledges. */
+const fsyncLoads = [12, 100].flatMap(partitions =>
+  ['off', 'on'].map(
+    (fsync): Load => ({
+      ...replicated,
+      name: `three brokers, ${partitions} partitions, fsync ${fsync}`,
+      connections: partitions,
+      topic: {
+        name: `fsync-${fsync}-${partitions}`,
+        partitions,
+        configs: fsync === 'on' ? { 'flush.messages': '1' } : {},
+      },
+    }),
+  ),
+)
 
 const transactions = 'transactions of one record'
 /** Each producer runs one transaction after another. */
@@ -105,12 +124,13 @@ export async function measure(options: Options): Promise<Record<Kind, Figure[]>>
   await compare(
     figures,
     { ...options, brokers: 3, acks: -1 },
-    replicatedLoads.filter(load => isWanted(load) || (usesJava && load === replicated)),
+    [...replicatedLoads, ...fsyncLoads].filter(load => isWanted(load) || (usesJava && load === replicated)),
     async (servers, ports) => {
       if (usesJava) await compareWithJavasTools(figures, servers, ports, { rounds, only })
     },
   )
   await compareApplications(figures, options)
+  await compareConsumers(figures, options)
   await compareColdReads(figures, options)
   await compareFailovers(figures, options)
   await compareManyPartitions(figures, options)
@@ -180,7 +200,7 @@ async function compare(
     const { op, batchBytes, codec, maxBytes, connections, hasTls } = what
     const batch = codec === undefined ? batchBytes : compressedBatch(codec, batchBytes)
     const [limit, window] = op === 'produce' ? [acks, produceWindow] : [maxBytes!, 1]
-    const topic = op === 'produce' ? 'produced' : 'fetched'
+    const topic = what.topic?.name ?? (op === 'produce' ? 'produced' : 'fetched')
     const port = ports[kind][hasTls ? 'tls' : 'plain']
     const args = [port, topic, op, batch, limit, connections, window, seconds]
     const program = hasTls ? 'kafka-load-tls' : 'kafka-load'
@@ -199,6 +219,7 @@ async function compare(
   }
   for (const what of loads) {
     for (const kind of kinds) {
+      if (what.topic !== undefined) await create(ports[kind].plain, brokers, [what.topic])
       if (what.idlePartitions !== undefined)
         await create(ports[kind].plain, brokers, [
           { name: `idle-${what.idlePartitions}`, partitions: what.idlePartitions },

@@ -33,7 +33,7 @@ const kafkaSections: readonly (readonly [RegExp, string])[] = [
   [/^transactions|^commit/, 'transactions'],
   [/three brokers/, 'replication'],
   [/^produce|one broker/, 'produce'],
-  [/^fetch|^cold/, 'fetch'],
+  [/^fetch|^cold|^fan-out|^lone/, 'fetch'],
   [/^many partitions/, 'many partitions'],
   [/^/, 'application loads'],
 ]
@@ -63,8 +63,8 @@ All figures come from ${run.machine}.
 - \`npm run bench -- SUITE\` measures a suite: the first word of a heading, in lower case. \`--only TEXT\` picks the rows whose name contains the
   text, and \`--save\` updates this page.
 - The sides run in turn on the same machine, which also runs the load generators. Each value is the median of all rounds. \`ratio\` is
-  Vivarium's value divided by Apache's: the median of the ratios of all rounds.
-- The summary gives the range over all variants of a workload. Its ratios are those of the printed values, and bold where Apache wins a variant.
+  Vivarium's value divided by Apache's. Where parentheses follow, they give the lowest and the highest ratio of a round.
+- The summary gives the range over all variants of a workload. Its ratios are bold where Apache wins a variant.
 - In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time,
   unless a row names a shorter warm-up.
 - Rows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.

@@ -50,8 +50,10 @@ export interface Row {
   unit: string
   /** The median of each side. */
   values: Readonly<Record<string, number>>
-  /** Median of the rounds' ratios: Vivarium's value to the best other side's. NaN if only Vivarium was measured. */
+  /** Vivarium's median divided by the best other side's. NaN if only Vivarium was measured. */
   ratio: number
+  /** The same for each round. */
+  ratios: readonly number[]
   isMoreBetter: boolean
 }
 
@@ -72,11 +74,15 @@ export function summarise(figures: Figures): Row[] {
     const ratios = Object.fromEntries(sides).ours!.map(
       ({ value }, round) => value / best(...rivals.map(([, list]) => list[round]!.value)),
     )
+    const values = Object.fromEntries(
+      sides.map(([side, list]) => [side, median(list.map(({ value }) => value))]),
+    )
     return {
       workload,
       unit,
-      values: Object.fromEntries(sides.map(([side, list]) => [side, median(list.map(({ value }) => value))])),
-      ratio: rivals.length === 0 ? Number.NaN : median(ratios),
+      values,
+      ratio: rivals.length === 0 ? Number.NaN : values.ours! / best(...rivals.map(([side]) => values[side]!)),
+      ratios,
       isMoreBetter,
     }
   })
@@ -125,9 +131,14 @@ export function machine(): string {
   return `${cpus().length} cores (${cpus()[0]!.model.trim()}), ${memory} GiB, Linux ${release()}; Node ${process.versions.node}; ${java}; Apache ZooKeeper 3.9.3, Apache Kafka 3.9.1`
 }
 
-function cells({ workload, unit, values, ratio, isMoreBetter }: Row, sides: readonly string[]): string[] {
+function cells(
+  { workload, unit, values, ratio, ratios, isMoreBetter }: Row,
+  sides: readonly string[],
+): string[] {
   const columns = sides.map(side => (values[side] === undefined ? '' : short(values[side])))
-  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x` : ''
+  const spread =
+    ratios.length > 1 ? ` (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)})` : ''
+  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x${spread}` : ''
   return [workload, unit, ...columns, times, isMoreBetter ? 'more' : 'less']
 }
 

@@ -106,7 +106,11 @@ export class Servers implements AsyncDisposable {
   }
 
   /** Starts brokers. Resolves when all accept connections. */
-  async startBrokers(count: number, zookeeperPorts: readonly number[]): Promise<BrokerPorts[]> {
+  async startBrokers(
+    count: number,
+    zookeeperPorts: readonly number[],
+    settingsOf: (id: number) => string[] = () => [],
+  ): Promise<BrokerPorts[]> {
     const free = await freePorts(2 * count)
     const ports = Array.from({ length: count }, (_, id) => ({ plain: free[id]!, tls: free[count + id]! }))
     const keyStore = join(this.#folder, 'broker.pem')
@@ -127,6 +131,7 @@ export class Servers implements AsyncDisposable {
         `transaction.state.log.min.isr=${Math.min(count, 2)}`,
         `min.insync.replicas=${Math.min(count, 2)}`,
         ...(this.#deletesSoon ? shortRetention : []),
+        ...settingsOf(id),
       ]
       writeFileSync(this.#configuration(`broker-${id}`), `${lines.join('\n')}\n`)
       this.startBroker(id)

@@ -1,8 +1,8 @@
-// An application's load, with franz-go: four producers write keyed records of 1 KB while a group reads along.
+// An application's load, with franz-go: producers write keyed records of 1 KB while groups read along.
 //
-//	application-load bootstrap topic
+//	application-load [-producers 4] [-groups 1] [-rack name] bootstrap topic
 //
-// Prints "ready" when the group reads. Then each line "codec records/s seconds" on stdin causes a run, and a line of JSON about it.
+// Prints "ready" when all groups read. Then each line "codec records/s seconds" on stdin causes a run, and a line of JSON about it.
 package main
 
 import (
@@ -10,6 +10,7 @@ import (
 	"context"
 	"encoding/binary"
 	"encoding/json"
+	"flag"
 	"fmt"
 	"log"
 	"math/rand"
@@ -22,10 +23,15 @@ import (
 )
 
 const (
-	producerCount = 4
-	recordBytes   = 1000
+	recordBytes = 1000
 	// Records that have not arrived this long after a run count as lost.
 	drainTimeout = 60 * time.Second
+)
+
+var (
+	producerCount = flag.Int("producers", 4, "number of producers")
+	groupCount    = flag.Int("groups", 1, "number of consumer groups")
+	rack          = flag.String("rack", "", "the consumers' rack")
 )
 
 var codecs = map[string]kgo.CompressionCodec{
@@ -40,11 +46,14 @@ var (
 )
 
 func main() {
-	bootstrap, topic := os.Args[1], os.Args[2]
-	go consume(bootstrap, topic)
+	flag.Parse()
+	bootstrap, topic := flag.Arg(0), flag.Arg(1)
+	for group := range *groupCount {
+		go consume(bootstrap, topic, fmt.Sprint(topic, "-", group))
+	}
 	producers := map[string][]*kgo.Client{}
 	produce := func(codec string, rate, seconds float64) result {
-		for len(producers[codec]) < producerCount {
+		for len(producers[codec]) < *producerCount {
 			producers[codec] = append(producers[codec], connect(bootstrap,
 				kgo.DefaultProduceTopic(topic), kgo.ProducerLinger(5*time.Millisecond), kgo.ProducerBatchCompression(codecs[codec])))
 		}
@@ -70,8 +79,8 @@ func connect(bootstrap string, options ...kgo.Opt) *kgo.Client {
 	return client
 }
 
-func consume(bootstrap, topic string) {
-	client := connect(bootstrap, kgo.ConsumerGroup(topic), kgo.ConsumeTopics(topic))
+func consume(bootstrap, topic, group string) {
+	client := connect(bootstrap, kgo.ConsumerGroup(group), kgo.ConsumeTopics(topic), kgo.Rack(*rack))
 	for {
 		fetches := client.PollFetches(context.Background())
 		fetches.EachError(func(_ string, partition int32, err error) { log.Printf("partition %d: %v", partition, err) })
@@ -102,15 +111,15 @@ func run(producers []*kgo.Client, rate, seconds float64) result {
 		value := slices.Clone(lines[from : from+recordBytes])
 		binary.BigEndian.PutUint64(value, uint64(due))
 		record := &kgo.Record{Key: fmt.Append(nil, rand.Int()), Value: value}
-		producers[i%producerCount].Produce(context.Background(), record, func(_ *kgo.Record, err error) {
+		producers[i%len(producers)].Produce(context.Background(), record, func(_ *kgo.Record, err error) {
 			if err != nil {
 				log.Fatal(err)
 			}
 		})
 	}
-	all := await(count)
+	all := await(count * *groupCount)
 	slices.Sort(all)
-	quantile := func(q float64) float64 { return all[int(q*float64(count-1))].Seconds() * 1000 }
+	quantile := func(q float64) float64 { return all[int(q*float64(len(all)-1))].Seconds() * 1000 }
 	return result{count, (time.Since(began) - start).Seconds(), quantile(0.5), quantile(0.99)}
 }
 
