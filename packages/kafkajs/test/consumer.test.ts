@@ -245,3 +245,26 @@ test('offsets that a transaction has committed are no longer uncommitted, and a 
   await assert.rejects(transactional.transaction(), { message: /is disconnecting/, retriable: false })
   await disconnecting
 })
+
+test('without autoCommit, a consumer that starts at the end commits nothing', async t => {
+  const { topic, producer, subscribe, committed } = await scene(t)
+  const consumer = await subscribe({}, false)
+  let count = 0
+  await consumer.run({ autoCommit: false, eachMessage: async () => void count++ })
+  await waitFor(() => producer.send({ topic, messages: numbered(1) }).then(() => count > 0))
+  await consumer.stop()
+  assert.deepEqual(await committed(), ['-1'])
+})
+
+test('a seek before the first assignment wins over the committed offset', async t => {
+  const { topic, producer, admin, subscribe } = await scene(t)
+  await producer.send({ topic, messages: numbered(5) })
+  await admin.setOffsets({ groupId: topic, topic, partitions: [{ partition: 0, offset: '1' }] })
+  const consumer = await subscribe()
+  const seen: string[] = []
+  const running = consumer.run({ eachMessage: async ({ message }) => void seen.push(message.offset) })
+  consumer.seek({ topic, partition: 0, offset: '3' })
+  await running
+  await waitFor(() => seen.includes('4'))
+  assert.deepEqual(seen, ['3', '4'])
+})
