@@ -1,5 +1,6 @@
 import { arch, homedir, hostname, platform, release, userInfo } from 'node:os'
 import { type Disk, type Metric, prometheusText } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import type { ClientConnection } from '../clients/connection.ts'
 import type { Peer } from '../members/configuration.ts'
 import type { ServerSettings } from '../settings.ts'
@@ -163,9 +164,7 @@ export class ServerView implements AdminView {
       const offsetMs = Date.now() - performance.now()
       for (const session of role.tracker.all()) {
         const at = Math.round(offsetMs + session.expiresAtMs)
-        const together = expiring.get(at)
-        if (together === undefined) expiring.set(at, [session.id])
-        else together.push(session.id)
+        pushTo(expiring, at, session.id)
       }
     }
     return { expiring, sessions: database.sessions, ephemerals: database.tree.ephemerals, connections }

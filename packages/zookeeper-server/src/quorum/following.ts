@@ -1,5 +1,6 @@
 import { MalformedBytesError } from '@vivarium/bytes'
 import { assert, backoff, Fifo, formatAddress, type Quantiles, sleep } from '@vivarium/platform'
+import { pushTo } from '@vivarium/platform/internal/base'
 import { Learner, LearnerError, type Sid, type Work } from '@vivarium/zab'
 import { encode, formatZxid, learnerInfo, packetType, type QuorumPacket } from '@vivarium/zookeeper-protocol'
 import { type Configuration, configurationIn, parseConfiguration } from '../members/configuration.ts'
@@ -358,9 +359,7 @@ export class Following implements Upstream, LogListener {
   }
 
   revalidate(id: bigint, timeoutMs: number, onAnswer: (isAlive: boolean) => void): void {
-    const asked = this.#revalidations.get(id)
-    if (asked === undefined) this.#revalidations.set(id, [onAnswer])
-    else asked.push(onAnswer)
+    pushTo(this.#revalidations, id, onAnswer)
     const data = Buffer.alloc(12)
     data.writeBigInt64BE(id, 0)
     data.writeInt32BE(timeoutMs, 8)

@@ -7,7 +7,7 @@ import type { LogFile, LogFiles } from '../../monitoring/log-files.ts'
 /** Reads log files from the disk of this machine. */
 export const nodeLogFiles: LogFiles = {
   open: async path => {
-    const handle = await orNull(open(path, 'r'))
+    const handle = await open(path, 'r').catch(nullIfMissing)
     if (handle === null) return null
     // On Windows, a number would drop the bits in which neighbouring files differ.
     const { ino } = await handle.stat({ bigint: true })
@@ -20,13 +20,13 @@ export const nodeLogFiles: LogFiles = {
     return file
   },
   rotated: async path => {
-    const names = (await orNull(readdir(dirname(path)))) ?? []
+    const names = (await readdir(dirname(path)).catch(nullIfMissing)) ?? []
     const own = basename(path)
     // Compressed files are skipped: their entries were read before the compression, or are lost.
     const siblings = names.filter(n => n !== own && n.startsWith(own) && !/\.(gz|zip|zst|bz2|xz)$/.test(n))
     const found: { path: string; changedMs: number }[] = []
     for (const name of siblings) {
-      const details = await orNull(stat(join(dirname(path), name)))
+      const details = await stat(join(dirname(path), name)).catch(nullIfMissing)
       if (details?.isFile()) found.push({ path: join(dirname(path), name), changedMs: details.mtimeMs })
     }
     return found.sort((a, b) => a.changedMs - b.changedMs).map(f => f.path)
@@ -47,13 +47,9 @@ export const nodeLogFiles: LogFiles = {
     }
   },
   disk: async path => {
-    const disk = await orNull(statfs(path))
+    const disk = await statfs(path).catch(nullIfMissing)
     return disk === null
       ? null
       : { totalBytes: disk.blocks * disk.bsize, freeBytes: disk.bavail * disk.bsize }
   },
-}
-
-async function orNull<T>(result: Promise<T>): Promise<T | null> {
-  return result.catch(nullIfMissing)
 }
