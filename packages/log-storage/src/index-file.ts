@@ -1,8 +1,12 @@
 import type { Disk, DiskFile } from '@vivarium/platform'
+import { partitionPoint } from '@vivarium/platform/internal/base'
 import { readIfPresent } from './checkpoint-file.ts'
 
 const pageBytes = 4096
 const noEntries = Buffer.alloc(0)
+
+/** Consecutive entries in memory, beginning with the one at index `first`. */
+type Run = { bytes: Buffer; first: number }
 
 /** Caches the most recently read pages of index files, for all logs of a directory. */
 export class PageCache {
@@ -125,23 +129,20 @@ export class IndexFile {
 
   /** Returns an entry, which is valid until the next change. */
   async entry(index: number): Promise<Buffer> {
-    const entryBytes = this.#entryBytes
-    if (index >= this.#storedCount) {
-      const at = (index - this.#storedCount) * entryBytes
-      return this.#waiting.subarray(at, at + entryBytes)
-    }
-    const page = Math.floor(index / this.#entriesPerPage)
-    const at = (index % this.#entriesPerPage) * entryBytes
-    const key = this.#firstKey + page
-    let bytes = this.#cache.get(key)
-    if (bytes === undefined || bytes.length < at + entryBytes) {
-      bytes = await this.#readPage(page)
-      this.#cache.put(key, bytes)
-    }
-    return bytes.subarray(at, at + entryBytes)
+    const { bytes, first } = this.#cachedRun(index) ?? (await this.#readRun(index))
+    return bytes.subarray((index - first) * this.#entryBytes, (index - first + 1) * this.#entryBytes)
   }
 
-  async #readPage(page: number): Promise<Buffer> {
+  #cachedRun(index: number): Run | null {
+    if (index >= this.#storedCount) return { bytes: this.#waiting, first: this.#storedCount }
+    const page = Math.floor(index / this.#entriesPerPage)
+    const first = page * this.#entriesPerPage
+    const bytes = this.#cache.get(this.#firstKey + page)
+    return bytes !== undefined && (index - first) * this.#entryBytes < bytes.length ? { bytes, first } : null
+  }
+
+  async #readRun(index: number): Promise<Run> {
+    const page = Math.floor(index / this.#entriesPerPage)
     const first = page * this.#entriesPerPage
     const count = Math.min(this.#entriesPerPage, this.#storedCount - first)
     const bytes = Buffer.alloc(count * this.#entryBytes)
@@ -151,7 +152,8 @@ export class IndexFile {
     } finally {
       await file.release()
     }
-    return bytes
+    this.#cache.put(this.#firstKey + page, bytes)
+    return { bytes, first }
   }
 
   /** @internal Returns all entries, past the cache; null if the file has lost some. */
@@ -176,14 +178,18 @@ export class IndexFile {
     await pin?.release()
   }
 
-  /** Counts the entries at the start for which `isBefore` holds. */
-  async countWhile(isBefore: (entry: Buffer) => boolean): Promise<number> {
+  /** Counts the entries at the start for which `isBefore` holds. Each fetch does this, so it yields only to read a page. */
+  async countWhile(isBefore: (bytes: Buffer, at: number) => boolean): Promise<number> {
+    const entryBytes = this.#entryBytes
     let low = 0
-    let high = this.count
-    while (low < high) {
+    for (let high = this.count; low < high; ) {
       const middle = (low + high) >>> 1
-      if (isBefore(await this.entry(middle))) low = middle + 1
-      else high = middle
+      const { bytes, first } = this.#cachedRun(middle) ?? (await this.#readRun(middle))
+      const length = Math.min(high - first, bytes.length / entryBytes)
+      const found = partitionPoint(length, i => isBefore(bytes, i * entryBytes))
+      if (found === 0) high = first
+      else if (found === length) low = Math.max(middle + 1, first + length)
+      else return first + found
     }
     return low
   }

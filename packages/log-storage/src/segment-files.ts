@@ -370,7 +370,7 @@ export class SegmentFiles {
   /** Returns the first record at or after `fromOffset` that is not older than `timestampMs`. The caller must hold the segment. */
   async findTimestamp(timestampMs: number, fromOffset: number): Promise<TimestampedOffset | null> {
     if (this.info.largestTimestampMs < timestampMs) return null
-    const older = await this.#times.countWhile(entry => Number(entry.readBigInt64BE(0)) < timestampMs)
+    const older = await this.#times.countWhile((bytes, at) => Number(bytes.readBigInt64BE(at)) < timestampMs)
     const begin = older === 0 ? 0 : (await this.#times.entry(older - 1)).readInt32BE(8)
     let found: TimestampedOffset | null = null
     await this.scan(Math.max(fromOffset, this.info.baseOffset + begin), batch => {
@@ -412,10 +412,12 @@ export class SegmentFiles {
       return end
     })
     const relativeOffset = offset - info.baseOffset
-    this.#offsets.truncateTo(await this.#offsets.countWhile(entry => entry.readInt32BE(4) < end))
-    this.#times.truncateTo(await this.#times.countWhile(entry => entry.readInt32BE(8) < relativeOffset))
+    this.#offsets.truncateTo(await this.#offsets.countWhile((bytes, at) => bytes.readInt32BE(at + 4) < end))
+    this.#times.truncateTo(
+      await this.#times.countWhile((bytes, at) => bytes.readInt32BE(at + 8) < relativeOffset),
+    )
     this.#aborted.truncateTo(
-      await this.#aborted.countWhile(entry => Number(entry.readBigInt64BE(18)) < offset),
+      await this.#aborted.countWhile((bytes, at) => Number(bytes.readBigInt64BE(at + 18)) < offset),
     )
     await this.storeIndexes({ isDurable: false })
     const shortened = await SegmentFiles.load(

@@ -93,7 +93,7 @@ export class WrittenBatches {
 
   /** Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is later. */
   async #lastBoundary(position: number, max: number): Promise<number> {
-    const count = await this.#offsets.countWhile(entry => entry.readInt32BE(4) <= max)
+    const count = await this.#offsets.countWhile((bytes, at) => bytes.readInt32BE(at + 4) <= max)
     const indexed = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
     if (indexed > position) return indexed
     let isFirst = true
@@ -147,7 +147,7 @@ export class WrittenBatches {
   /** Returns a position at or before the batch that holds `offset`. */
   async indexedPosition(offset: number): Promise<number> {
     const relativeOffset = offset - this.#baseOffset
-    const count = await this.#offsets.countWhile(entry => entry.readInt32BE(0) <= relativeOffset)
+    const count = await this.#offsets.countWhile((bytes, at) => bytes.readInt32BE(at) <= relativeOffset)
     const position = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
     // A damaged entry must not make the segment look empty.
     return position >= 0 && position <= this.#sizeBytes ? position : 0

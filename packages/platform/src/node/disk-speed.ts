@@ -1,3 +1,4 @@
+import { isInPageCache } from './page-cache.ts'
 import { systemCalls } from './system-calls.ts'
 
 /** Short file I/O that takes longer than this has probably waited for a disk. */
@@ -37,13 +38,20 @@ const reads = new ShortWork()
 const writes = new ShortWork()
 let countedDiskReads = 0
 
-export function mayReadInEventLoop(nowMs: number): boolean {
-  return reads.isQuick(nowMs)
-}
+/**
+ * Reads of up to this size run in the event loop, because most hit the page cache and finish sooner than another thread could
+ * start.
+ */
+export const smallReadBytes = 128 * 1024
 
-/** Whether some reader needs the disk, so that asking the page cache before each read is worth its system call. */
-export function hasColdReads(nowMs: number): boolean {
-  return reads.wasSlow(nowMs)
+/**
+ * Reads of old records must not block the event loop, nor may reads of recent ones queue behind them in the thread pool. For a small read,
+ * asking the page cache is worth its system calls only while some reader needs the disk.
+ */
+export function isQuickRead(descriptor: number, position: number, length: number): boolean {
+  const nowMs = performance.now()
+  if (length <= smallReadBytes && !reads.wasSlow(nowMs)) return true
+  return isInPageCache(descriptor, position, length) ?? reads.isQuick(nowMs)
 }
 
 /** Call it after each read in the event loop. */

@@ -13,17 +13,11 @@ import {
   writeFile,
 } from 'node:fs/promises'
 import { dirname } from 'node:path'
+import { nullIfMissing } from '../base/index.ts'
 import type { Disk, DiskFile } from '../disk.ts'
-import {
-  hasColdReads,
-  mayReadInEventLoop,
-  mayWriteInEventLoop,
-  noteRead,
-  writeInEventLoop,
-} from './disk-speed.ts'
+import { isQuickRead, mayWriteInEventLoop, noteRead, smallReadBytes, writeInEventLoop } from './disk-speed.ts'
 import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
-import { isInPageCache } from './page-cache.ts'
 import { maxOpenFiles } from './process-metrics.ts'
 import { nodeRandom } from './random.ts'
 import { syncInThread } from './sync-thread.ts'
@@ -32,12 +26,6 @@ import { isWindows, retryWhileBusy } from './windows.ts'
 // Importing node:fs as an ES module creates all its exports, which delays every start.
 const { read, readdirSync, readSync, statSync, writev, writevSync } = process.getBuiltinModule('node:fs')
 const { performance } = globalThis
-
-/**
- * Reads of up to this size run in the event loop, because most hit the page cache and finish sooner than another thread could
- * start.
- */
-const smallReadBytes = 128 * 1024
 
 /**
  * Writes of up to this size run in the event loop, too: the kernel copies them to the page cache sooner than another thread could start.
@@ -85,19 +73,22 @@ export const nodeDisk: Disk = {
   },
   rename: (from, to) => retryWhileBusy(() => rename(from, to)),
   remove: async path => {
-    await orNull(retryWhileBusy(() => unlink(path)))
+    await retryWhileBusy(() => unlink(path)).catch(nullIfMissing)
   },
   removeTree: path => rm(path, { force: true, recursive: true, maxRetries: isWindows ? 10 : 0 }),
   makeDirectory: async path => {
     await mkdir(path, { recursive: true })
   },
-  list: path => orNull(readdir(path).then(names => names.sort())),
+  list: path =>
+    readdir(path)
+      .then(names => names.sort())
+      .catch(nullIfMissing),
   stat: path =>
-    orNull(
-      stat(path).then(s => ({ sizeBytes: s.size, modifiedMs: s.mtimeMs, isDirectory: s.isDirectory() })),
-    ),
+    stat(path)
+      .then(s => ({ sizeBytes: s.size, modifiedMs: s.mtimeMs, isDirectory: s.isDirectory() }))
+      .catch(nullIfMissing),
   fileId: path => stat(path, { bigint: true }).then(({ dev, ino }) => `${dev}:${ino}`),
-  statAll: async folder => (await orNull(statAll(folder))) ?? new Map(),
+  statAll: async folder => (await statAll(folder).catch(nullIfMissing)) ?? new Map(),
   syncDirectory: async path => {
     // Windows cannot sync a directory (EPERM). NTFS journals directory changes itself.
     if (isWindows) return
@@ -189,10 +180,8 @@ export class NodeDiskFile implements DiskFile {
   async read(into: Uint8Array, position: number): Promise<number> {
     const { fd } = this.#handle
     const beganMs = performance.now()
-    // Reads of old records must not block the event loop, nor may reads of recent ones queue behind them in the thread pool.
-    const isQuick = () =>
-      !hasColdReads(beganMs) || (isInPageCache(fd, position, into.length) ?? mayReadInEventLoop(beganMs))
-    if (into.length > smallReadBytes || !isQuick()) return readInBackground(fd, into, position)
+    if (into.length > smallReadBytes || !isQuickRead(fd, position, into.length))
+      return readInBackground(fd, into, position)
     // A regular file returns a short read only at its end.
     const count = readSync(fd, into, 0, into.length, position)
     noteRead(beganMs)
@@ -268,13 +257,4 @@ function withoutFirst(buffers: readonly Uint8Array[], count: number): Uint8Array
   const left = buffers.slice(index)
   if (rest > 0) left[0] = left[0]!.subarray(rest)
   return left
-}
-
-async function orNull<T>(result: Promise<T>): Promise<T | null> {
-  try {
-    return await result
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return null
-    throw error
-  }
 }

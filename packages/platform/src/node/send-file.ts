@@ -1,6 +1,5 @@
 import { Semaphore } from '../semaphore.ts'
-import { mayReadInEventLoop, noteRead } from './disk-speed.ts'
-import { isInPageCache } from './page-cache.ts'
+import { isQuickRead, noteRead } from './disk-speed.ts'
 import { systemCalls } from './system-calls.ts'
 
 const { closeSync } = process.getBuiltinModule('node:fs')
@@ -29,8 +28,7 @@ const offset = new BigInt64Array(1)
 export function sendFile(socket: number, head: Uint8Array, file: Part): number {
   const calls = systemCalls()
   const isQuick = (sent: number) =>
-    isInPageCache(file.descriptor, file.position + sent, Math.min(pieceBytes, file.length - sent)) ??
-    mayReadInEventLoop(performance.now())
+    isQuickRead(file.descriptor, file.position + sent, Math.min(pieceBytes, file.length - sent))
   if (calls === null || !isQuick(0)) return 0
   const sentOfHead = sendHead(socket, head)
   if (sentOfHead < head.length) return sentOfHead

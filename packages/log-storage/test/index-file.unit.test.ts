@@ -1,0 +1,25 @@
+import assert from 'node:assert/strict'
+import { test } from 'node:test'
+import { World } from '@vivarium/simulator'
+import { IndexFile, PageCache } from '../src/index-file.ts'
+
+test('a search finds each entry, whether it is on disk, in a cached page that has since grown, or in memory', async () => {
+  const world = new World(1)
+  const index = new IndexFile(world.machine('broker').start().disk, new PageCache(3), '/index', 34)
+  const checkAll = async () => {
+    for (let wanted = 0; wanted <= index.count; wanted++) {
+      assert.equal(await index.countWhile((bytes, at) => bytes.readInt32BE(at) < wanted), wanted)
+      if (wanted < index.count) assert.equal((await index.entry(wanted)).readInt32BE(0), wanted)
+    }
+  }
+  const grow = async () => {
+    for (const count of [0, 1, 119, 120, 121, 500, 240, 300]) {
+      index.truncateTo(count)
+      while (index.count < count) index.add((bytes, at) => bytes.writeInt32BE(index.count, at))
+      await checkAll()
+      await index.store({ isDurable: false })
+      await checkAll()
+    }
+  }
+  await Promise.all([grow(), world.pass(3_600_000)])
+})
