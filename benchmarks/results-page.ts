@@ -22,8 +22,7 @@ const headlines: Readonly<Record<string, RegExp>> = {
   'Kafka fetches of 64 KB, 1 MB and cold history': /^(fetch, \d+ .B|cold history: read)$/,
   'Kafka fetches with TLS, 64 KB and 1 MB': /^fetch with TLS, \d+ .B$/,
   'commit of a transaction, median': /^commit, median$/,
-  'stall of writes after `kill -9` of a broker (after a hang or power loss: 18 s on both sides)':
-    /^failover, kill -9/,
+  'stall of writes after `kill -9` of a broker': /^failover, kill -9/,
 }
 
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
