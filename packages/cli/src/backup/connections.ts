@@ -33,10 +33,16 @@ export async function clusterIdOf({ cluster, zk, chroot }: Connections): Promise
   )
 }
 
+/** Creates a znode below `/admin`, with the ACL that the brokers gave that. */
+export function createAdminZnode({ zk, chroot }: Connections, path: string, data = ''): Promise<void> {
+  return zk.retry(async () => zk.createRecursive(path, data, (await zk.getAcl(`${chroot}/admin`)).acl))
+}
+
 /** Allows one backup or restore of a cluster at a time. */
-export function lockCluster({ zk, chroot }: Connections) {
-  const path = `${chroot}/admin/backup_lock`
-  return acquireLock(zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
+export async function lockCluster(connections: Connections) {
+  const path = `${connections.chroot}/admin/backup_lock`
+  await createAdminZnode(connections, path)
+  return acquireLock(connections.zk, path, { timeoutMs: lockTimeoutMs }).catch((error: Error) => {
     if (error.name !== 'TimeoutError') throw error
     throw new ToolError(`Another backup or restore of this cluster is running: it holds the lock ${path}`)
   })

@@ -3,7 +3,7 @@ import { BatchCursor, buildBatch } from '@vivarium/kafka-protocol'
 import { headerAt, restoreRecords, sealBatch, writeInt64 } from '@vivarium/kafka-protocol/internal'
 import { ToolError } from '../tool/tool-error.ts'
 import { atLeader, checked, ifMissing, inParallel } from './common.ts'
-import { type Connections, lockCluster } from './connections.ts'
+import { type Connections, createAdminZnode, lockCluster } from './connections.ts'
 import { type Backup, partitionsOf, sizeOf } from './format.ts'
 import { kindOf, restoreApplications, restoreEntities } from './kafka-znodes.ts'
 import { restorePositions } from './positions.ts'
@@ -55,7 +55,7 @@ export async function restoreBackup(
 
 /** Creates a topic that is closed to producers. One that an interrupted restore has opened again is complete. */
 async function prepareTopic(connections: Connections, backup: Backup, { source, target, action }: TopicPlan) {
-  const { cluster, zk, chroot, reporter } = connections
+  const { cluster, chroot, reporter } = connections
   const admin = new Admin(cluster)
   const resource = { type: 'topic', name: target.name } as const
   const configs: Record<string, string> = { ...target.configs, [gate]: '0' }
@@ -82,7 +82,7 @@ async function prepareTopic(connections: Connections, backup: Backup, { source, 
       `A client has just written to topic ${target.name}. Fix: stop it, delete the topic, and restore again`,
     )
   }
-  await zk.retry(() => zk.createRecursive(restorePath(chroot, found.topicId), originOf(backup, source)))
+  await createAdminZnode(connections, restorePath(chroot, found.topicId), originOf(backup, source))
   return { ...prepared, isClosed: true }
 }
 

@@ -5,7 +5,7 @@ import { segmentOfManifest } from '@vivarium/log-storage/internal'
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import { ToolError } from '../tool/tool-error.ts'
 import { inParallel } from './common.ts'
-import { type Connections, clusterIdOf, lockCluster } from './connections.ts'
+import { type Connections, clusterIdOf, createAdminZnode, lockCluster } from './connections.ts'
 import { takeCut } from './cut.ts'
 import { type Backup, partitionsOf, sizeOf } from './format.ts'
 import { isSaved } from './kafka-znodes.ts'
@@ -60,7 +60,7 @@ export async function takeBackup(
   const backup: Backup = { id, clusterId, timeMs, chroot, znodes, topics }
   await checkLock()
   await repository.commit(backup)
-  await zk.retry(() => zk.createRecursive(chroot + lastBackupPath))
+  await createAdminZnode(connections, chroot + lastBackupPath)
   await zk.retry(() => zk.setData(chroot + lastBackupPath, String(timeMs)))
   return { backup, copiedBytes, pruned: await repository.prune(isExpired, checkLock) }
 }

@@ -289,3 +289,17 @@ test('backups give the history of a znode, and restoring the root leaves the bro
   )
   assert.equal(String((await source.zk.getData('/config/shop')).data), 'own')
 })
+
+test('the znodes of backups and restores are as protected as the brokers’ own', async t => {
+  await using site = await open()
+  const directory = await mkdtemp(join(tmpdir(), 'backup-'))
+  t.after(() => rm(directory, { recursive: true }))
+  await using zk = await ZooKeeper.connect(site.servers.zookeeperConnect)
+  const acl = [{ perms: 31, id: { scheme: 'ip', id: '127.0.0.1' } }]
+  await zk.setAcl('/admin', acl)
+  await site.servers.createTopic('a')
+  ok(await site.run('backup', directory))
+  ok(await site.run('restore', directory, '--topic a --to b --execute'))
+  for (const name of ['backup_lock', 'last_backup', 'restores'])
+    assert.deepEqual((await zk.getAcl(`/admin/${name}`)).acl, acl, name)
+})
