@@ -271,7 +271,8 @@ test('every package has a README, and no source file is too long', () => {
     assert.ok(existsSync(`packages/${name}/README.md`), `packages/${name}/README.md`)
   for (const path of sources) {
     const lines = textOf.get(path)!.split('\n').length
-    assert.ok(lines <= 650, `${path} has ${lines} lines: split it`)
+    const isTable = path.endsWith('keys.ts')
+    assert.ok(lines <= (isTable ? 650 : 500), `${path} has ${lines} lines: split it`)
   }
 })
 

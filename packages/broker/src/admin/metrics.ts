@@ -53,8 +53,8 @@ export const brokerMetrics: readonly BrokerMetric[] = [
   traffic('failedFetchRequests', 'Partitions that a fetch could not read.'),
   traffic('produceMessageConversions', 'Batches from old producers that had to be up-converted.'),
   traffic('fetchMessageConversions', 'Fetches from old consumers whose records had to be down-converted.'),
-  counter('vivarium_topic_acknowledged_batches_total', 'Batches that were acknowledged to producers. Not in Apache Kafka.', m => byTopic(m, 'acknowledgedBatches')),
-  counter('vivarium_topic_acknowledge_seconds_total', 'Total time from the start of an append to its acknowledgement. Not in Apache Kafka.', m => byTopic(m, 'acknowledgeTimeMs', 0.001)),
+  counter('vivarium_topic_acknowledged_batches_total', 'Batches that were acknowledged to producers. Not in Apache Kafka.', m => topicSamples(m, 'acknowledgedBatches')),
+  counter('vivarium_topic_acknowledge_seconds_total', 'Total time from the start of an append to its acknowledgement. Not in Apache Kafka.', m => topicSamples(m, 'acknowledgeTimeMs', 0.001)),
 
   // ---- Partitions and replicas ----
   count('kafka_server_replicamanager_partitioncount', 'Partitions with a replica on this broker.', () => true),
@@ -186,12 +186,15 @@ function meter(name: string, about: string, read: Read): BrokerMetric {
 function traffic(field: TrafficField, about: string): BrokerMetric {
   return meter(`kafka_server_brokertopicmetrics_${field.toLowerCase()}`, about, function* ({ broker }) {
     yield [{}, broker.metrics.traffic.total(field)]
-    for (const [topic, value] of broker.metrics.traffic.byTopic(field)) yield [{ topic }, value]
+    for (const [topic, value] of broker.metrics.traffic.topicSamples(field)) yield [{ topic }, value]
   })
 }
 
-function byTopic({ broker }: Metered, field: TrafficField, factor = 1): Sample[] {
-  return Array.from(broker.metrics.traffic.byTopic(field), ([topic, value]) => [{ topic }, value * factor])
+function topicSamples({ broker }: Metered, field: TrafficField, factor = 1): Sample[] {
+  return Array.from(broker.metrics.traffic.topicSamples(field), ([topic, value]) => [
+    { topic },
+    value * factor,
+  ])
 }
 
 function count(

@@ -3,7 +3,7 @@ import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Partition } from './partition.ts'
 
 /** Groups a list for a request: one entry for each topic, in the order in which they first appear. */
-export function byTopic<T, R>(
+export function byTopicId<T, R>(
   list: readonly T[],
   partitionOf: (one: T) => Partition,
   itemOf: (one: T) => R,

@@ -3,7 +3,7 @@ import { background, type Clock, type Log, sleep } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
-import { byTopic } from './by-topic.ts'
+import { byTopicId } from './by-topic-id.ts'
 import type { Partition } from './partition.ts'
 
 /** Backoff before a proposal is retried. */
@@ -154,7 +154,7 @@ export class IsrChanges {
   }
 
   #topicsOf(proposals: readonly Proposal[], version: number) {
-    const topics = byTopic(
+    const topics = byTopicId(
       proposals,
       ({ partition }) => partition,
       ({ partition, isr, leaderEpoch, partitionEpoch }) => ({

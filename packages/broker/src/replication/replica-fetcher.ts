@@ -11,7 +11,7 @@ import { LogError, type RemotePart } from '@vivarium/log-storage'
 import { background, backoff, type Clock, type Log } from '@vivarium/platform'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { Release } from '../requests/block-pool.ts'
-import { byTopic } from './by-topic.ts'
+import { byTopicId } from './by-topic-id.ts'
 import { FetchPlan, type FollowedPartition, type PlannedFetch } from './fetch-plan.ts'
 import { hasSpace, hasSpaceFor, plausibleBatches } from './fetched-batches.ts'
 import type { Partition } from './partition.ts'
@@ -193,12 +193,12 @@ export class ReplicaFetcher {
         maxBytes,
         sessionId: planned.sessionId,
         sessionEpoch: planned.sessionEpoch,
-        topics: byTopic(
+        topics: byTopicId(
           planned.named,
           ({ partition }) => partition,
           one => this.#positionOf(one),
         ),
-        forgottenTopicsData: byTopic(
+        forgottenTopicsData: byTopicId(
           planned.forgotten,
           one => one,
           ({ partition }) => partition,

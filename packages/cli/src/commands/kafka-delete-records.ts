@@ -7,9 +7,9 @@ import {
 } from '@vivarium/kafka-client'
 import { offsetsOf } from '@vivarium/kafka-client/internal'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { partitionsIn, repeated } from '../kafka-tools/json-file.ts'
-import { partitionName } from '../kafka-tools/offsets.ts'
 import { javaError } from '../kafka-tools/server-error.ts'
 import { ToolError, tool } from '../tool/tool.ts'
 

@@ -1,5 +1,6 @@
 import { internalTopics } from '@vivarium/broker/metadata'
 import type { TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { metadataOf } from '../kafka-tools/cluster.ts'
 import {
@@ -10,7 +11,6 @@ import {
   latestTiered,
   maxTimestamp,
   offsetsAt,
-  partitionName,
   partitionsOf,
 } from '../kafka-tools/offsets.ts'
 import { topicFilter } from '../kafka-tools/topic-names.ts'

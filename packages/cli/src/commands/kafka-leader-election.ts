@@ -1,7 +1,7 @@
 import { Admin, errorCodes, type TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { partitionsIn, repeated } from '../kafka-tools/json-file.ts'
-import { partitionName } from '../kafka-tools/offsets.ts'
 import { javaError } from '../kafka-tools/server-error.ts'
 import { UsageError } from '../tool/options.ts'
 import { type Given, ToolError, tool } from '../tool/tool.ts'

@@ -1,10 +1,10 @@
 // The parts that kafka-consumer-groups and kafka-share-groups share.
 import type { PartitionOffset } from '@vivarium/kafka-client'
+import { splitList } from '@vivarium/platform/internal/base'
 import { UsageError } from '../tool/options.ts'
 import type { Output } from '../tool/output.ts'
 import { clusterOptions } from './client-properties.ts'
 import { row } from './table.ts'
-import { splitList } from './words.ts'
 
 export const actions = ['list', 'describe', 'delete', 'reset-offsets', 'delete-offsets'] as const
 

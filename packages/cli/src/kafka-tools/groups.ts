@@ -6,8 +6,9 @@ import {
   PartitionsError,
   type TopicPartition,
 } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { ToolError } from '../tool/tool.ts'
-import { byTopicAndPartition, partitionName } from './offsets.ts'
+import { byTopicAndPartition } from './offsets.ts'
 import { rejectionOf } from './server-error.ts'
 
 export interface ListedGroup {

@@ -1,8 +1,9 @@
 import type { Cluster, PartitionOffset, TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { splitLines } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import { UsageError } from '../tool/options.ts'
-import { earliest, latest, offsetsAt, partitionName } from './offsets.ts'
+import { earliest, latest, offsetsAt } from './offsets.ts'
 
 /** The new offsets of a group. */
 export type ResetTarget =

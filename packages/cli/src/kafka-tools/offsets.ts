@@ -1,5 +1,6 @@
 import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { ToolError } from '../tool/tool.ts'
 import { metadataOf } from './cluster.ts'
 import { check } from './server-error.ts'
@@ -10,10 +11,6 @@ export const earliest = -2
 export const maxTimestamp = -3
 export const earliestLocal = -4
 export const latestTiered = -5
-
-export function partitionName({ topic, partition }: TopicPartition): string {
-  return `${topic}-${partition}`
-}
 
 /** Lists all partitions of the topics, in order. Throws if a topic does not exist. */
 export async function partitionsOf(cluster: Cluster, topics: readonly string[]): Promise<TopicPartition[]> {

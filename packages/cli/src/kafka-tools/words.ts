@@ -19,5 +19,3 @@ export async function namedPartitions(cluster: Cluster, words: readonly string[]
   }
   return partitions.sort(byTopicAndPartition)
 }
-
-export { splitList } from '@vivarium/platform/internal/base'

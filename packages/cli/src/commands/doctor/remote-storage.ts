@@ -1,14 +1,8 @@
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
-import {
-  earliest,
-  earliestLocal,
-  latest,
-  latestTiered,
-  offsetsAt,
-  partitionName,
-} from '../../kafka-tools/offsets.ts'
+import { earliest, earliestLocal, latest, latestTiered, offsetsAt } from '../../kafka-tools/offsets.ts'
 import { counted, type Finding, ok, some } from './finding.ts'
 
 /** Offsets of a partition with segments in remote storage. */

@@ -9,8 +9,9 @@ import {
   decompress,
   fetch,
 } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { committedOffsets, groupsOf } from '../../kafka-tools/groups.ts'
-import { leadersOf, partitionName } from '../../kafka-tools/offsets.ts'
+import { leadersOf } from '../../kafka-tools/offsets.ts'
 import { failureText } from '../../kafka-tools/server-error.ts'
 import { type Finding, problem, warning } from './finding.ts'
 

@@ -1,6 +1,7 @@
 import { Admin, type Cluster, type TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { committedOffsets, type GroupDescription } from '../../kafka-tools/groups.ts'
-import { byTopicAndPartition, latest, offsetsAt, partitionName } from '../../kafka-tools/offsets.ts'
+import { byTopicAndPartition, latest, offsetsAt } from '../../kafka-tools/offsets.ts'
 import { isFailure } from '../../kafka-tools/server-error.ts'
 import { columnWidth, printTable, row } from '../../kafka-tools/table.ts'
 import type { Output } from '../../tool/output.ts'

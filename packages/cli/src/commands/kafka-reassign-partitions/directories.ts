@@ -1,7 +1,7 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { Admin, type Cluster, ServerError } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
-import { partitionName } from '../../kafka-tools/offsets.ts'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import type { Output } from '../../tool/output.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { DirectoryMove } from './plan.ts'

@@ -1,6 +1,7 @@
 import type { TopicPartition } from '@vivarium/kafka-client'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { type PartitionEntry, partitionsIn, readJsonFile, repeated } from '../../kafka-tools/json-file.ts'
-import { byTopicAndPartition, partitionName } from '../../kafka-tools/offsets.ts'
+import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 import { ToolError } from '../../tool/tool.ts'
 
 /** A partition with the brokers that hold its replicas, the preferred leader first. */

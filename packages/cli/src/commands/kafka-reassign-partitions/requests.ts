@@ -6,8 +6,9 @@ import {
   PartitionsError,
 } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
-import { byTopicAndPartition, partitionName } from '../../kafka-tools/offsets.ts'
+import { byTopicAndPartition } from '../../kafka-tools/offsets.ts'
 import { failureText } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 import type { Placement } from './plan.ts'

@@ -1,6 +1,6 @@
 import type { Cluster, TopicPartition } from '@vivarium/kafka-client'
 import { BatchCursor, errorCode, fetch } from '@vivarium/kafka-protocol'
-import { partitionName } from '../../kafka-tools/offsets.ts'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { check, isFailure } from '../../kafka-tools/server-error.ts'
 
 /** A partition with its replicas, and the next offset to compare. */

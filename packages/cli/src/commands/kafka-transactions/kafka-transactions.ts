@@ -7,9 +7,10 @@ import {
   type TransactionInfo,
 } from '@vivarium/kafka-client'
 import { errorCode } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { clusterOptions, withCluster } from '../../kafka-tools/client-properties.ts'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
-import { partitionName, partitionsOf } from '../../kafka-tools/offsets.ts'
+import { partitionsOf } from '../../kafka-tools/offsets.ts'
 import { tabTable } from '../../kafka-tools/table.ts'
 import { UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'

@@ -1,3 +1,4 @@
+import { splitList } from '@vivarium/platform/internal/base'
 import { dryRunNotice, megabytes } from '../../backup/common.ts'
 import { sizeOf } from '../../backup/format.ts'
 import { ensembleOptions, openConnections, placeOptions } from '../../backup/options.ts'
@@ -5,7 +6,6 @@ import { restoreBackup } from '../../backup/restore-backup.ts'
 import { planRestore } from '../../backup/restore-plan.ts'
 import type { CommandIo } from '../../io.ts'
 import { keyValues } from '../../kafka-tools/client-properties.ts'
-import { splitList } from '../../kafka-tools/words.ts'
 import { type Options, UsageError } from '../../tool/options.ts'
 import type { Output } from '../../tool/output.ts'
 

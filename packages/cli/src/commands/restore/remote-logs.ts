@@ -7,8 +7,9 @@ import {
   restoreRemoteLog,
   ZERO_UUID,
 } from '@vivarium/kafka-protocol'
+import { partitionName } from '@vivarium/kafka-protocol/internal'
 import { metadataOf } from '../../kafka-tools/cluster.ts'
-import { leadersOf, partitionName } from '../../kafka-tools/offsets.ts'
+import { leadersOf } from '../../kafka-tools/offsets.ts'
 import { check } from '../../kafka-tools/server-error.ts'
 import { ToolError } from '../../tool/tool.ts'
 
