@@ -282,6 +282,8 @@ class Segments {
     const { log, recoveryPoint, isClean, cleanedTo, replaced, config, clock } = this.#known
     const checked = new BatchOrder(base, this.#files.length === 0, recoveryPoint ?? 0)
     const isCompacted = config.cleanupPolicy.includes('compact') || base < cleanedTo
+    // Without a checkpoint, only later batches can expose a damaged epoch.
+    const noteEpoch = this.#storedEpochs.entries.length === 0 ? 'observe' : 'assign'
     const check = (batch: BatchCursor, { info }: SegmentFiles) => {
       if (
         !checked.follows(batch) ||
@@ -292,7 +294,7 @@ class Segments {
         (batch.baseOffset > info.nextOffset && (!isCompacted || next === null)) ||
         !fitsEpoch(batch, this.#storedEpochAt(batch.baseOffset))
       if (isOdd && salvage !== null) return false
-      if (!isTrusted) this.#epochs.assign(batch.partitionLeaderEpoch, batch.baseOffset)
+      if (!isTrusted) this.#epochs[noteEpoch](batch.partitionLeaderEpoch, batch.baseOffset)
       return true
     }
     // A sync before the crash may have failed. The next sync would then skip those bytes, and the recovery point would advance past

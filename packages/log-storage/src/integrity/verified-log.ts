@@ -1,4 +1,5 @@
 import { BatchCursor, CorruptBatchError } from '@vivarium/kafka-protocol'
+import { ProducerState } from '../producer-state.ts'
 import { background } from '@vivarium/platform'
 import { AppendableLog } from '../appendable-log.ts'
 import { readSnapshot } from '../producer-snapshots.ts'
@@ -30,6 +31,8 @@ export class VerifiedLog extends AppendableLog {
   protected readonly excused = new WeakSet<SegmentInfo>()
   /** @internal Segments from before this run that have not been verified. */
   protected readonly unverified = new WeakSet(this.segments)
+  /** For segments without a snapshot: the producer state at the end of the previous segment's survey. */
+  readonly #audited = new WeakMap<SegmentInfo, ProducerState>()
   /** The last survey on request, because a replica that is being repaired asks for one part after another. */
   #surveyed: { info: SegmentInfo; parts: Promise<readonly SegmentPart[]>; isPending: boolean } | null = null
 
@@ -106,9 +109,8 @@ export class VerifiedLog extends AppendableLog {
     await afterChunk(0)
     if (found === null) await (await location.disk.open(files.path('log'), 'append-or-create')).close()
     const isComplete = (found?.sizeBytes ?? 0) >= sizeBytes
-    const before =
-      isExcused || baseOffset < this.cleanedTo ? 'missing' : await readSnapshot(location, baseOffset)
-    const audit = new IndexAudit(baseOffset, indexes, typeof before === 'string' ? null : before)
+    const producers = isExcused || baseOffset < this.cleanedTo ? null : await this.#producersAt(info)
+    const audit = new IndexAudit(baseOffset, indexes, producers)
     const epochOf = (offset: number) => (isExcused ? -1 : this.leaderEpochs.epochOf(offset))
     const provenOffset = await indexedEnd(location.disk, files)
     const survey = new Survey({
@@ -130,9 +132,19 @@ export class VerifiedLog extends AppendableLog {
     const blocksReads = isIntact ? !audit.areTransactionsRight : indexes[2] === null
     const areIndexesRight =
       audit.arePositionsRight && !blocksReads && audit.largestTimestampMs === largestTimestampMs
-    const isSound =
-      isComplete && isIntact && areIndexesRight && (await readSnapshot(location, nextOffset)) !== 'corrupt'
-    return { parts, blocksReads, isSound }
+    const after = await readSnapshot(location, nextOffset)
+    const next = this.segments[this.catalogue.indexOf(nextOffset)]
+    if (isIntact && producers !== null && after === 'missing' && next?.baseOffset === nextOffset)
+      this.#audited.set(next, producers)
+    return { parts, blocksReads, isSound: isComplete && isIntact && areIndexesRight && after !== 'corrupt' }
+  }
+
+  /** The producer state before a segment, which the caller may change; null if it is unknown. */
+  async #producersAt(info: SegmentInfo): Promise<ProducerState | null> {
+    const audited = info.baseOffset === 0 ? new ProducerState() : this.#audited.get(info)
+    this.#audited.delete(info)
+    const found = audited ?? (await readSnapshot(this.files.location, info.baseOffset))
+    return typeof found === 'string' ? null : found
   }
 
   /** @internal Verifies segments at full speed, if somebody would repair them. */
