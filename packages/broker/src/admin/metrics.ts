@@ -286,7 +286,11 @@ function maxLag({ replicas }: Broker): number {
 function uncleanable({ broker }: Metered): Sample[] {
   return broker.replicas.directories().map(directory => {
     const logs = [...directory.partitions()]
-    return [{ logDirectory: directory.path }, logs.filter(log => log.isUncleanable || (log.isDamaged && log.config.cleanupPolicy.includes('compact'))).length]
+    return [
+      { logDirectory: directory.path },
+      logs.filter(log => log.isUncleanable || (log.isDamaged && log.config.cleanupPolicy.includes('compact')))
+        .length,
+    ]
   })
 }
 

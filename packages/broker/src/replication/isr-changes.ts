@@ -141,8 +141,12 @@ export class IsrChanges {
       const code = result?.errorCode ?? errorCode.UNKNOWN_SERVER_ERROR
       if (result !== undefined && code === errorCode.NONE) {
         if (result.isr.length < partition.isr.length) metrics.isrShrinks++
-        if (result.isr.length > partition.isr.length) metrics.isrExpands++
+        const hasGrown = result.isr.length > partition.isr.length
+        if (hasGrown) metrics.isrExpands++
         partition.settle(result, clock.monotonicMs())
+        // Another follower may have caught up in the meantime, and does not ask for an idle partition again.
+        const next = hasGrown ? partition.grownIsr() : null
+        if (next !== null) this.propose(partition, next)
       } else if (isRefusal(code)) {
         log.info(
           `[Partition ${partition.log.name}] the controller rejected the ISR change: ${errorName(code)}`,
