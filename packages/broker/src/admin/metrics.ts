@@ -186,15 +186,12 @@ function meter(name: string, about: string, read: Read): BrokerMetric {
 function traffic(field: TrafficField, about: string): BrokerMetric {
   return meter(`kafka_server_brokertopicmetrics_${field.toLowerCase()}`, about, function* ({ broker }) {
     yield [{}, broker.metrics.traffic.total(field)]
-    for (const [topic, value] of broker.metrics.traffic.topicSamples(field)) yield [{ topic }, value]
+    for (const [topic, value] of broker.metrics.traffic.byTopic(field)) yield [{ topic }, value]
   })
 }
 
 function topicSamples({ broker }: Metered, field: TrafficField, factor = 1): Sample[] {
-  return Array.from(broker.metrics.traffic.topicSamples(field), ([topic, value]) => [
-    { topic },
-    value * factor,
-  ])
+  return Array.from(broker.metrics.traffic.byTopic(field), ([topic, value]) => [{ topic }, value * factor])
 }
 
 function count(
