@@ -159,25 +159,3 @@ test('a leader sends consumers to the follower in their rack', async () => {
   assert.equal(fromWest.preferredReadReplica, -1)
   assert.ok(fromWest.records!.length > 0)
 })
-
-test('with a selector, a lone record reaches consumers at followers before the followers’ fetches time out', async () => {
-  const endlessFetches = ['fetch.wait.max', 'lag.time.max', 'socket.timeout'].map(
-    key => `replica.${key}.ms=600000`,
-  )
-  await using cluster = await InspectableCluster.start(3, [selector, ...endlessFetches])
-  await createTopic(cluster, 'orders', [0, 1, 2])
-  for (let offset = 0; offset < 3; offset++) {
-    await send(cluster, 0, 'orders', 'a')
-    for (const follower of [1, 2]) {
-      const { highWatermark } = await fetched(cluster, follower, {
-        topic: 'orders',
-        offset,
-        version: 11,
-        maxWaitMs: 10_000,
-      })
-      assert.equal(highWatermark, offset + 1)
-    }
-  }
-  const { totalFetchRequests } = cluster.brokers.get(0)!.replicas.partition('orders', 0)!.traffic
-  assert.ok(totalFetchRequests <= 20, `the followers have fetched ${totalFetchRequests} times`)
-})

@@ -482,7 +482,7 @@ test('an export that is cancelled fails its download, one that nobody reads any 
   // More than the sockets hold, so that the export has to wait for its client.
   await topicWith(
     'huge',
-    times(12, () => ({ value: Buffer.alloc(900_000, '"') })),
+    times(24, () => ({ value: Buffer.alloc(900_000, 'x') })),
   )
   const url = `${origin}/topics/huge/export?columns=value,value&as=csv`
   const response = await fetch(url)
