@@ -75,6 +75,8 @@ export async function live(seed: number): Promise<Outcome> {
       await world.pass(chance.between(1, 1_000))
       disturb(scene, isCalm)
     }
+    // Rebalances commit, too. Only a time without them shows whether members commit at intervals.
+    if (seed % 12 === 0) await world.pass(4_000)
     if (isCalm) killMembers(scene)
     await site.recover()
     await world.pass(1_500)
