@@ -92,7 +92,9 @@ test('a write that waits for a dying follower is acknowledged once, and stored o
 })
 
 test('a follower reports only records that it has written, even if its leader begins a new epoch in the meantime', async () => {
-  const { world, cluster: made, client } = await cluster(6, [[1, 2, 3]])
+  // With heartbeats, a disk as slow as this one would count as hung.
+  const settings = { 'vivarium.fast.failover.timeout.ms': 0 }
+  const { world, cluster: made, client } = await cluster(6, [[1, 2, 3]], settings)
   const [leader, follower, other] = made.brokers.map(({ broker }) => broker!.replicas.partition('orders', 0)!)
   world.machine(made.brokers[1]!.host).disk.faults.latencyMs = [1_000, 1_000]
   const written = client.write(1, 'orders', 0, 'slowly')
