@@ -73,11 +73,12 @@ export async function runEmptyMajority(
   survivor.boot()
   await world.pass(5_000)
 
-  // With a newer epoch, the survivor wins the next election.
-  if (!members.every(member => member.isServing && hasData(member))) {
-    const refusing = members.find(({ server }) => server!.view.problems().length > 0)
-    assert.ok(refusing, `no server refuses its leader:\n${survivor.log}`)
-    assert.match(refusing.server!.view.notReadyBecause().join(), /lacks committed data: .* Fix: /)
+  // With a newer epoch, the survivor wins the next election. If the others then refuse it, it waits for them until `initLimit`.
+  const haveAllData = () => members.every(member => member.isServing && hasData(member))
+  const refusing = () => members.find(({ server }) => server!.view.problems().length > 0)
+  await world.until('a server refuses its leader', 10_000, () => haveAllData() || refusing() !== undefined)
+  if (!haveAllData()) {
+    assert.match(refusing()!.server!.view.notReadyBecause().join(), /lacks committed data: .* Fix: /)
     wipeOthers()
     for (const member of others) await bootAll(world, [member])
   }
