@@ -1,5 +1,5 @@
 import { background, Semaphore, type Timer } from '@vivarium/platform'
-import type { DiskReserve } from '@vivarium/platform/internal'
+import { type DiskReserve, isOutOfSpace } from '@vivarium/platform/internal'
 import { type Compact, compactInline } from './compaction/compaction.ts'
 import { type CleanerSettings, LogCleaner } from './compaction/log-cleaner.ts'
 import { Throttle } from './compaction/throttle.ts'
@@ -105,6 +105,8 @@ export class LogManager {
     this.#directories = await Promise.all(
       paths.map(path => {
         const onFailure = (error: Error) => {
+          // `stop` reports that.
+          if (this.#isStopped && isOutOfSpace(error)) return
           const directory = this.#directories.find(each => each.path === path)
           // If a directory fails while it is being opened, it is offline from the start.
           if (directory !== undefined) onOffline(directory, error)
@@ -392,6 +394,13 @@ export class LogManager {
     for (const timer of this.#timers) timer.cancel()
     this.#timers.clear()
     await this.#cleaner.stop()
-    await Promise.all(this.#directories.map(directory => directory.close()))
+    const close = (directory: LogDirectory) =>
+      directory.close().catch(error => {
+        if (!isOutOfSpace(error)) throw error
+        this.#world.log.warn(
+          `${directory.path} is too full for a clean shutdown, so the next startup will recover its logs`,
+        )
+      })
+    await Promise.all(this.#directories.map(close))
   }
 }

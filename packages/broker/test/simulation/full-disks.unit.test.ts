@@ -115,6 +115,20 @@ for (const remedy of ['retention', 'deletion'])
     )
   })
 
+test('a broker without a free byte or a ballast shuts down without an error, and keeps its records', async () => {
+  const made = await scene()
+  const { world, cluster, disks } = made
+  const [broker, disk] = [cluster.brokers[0]!, disks[0]!]
+  disk.replace('/kafka/.disk-reserve')
+  disk.capacityBytes = disk.usedBytes
+  await during(world, 'it stops', broker.shutDown())
+  assert.equal(broker.failure, null)
+  assert.match(broker.log, /too full for a clean shutdown/)
+  broker.boot()
+  await world.until('all are in sync', 10_000, () => isWhole(cluster))
+  await assertReadable(made, 1)
+})
+
 test('a ZooKeeper server on a full disk goes on with its ballast, so that the retention can be lowered', async () => {
   const made = await scene()
   const [member] = made.cluster.ensemble.members
