@@ -10,9 +10,12 @@ export class OpenTransactions {
    * the log.
    */
   readonly #markerOffsets = new Map<number, number>()
+  /** First offsets of those without a marker. */
+  readonly #open = new Set<number>()
 
   begin(firstOffset: number): void {
     this.#markerOffsets.set(firstOffset, isOpen)
+    this.#open.add(firstOffset)
   }
 
   /**
@@ -21,8 +24,8 @@ export class OpenTransactions {
    */
   complete(firstOffset: number, markerOffset: number): number {
     this.#markerOffsets.set(firstOffset, markerOffset)
-    for (const [first, marker] of this.#markerOffsets) if (marker === isOpen) return first
-    return markerOffset + 1
+    this.#open.delete(firstOffset)
+    return this.firstOpenOffset ?? markerOffset + 1
   }
 
   /** Returns the last stable offset for this high watermark. Forgets transactions that no longer hold it back. */
@@ -36,11 +39,11 @@ export class OpenTransactions {
 
   /** First offset of the oldest transaction without a marker; null if there is none. */
   get firstOpenOffset(): number | null {
-    for (const [first, marker] of this.#markerOffsets) if (marker === isOpen) return first
-    return null
+    return this.#open.values().next().value ?? null
   }
 
   clear(): void {
     this.#markerOffsets.clear()
+    this.#open.clear()
   }
 }

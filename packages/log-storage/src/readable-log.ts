@@ -78,6 +78,8 @@ export class ReadableLog {
 
   set highWatermark(offset: number) {
     this.#highWatermark = Math.max(this.logStartOffset, Math.min(offset, this.logEndOffset))
+    // Forgets replicated transactions, which would pile up in a log without consumers.
+    this.producers.transactions.lastStableOffset(this.#highWatermark)
   }
 
   /**

@@ -6,6 +6,7 @@ import { LeaderEpochs } from '../src/leader-epochs.ts'
 import type { LogError } from '../src/log-error.ts'
 import { OpenTransactions } from '../src/open-transactions.ts'
 import { ProducerState } from '../src/producer-state.ts'
+import { SimulatedDirectory } from './simulated-directory.ts'
 
 // A partition's producer state, transactions and leader epochs.
 
@@ -184,6 +185,19 @@ test('read_committed readers stop at the first transaction whose marker is not y
     [open.firstOpenOffset, open.lastStableOffset(50), open.lastStableOffset(51)],
     [null, 30, 51],
   )
+})
+
+test('a log without consumers forgets its transactions once they are replicated', async () => {
+  const directory = new SimulatedDirectory(1)
+  const log = await directory.run((await directory.open()).create('t', 0))
+  for (const { buffer } of [batch({ isTransactional: true }), marker(true, { offset: 1 })])
+    log.appendAsFollower(buffer)
+  await directory.run(log.written())
+  const isRemembered = () => log.producers.transactions.lastStableOffset(1) === 0
+  log.highWatermark = 1
+  assert.equal(isRemembered(), true)
+  log.highWatermark = 2
+  assert.equal(isRemembered(), false)
 })
 
 test('leader epochs tell where a leader’s records end', () => {
