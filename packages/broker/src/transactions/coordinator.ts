@@ -4,7 +4,7 @@ import { coordinatorErrors } from '../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../coordination/coordinator-runtime.ts'
 import type { ClusterFeatures } from '../metadata/cluster-features.ts'
 import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
-import { isSince35, type ReplicaManager } from '../replication/replica-manager.ts'
+import { isSince35 } from '../replication/replica-manager.ts'
 import { CommitPause } from './commit-pause.ts'
 import type { ProducerTrace } from './hanging-verdicts.ts'
 import { type MarkerHost, TransactionMarkers } from './markers.ts'
@@ -22,7 +22,6 @@ const maxWaitMs = 50
 export interface TransactionHost extends MarkerHost {
   readonly metrics: BrokerMetrics
   readonly features: ClusterFeatures
-  readonly replicas: ReplicaManager
   readonly producerIds: ProducerIds
 }
 

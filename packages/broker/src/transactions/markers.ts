@@ -1,21 +1,20 @@
 import { errorCode, writeTxnMarkers } from '@vivarium/kafka-protocol'
-import { background, type Clock, type Log } from '@vivarium/platform'
+import { background, type Log } from '@vivarium/platform'
 import { pushTo } from '@vivarium/platform/internal/base'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import { splitPartition, topicsOf } from '../coordination/topic-partitions.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
-import type { BrokerSettings } from '../settings.ts'
 import type { Transaction } from './transaction.ts'
+import { type MarkerWriter, writeMarkers } from './write-marker.ts'
 
 /** The parts of its broker that the coordinator needs to reach partition leaders. */
-export interface MarkerHost {
+export interface MarkerHost extends MarkerWriter {
+  readonly id: number
   readonly metadata: MetadataCache
   /** Tells whether the topic metadata is complete. */
   readonly earlyRequests: { readonly isClusterKnown: boolean }
   readonly channels: BrokerChannels
-  readonly clock: Clock
   readonly log: Log
-  readonly settings: BrokerSettings
 }
 
 /** The markers of one transaction, on their way to its partitions. */
@@ -145,16 +144,19 @@ export class TransactionMarkers {
       })
     }
     if (markers.length === 0) return
-    const { channels, settings } = this.#host
+    const { id, channels, settings } = this.#host
     try {
       const timeoutMs = settings.values['request.timeout.ms']
-      const answer = await channels.request(
-        broker,
-        writeTxnMarkers,
-        version,
-        { markers },
-        { timeoutMs: timeoutMs + retryMs, purpose: 'transactions' },
-      )
+      const answer =
+        broker === id
+          ? { markers: await writeMarkers(this.#host, markers) }
+          : await channels.request(
+              broker,
+              writeTxnMarkers,
+              version,
+              { markers },
+              { timeoutMs: timeoutMs + retryMs, purpose: 'transactions' },
+            )
       const codes = new Map<string, number>()
       for (const { producerId, topics } of answer.markers)
         for (const { name, partitions } of topics)

@@ -7,6 +7,7 @@ import type { BrokerMetrics } from '../metrics/broker-metrics.ts'
 import type { Partition } from '../replication/partition.ts'
 import { LateRequests } from '../requests/late-requests.ts'
 import type { BrokerSettings } from '../settings.ts'
+import type { TransactionCoordinator } from './coordinator.ts'
 import { LateProducers } from './late-producers.ts'
 import type { ProducerIdentity, TransactionProtocol } from './transaction.ts'
 
@@ -17,6 +18,7 @@ export interface VerificationHost {
   readonly clock: Clock
   readonly log: Log
   readonly settings: BrokerSettings
+  readonly transactions: TransactionCoordinator
 }
 
 /** A transactional producer, as identified in a request. */
@@ -117,6 +119,10 @@ export class TransactionVerification {
   }
 
   #ask(producer: TransactionalProducer, key: string): Promise<number> {
+    // This broker may be the coordinator itself.
+    const open =
+      producer.protocol < 2 && this.#host.transactions.openTransaction(producer.transactionalId, producer)
+    if (typeof open === 'object' && open.partitions.has(key)) return Promise.resolve(errorCode.NONE)
     const coordinator = this.#host.metadata.partition(
       '__transaction_state',
       this.#partitionFor(producer.transactionalId),

@@ -52,3 +52,28 @@ export async function writeMarker(
     broker.groups.transactionEnded(partition, producerId, transactionResult)
   return code
 }
+
+/** Appends each marker to all its partitions. Resolves to the results as a response lists them. */
+export function writeMarkers(
+  broker: MarkerWriter,
+  markers: readonly (Marker & Pick<WriteTxnMarkersRequest['markers'][number], 'topics'>)[],
+) {
+  return Promise.all(
+    markers
+      .filter(({ topics }) => topics.length > 0)
+      .map(async marker => ({
+        producerId: marker.producerId,
+        topics: await Promise.all(
+          marker.topics.map(async ({ name, partitionIndexes }) => ({
+            name,
+            partitions: await Promise.all(
+              partitionIndexes.map(async partitionIndex => ({
+                partitionIndex,
+                errorCode: await writeMarker(broker, marker, name, partitionIndex),
+              })),
+            ),
+          })),
+        ),
+      })),
+  )
+}
