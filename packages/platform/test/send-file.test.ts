@@ -1,11 +1,17 @@
 import assert from 'node:assert/strict'
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, rmSync, writeFileSync } from 'node:fs'
+import { once } from 'node:events'
+import { closeSync, mkdtempSync, openSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { buffer } from 'node:stream/consumers'
 import { after, test } from 'node:test'
+import { until } from '../../test-support/src/until.ts'
 import type { Connection } from '../src/network.ts'
 import { nodeDisk, nodeNetwork } from '../src/node/index.ts'
+import { koffiPath } from '../src/node/koffi.ts'
+import { SendThread } from '../src/node/send-thread.ts'
 import { systemCalls } from '../src/node/system-calls.ts'
 
 const options = { skip: systemCalls() === null && 'this system has no sendfile' }
@@ -65,4 +71,66 @@ test('a connection that is closed during a send ends, and no other gets its byte
   }
   later.sender.end()
   assert.equal((await later.received).length, 0)
+})
+
+test('a small part in the page cache costs a send and a sendfile, and no other thread', options, async t => {
+  readFileSync(path)
+  const { sender, received } = await connection()
+  const names = ['send', 'sendfile', 'sendfileInBackground', 'duplicate', 'readByte'] as const
+  const mocks = names.map(name => t.mock.method(systemCalls()!, name).mock)
+  assert.equal(await sender.sendFileInBackground!(head, { file, position: 0, length: 8_000 }), 8_004)
+  const [send, sendfile, inBackground, duplicate, probes] = mocks.map(mock => mock.callCount())
+  assert.deepEqual([send, sendfile, inBackground, duplicate], [1, 1, 0, 0])
+  assert.ok(probes! <= 2, `${probes} probes of the page cache`)
+  sender.end()
+  assert.equal((await received).length, 8_004)
+})
+
+test(
+  'the send thread sends in order, accepts a bounded number, and reports a failure as 0',
+  options,
+  async t => {
+    const server = createServer().listen(0, '127.0.0.1')
+    await once(server, 'listening')
+    const received = buffer(connect((server.address() as AddressInfo).port, '127.0.0.1'))
+    const [socket] = (await once(server, 'connection')) as [Socket & { _handle: { fd: number } }]
+    server.close()
+    const descriptor = openSync(path, 'r')
+    t.after(() => closeSync(descriptor))
+    const thread = new SendThread(koffiPath()!, 0)
+    await until(() => thread.isReady)
+    assert.equal(thread.accepts(Buffer.alloc(2_000), 1), false)
+    const expected: Buffer[] = []
+    for (let round = 0; round < 3; round++) {
+      const sends: Promise<number>[] = []
+      while (thread.accepts(head, Number.POSITIVE_INFINITY)) {
+        const position = expected.length * 8
+        expected.push(head, content.subarray(position, position + 16))
+        sends.push(thread.send(socket._handle.fd, head, { descriptor, position, length: 16 }))
+      }
+      assert.deepEqual(await Promise.all(sends), Array(64).fill(20))
+    }
+    assert.equal(await thread.send(descriptor, head, { descriptor, position: 0, length: 16 }), 0)
+    socket.end()
+    assert.deepEqual(await received, Buffer.concat(expected))
+  },
+)
+
+test('many busy readers each get their own parts, whichever thread sends them', options, async t => {
+  readFileSync(path)
+  const sends = t.mock.method(SendThread.prototype, 'send').mock
+  const part = { file, position: 0, length: 300_000 }
+  const expected = Buffer.concat([head, content.subarray(0, part.length)])
+  // The thread starts only under load, which a clock that stands still makes of any rate.
+  const nowMs = performance.now()
+  t.mock.method(performance, 'now', () => nowMs)
+  while (sends.callCount() < 20) {
+    const connections = await Promise.all(Array.from({ length: 8 }, connection))
+    const reads = connections.map(async ({ sender, received }) => {
+      sender.write(expected.subarray(await sender.sendFileInBackground!(head, part)))
+      sender.end()
+      assert.ok((await received).equals(expected))
+    })
+    await Promise.all(reads)
+  }
 })

@@ -32,6 +32,7 @@ export {
   KerberosService,
   maxKerberosTokenBytes,
 } from './gssapi/sasl.ts'
+export { HelperThread } from './helper-thread.ts'
 export { rotatingSink } from './log-sink.ts'
 export { nodeLogFiles } from './monitoring/log-files.ts'
 export { openLogSpool, spoolFiles } from './monitoring/log-spool.ts'

@@ -177,9 +177,9 @@ class NodeConnection implements Connection {
     return sendFile(socket, head, { descriptor: file.descriptor, position, length })
   }
 
-  async sendFileInBackground(head: Uint8Array, { file, position, length }: FilePart): Promise<number> {
+  sendFileInBackground(head: Uint8Array, { file, position, length }: FilePart): Promise<number> {
     const socket = this.#idleDescriptor
-    if (socket < 0 || !(file instanceof NodeDiskFile)) return 0
+    if (socket < 0 || !(file instanceof NodeDiskFile)) return Promise.resolve(0)
     return sendFileInBackground(socket, head, { descriptor: file.descriptor, position, length })
   }
 

@@ -6,14 +6,28 @@ const EAGAIN = 11
 
 /** The kernel reads ahead and evicts in units of about this size, so one byte is representative of its neighbours. */
 const strideBytes = 128 * 1024
+/** The kernel evicts the pages that were used longest ago, so one that was just found stays at least this long. */
+const trustMs = 500
+
+/** The strides that were found lately. A reader continues in the same one, and other readers of a log are often close behind. */
+const found = new Set<number>()
+let foundUntilMs = 0
 
 /** Whether a part of a file can be read without waiting for a disk. Null if the system or the file system cannot report that. */
 export function isInPageCache(descriptor: number, position: number, length: number): boolean | null {
   const calls = systemCalls()
   if (calls === null) return null
-  const last = position + length - 1
-  for (let at = position; ; at = Math.min(at + strideBytes, last)) {
-    if (calls.readByte(descriptor, at, RWF_NOWAIT) < 0) return calls.errno() === EAGAIN ? false : null
-    if (at >= last) return true
+  if (performance.now() > foundUntilMs) {
+    found.clear()
+    foundUntilMs = performance.now() + trustMs
   }
+  const end = position + length
+  for (let stride = Math.floor(position / strideBytes); stride * strideBytes < end; stride++) {
+    const key = descriptor * 2 ** 16 + stride
+    if (found.has(key)) continue
+    if (calls.readByte(descriptor, Math.min(end, (stride + 1) * strideBytes) - 1, RWF_NOWAIT) < 0)
+      return calls.errno() === EAGAIN ? false : null
+    found.add(key)
+  }
+  return true
 }

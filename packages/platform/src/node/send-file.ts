@@ -1,19 +1,13 @@
 import { Semaphore } from '../semaphore.ts'
 import { isQuickRead, noteRead } from './disk-speed.ts'
+import { koffiPath } from './koffi.ts'
+import { type Part, SendThread } from './send-thread.ts'
 import { systemCalls } from './system-calls.ts'
 
 const { closeSync } = process.getBuiltinModule('node:fs')
 
-interface Part {
-  descriptor: number
-  position: number
-  length: number
-}
-
-/** Flags of send(2): do not wait, raise no signal; and more bytes follow, so that they leave in one packet. */
-const MSG_DONTWAIT = 0x40
-const MSG_NOSIGNAL = 0x4000
-const MSG_MORE = 0x8000
+/** MSG_DONTWAIT, MSG_NOSIGNAL and MSG_MORE of send(2): more bytes follow, so that they leave in one packet. */
+const headFlags = 0x40 | 0x4000 | 0x8000
 
 /** Each chunk of this size is sent only if it is in the page cache. */
 const pieceBytes = 1024 * 1024
@@ -48,30 +42,50 @@ export function sendFile(socket: number, head: Uint8Array, file: Part): number {
 
 function sendHead(socket: number, head: Uint8Array): number {
   if (head.length === 0) return 0
-  return Math.max(0, systemCalls()!.send(socket, head, head.length, MSG_DONTWAIT | MSG_NOSIGNAL | MSG_MORE))
+  return Math.max(0, systemCalls()!.send(socket, head, head.length, headFlags))
 }
 
-/** A smaller part is sent sooner than another thread could start. */
-const minBackgroundBytes = 256 * 1024
+/** The send thread is used from this rate on, in bytes a second. */
+const busyBytes = 256 * 1024 * 1024
+/** The fixed cost of a send, as the number of bytes that take as long. */
+const sendBytes = 128 * 1024
+/** When the thread has this much left to send, the event loop helps. */
+const maxBacklogBytes = 2 * 1024 * 1024
 /** Half of Node's thread pool, so that readers of old records leave threads for writes. */
-const threads = new Semaphore(2)
+const diskReaders = new Semaphore(2)
+
+let thread: SendThread | null = null
+const recent = { bytes: 0, atMs: 0, socket: -1 }
+
+/** Returns the send thread if it is worth a hand-off. A lone reader of small parts would only wait for it. */
+function threadFor(socket: number, head: Uint8Array, { length }: Part): SendThread | null {
+  const nowMs = performance.now()
+  const isAlone = socket === recent.socket && length < 2 * sendBytes
+  recent.bytes = recent.bytes * Math.exp((recent.atMs - nowMs) / 1000) + length + sendBytes
+  recent.atMs = nowMs
+  recent.socket = socket
+  if (recent.bytes < busyBytes || isAlone) return null
+  if (thread === null || thread.isRetired) thread = new SendThread(koffiPath()!, headFlags)
+  return thread.accepts(head, maxBacklogBytes / length) ? thread : null
+}
 
 /**
- * Like `sendFile`, but in the thread pool if the part must be read from a disk, or if it is large and a thread is free. The file must
+ * Like `sendFile`, but in another thread if the part must be read from a disk, or if the event loop has many to send. The file must
  * stay open until it resolves.
  */
 export async function sendFileInBackground(socket: number, head: Uint8Array, file: Part): Promise<number> {
   const calls = systemCalls()
   if (calls === null) return 0
-  if (file.length < minBackgroundBytes || threads.isFull) {
-    const sentBytes = sendFile(socket, head, file)
-    if (sentBytes > 0) return sentBytes
-  }
+  const isCached = isQuickRead(file.descriptor, file.position, Math.min(file.length, maxBacklogBytes))
+  const sender = isCached && file.length <= maxBacklogBytes ? threadFor(socket, head, file) : null
+  if (isCached && sender === null) return sendFile(socket, head, file)
   // The socket may be closed in the meantime, and its number given to another client's connection.
   const duplicate = calls.duplicate(socket)
   if (duplicate < 0) return 0
   try {
-    return await threads.run(async () => {
+    if (sender !== null) return await sender.send(duplicate, head, file)
+    calls.adviseSequential(file.descriptor)
+    return await diskReaders.run(async () => {
       const sentOfHead = sendHead(duplicate, head)
       if (sentOfHead < head.length) return sentOfHead
       const count = await calls.sendfileInBackground(duplicate, file.descriptor, file.position, file.length)

@@ -1,8 +1,5 @@
-import { createRequire } from 'node:module'
 import { promisify } from 'node:util'
-
-// A CommonJS bundle has no `import.meta.url`.
-const require = createRequire(import.meta.url ?? __filename)
+import { loadKoffi } from './koffi.ts'
 
 /** System calls that Node lacks. They return −1 if they fail, including when a socket is full. */
 interface SystemCalls {
@@ -15,6 +12,8 @@ interface SystemCalls {
   duplicate(descriptor: number): number
   /** Allocates disk space for a part of a file, without changing its size. */
   reserve(file: number, position: number, length: number): number
+  /** Makes the kernel read twice as far ahead in a file. */
+  adviseSequential(file: number): number
   getrusage(who: number, usage: BigInt64Array): number
   /** Reads a byte with preadv2, and discards it. */
   readByte(file: number, position: number, flags: number): number
@@ -24,6 +23,7 @@ interface SystemCalls {
 
 const F_DUPFD_CLOEXEC = 1030
 const FALLOC_FL_KEEP_SIZE = 1
+const POSIX_FADV_SEQUENTIAL = 2
 
 const preadv2Numbers: Readonly<Record<string, number>> = { x64: 327, arm64: 286 }
 
@@ -52,7 +52,9 @@ function loadCalls(): SystemCalls | null {
   const sendfile = program.func('long sendfile(int socket, int file, int64_t *offset, size_t length)')
   const fcntl = program.func('int fcntl(int descriptor, int command, int argument)')
   const fallocate = program.func('int fallocate(int file, int mode, int64_t position, int64_t length)')
+  const fadvise = program.func('int posix_fadvise(int file, int64_t position, int64_t length, int advice)')
   return {
+    adviseSequential: file => fadvise(file, 0, 0, POSIX_FADV_SEQUENTIAL),
     reserve: (file, position, length) => fallocate(file, FALLOC_FL_KEEP_SIZE, position, length),
     readByte: (file, position, flags) =>
       preadv2 === undefined ? -1 : syscall(preadv2, file, oneByte, 1, position, 0, flags),
@@ -63,14 +65,5 @@ function loadCalls(): SystemCalls | null {
       promisify(sendfile.async)(socket, file, [position], length),
     duplicate: descriptor => fcntl(descriptor, F_DUPFD_CLOEXEC, 0),
     getrusage: program.func('int getrusage(int who, int64_t *usage)'),
-  }
-}
-
-/** It is an optional dependency, because it has no binary for some machines. */
-function loadKoffi(): typeof import('koffi') | null {
-  try {
-    return require('koffi')
-  } catch {
-    return null
   }
 }

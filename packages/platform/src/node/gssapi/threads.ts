@@ -1,11 +1,8 @@
-import { createRequire } from 'node:module'
 import type { Worker } from 'node:worker_threads'
 import { causeOf, causes, KerberosError } from '../../kerberos/errors.ts'
+import { koffiPath } from '../koffi.ts'
 import { bindLibrary, type Failure } from './library.ts'
 import { defineOperations, type Operations } from './operations.ts'
-
-// A CommonJS bundle has no `import.meta.url`.
-const require = createRequire(import.meta.url ?? __filename)
 
 /**
  * The library blocks until the KDC answers, for half a minute if packets are dropped. So it runs in threads, and not in the four that
@@ -106,15 +103,6 @@ function serveJobs(bind: typeof bindLibrary, define: typeof defineOperations): v
     operations.end()
     parentPort!.postMessage(outcome)
   })
-}
-
-/** koffi is an optional dependency, because it has no binary for some machines. */
-function koffiPath(): string | null {
-  try {
-    return require.resolve('koffi')
-  } catch {
-    return null
-  }
 }
 
 const threads = new Map<Purpose, GssapiThread>()

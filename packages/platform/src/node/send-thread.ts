@@ -1,0 +1,98 @@
+import { HelperThread } from './helper-thread.ts'
+
+/** A power of two, so that the counters can wrap around. */
+const slotCount = 64
+const maxHeadBytes = 1024
+
+export interface Part {
+  descriptor: number
+  position: number
+  length: number
+}
+
+/** A ring of sends in shared memory. */
+interface Ring {
+  submitted: Int32Array
+  completed: Int32Array
+  /** `values` are socket, file, position, length, and the length of `head`. The number of sent bytes replaces the last. */
+  slots: { values: Float64Array; head: Uint8Array }[]
+}
+
+/** A thread that sends parts of files from the page cache. A hand-off to Node's thread pool would cost more than the send itself. */
+export class SendThread extends HelperThread<number> {
+  readonly #ring: Ring
+  #submitted = 0
+  #collected = 0
+
+  /** `koffi` is the path of that package, and `flags` are those of send(2) for the head. */
+  constructor(koffi: string, flags: number) {
+    const ring: Ring = {
+      submitted: new Int32Array(new SharedArrayBuffer(4)),
+      completed: new Int32Array(new SharedArrayBuffer(4)),
+      slots: Array.from({ length: slotCount }, () => ({
+        values: new Float64Array(new SharedArrayBuffer(5 * 8)),
+        head: new Uint8Array(new SharedArrayBuffer(maxHeadBytes)),
+      })),
+    }
+    super('send', serveSends, { koffi, flags, ring })
+    this.#ring = ring
+  }
+
+  /** Whether it runs, and has less than `maxBacklog` sends left to do. */
+  accepts(head: Uint8Array, maxBacklog: number): boolean {
+    const backlog = (this.#submitted - Atomics.load(this.#ring.completed, 0)) | 0
+    return (
+      this.isReady && this.pendingCount < slotCount && head.length <= maxHeadBytes && backlog < maxBacklog
+    )
+  }
+
+  /** Only if it `accepts`. Resolves to the number of bytes that the socket has taken. Both descriptors must stay open until then. */
+  send(socket: number, head: Uint8Array, { descriptor, position, length }: Part): Promise<number> {
+    const { slots, submitted } = this.#ring
+    const slot = slots[this.#submitted & (slotCount - 1)]!
+    slot.values.set([socket, descriptor, position, length, head.length])
+    slot.head.set(head)
+    this.#submitted = (this.#submitted + 1) | 0
+    Atomics.store(submitted, 0, this.#submitted)
+    Atomics.notify(submitted, 0)
+    const sending = this.expect()
+    if (this.pendingCount === 1) void this.#collect()
+    return sending
+  }
+
+  /** Waits once for all sends that complete while the event loop is busy. */
+  async #collect(): Promise<void> {
+    const { slots, completed } = this.#ring
+    while (this.pendingCount > 0) {
+      await Atomics.waitAsync(completed, 0, this.#collected).value
+      for (; this.#collected !== Atomics.load(completed, 0); this.#collected = (this.#collected + 1) | 0)
+        this.answer(slots[this.#collected & (slotCount - 1)]!.values[4]!)
+    }
+  }
+}
+
+/** Runs in the worker thread, so it must not refer to anything outside this function. */
+function serveSends(): void {
+  const { parentPort, workerData } = process.getBuiltinModule('node:worker_threads')
+  const { submitted, completed, slots }: Ring = workerData.ring
+  const program = process
+    .getBuiltinModule('node:module')
+    .createRequire(workerData.koffi)(workerData.koffi)
+    .load(null)
+  const send = program.func('long send(int socket, const void *bytes, size_t length, int flags)')
+  const sendfile = program.func('long sendfile(int socket, int file, int64_t *offset, size_t length)')
+  const offset = new BigInt64Array(1)
+  parentPort!.postMessage('ready')
+  for (let count = 0; ; ) {
+    // The notification of an earlier send may end a wait.
+    while (Atomics.load(submitted, 0) === count) Atomics.wait(submitted, 0, count)
+    const { values, head } = slots[count & (slots.length - 1)]!
+    const [socket, file, position, length, headBytes] = values
+    const sent = headBytes === 0 ? 0 : Math.max(0, send(socket, head, headBytes, workerData.flags))
+    offset[0] = BigInt(position!)
+    values[4] = sent < headBytes! ? sent : sent + Math.max(0, sendfile(socket, file, offset, length))
+    count = (count + 1) | 0
+    Atomics.store(completed, 0, count)
+    Atomics.notify(completed, 0)
+  }
+}
