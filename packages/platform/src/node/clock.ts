@@ -11,8 +11,9 @@ export const nodeClock: Clock = {
   wallMs: () => Date.now(),
   monotonicMs: () => performance.now(),
   soon: task => void setImmediate(task),
+  // Node cuts off a fraction, and a caller that waits for a deadline would have to wait again.
   after: (delayMs, task) =>
-    delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, delayMs)),
+    delayMs > maxDelayMs ? inParts(delayMs, task, false) : cancellable(setTimeout(task, Math.ceil(delayMs))),
   every: (intervalMs, task) =>
     intervalMs > maxDelayMs ? inParts(intervalMs, task, true) : cancellable(setInterval(task, intervalMs)),
 }
