@@ -131,6 +131,7 @@ export interface EpochStart {
 export interface Findings {
     refusal: Refusal | null;
     maxTimestampMs: number;
+    isValidated?: boolean;
 }
 export interface FoundState {
     catalogue: LogCatalogue;

@@ -16,6 +16,7 @@ export {
   skipDamaged,
   traceProducers,
 } from './broker-extensions.ts'
+export { lz4 } from './compression/codecs.ts'
 export { describeQuorum } from './messages/55-describe-quorum.ts'
 export { effectOf, type PartitionLoad, Planner, type Target } from './reassignment-planner.ts'
 export { writeInt64 } from './record-batch/batch.ts'

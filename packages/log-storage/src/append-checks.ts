@@ -32,7 +32,7 @@ export function checkAppended(
 ): void {
   try {
     if (!batch.next()) throw new LogError(errorCode.CORRUPT_MESSAGE, 'the records are not a complete batch')
-    batch.validate()
+    if (findings?.isValidated !== true) batch.validate()
   } catch (error) {
     if (error instanceof CorruptBatchError) throw new LogError(errorCode.CORRUPT_MESSAGE, error.message)
     throw error

@@ -88,9 +88,38 @@ test('an inspection in another thread has the same result', async () => {
   assert.equal(asked.refusal, null)
   const found = await Promise.all(samples.map(([, bytes]) => inspect(bytes, rules)))
   for (const [index, [what, bytes]] of samples.entries())
-    assert.deepEqual(found[index], inspectRecords(bytes, rules), what)
+    assert.deepEqual(found[index], { ...inspectRecords(bytes, rules), isValidated: true }, what)
   const keyless = await inspect(batch(['x']), { ...rules, needsKeys: true })!
   assert.equal(keyless.refusal?.recordErrors.length, 1)
+})
+
+test('a batch with a wrong checksum is refused, although another thread has inspected it', async () => {
+  const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
+  await whenReady(inspect)
+  const bytes = batch(['abc'])
+  bytes.write('x', bytes.indexOf('abc'))
+  const findings = await inspect(bytes, rules)
+  assert.equal(findings?.refusal, null)
+  const directory = new SimulatedDirectory(1)
+  const log = await directory.run((await directory.open()).create('t', 0))
+  assert.throws(() => log.appendAsLeader(bytes, 0, 'client', findings), { code: errorCode.CORRUPT_MESSAGE })
+})
+
+test('a thread that is behind leaves batches to the caller, and none of its own is overwritten', async () => {
+  const inspect = inspectInThread(new URL('./inspection-thread.ts', import.meta.url))
+  await whenReady(inspect)
+  const pending: Promise<void>[] = []
+  let refusals = 0
+  for (let timestampMs = 1; timestampMs <= 100; timestampMs++) {
+    const value = Buffer.alloc(300_000 * (1 + (timestampMs % 7)), timestampMs)
+    const asked = inspect(buildBatch({ records: [{ key: null, value, timestampMs }] }), rules)
+    const expected = { refusal: null, maxTimestampMs: timestampMs, isValidated: true }
+    if (asked !== null) pending.push(asked.then(found => assert.deepEqual(found, expected)))
+    else refusals++
+    if (asked === null) await pending.shift()
+  }
+  await Promise.all(pending)
+  assert.ok(refusals > 0 && refusals < 90, `${refusals} refusals`)
 })
 
 /** Retries until the thread has started. It starts only under load, and serves nothing before. */

@@ -64,3 +64,22 @@ for (const [name, [type, pack]] of Object.entries(forms)) {
     }
   })
 }
+
+test('an lz4 block may expand as far as the format allows, and its batch stays unchanged', () => {
+  const plain = Buffer.alloc(300_000, 'a')
+  const stored = compress(3, plain)
+  const before = Buffer.from(stored)
+  assert.ok(decompressToScratch(3, stored)?.equals(plain))
+  assert.deepEqual(stored, before)
+})
+
+test('an lz4 match at distance 0 is refused, which liblz4 accepts and other decoders do not', () => {
+  const frameWith = (distance: number) =>
+    Buffer.concat([
+      compress(3, Buffer.from('a')).subarray(0, 7),
+      Buffer.from([17, 0, 0, 0, 0x10, 97, distance, 0, 0xc0, ...Buffer.from('bbbbbbbbbbbb'), 0, 0, 0, 0]),
+    ])
+  assert.equal(decompressToScratch(3, frameWith(1))?.toString(), 'aaaaabbbbbbbbbbbb')
+  assert.equal(decompressToScratch(3, frameWith(0)), null)
+  assert.throws(() => decompress(3, frameWith(0), maxBytes))
+})

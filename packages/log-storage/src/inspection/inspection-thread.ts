@@ -1,111 +1,103 @@
-import { type MessagePort, Worker } from 'node:worker_threads'
-import { type Findings, free, type Inspect, inspectRecords, type RecordRules } from './inspection.ts'
+import type { MessagePort } from 'node:worker_threads'
+import { BatchCursor } from '@vivarium/kafka-protocol'
+import { HelperThread } from '@vivarium/platform/internal'
+import { type Findings, type Inspect, inspectRecords, type RecordRules } from './inspection.ts'
 
-/** An idle thread exits after this time, to free its memory. */
-const idleMs = 30_000
 /** A thread starts when this many compressed bytes arrive within a second. For fewer, it would cost more than it saves. */
 const busyBytes = 1024 * 1024
+/** An uncompressed byte is this much cheaper to inspect. */
+const uncompressedWeight = 1 / 64
 const windowMs = 1_000
+/** Size of the ring buffer through which the thread gets its batches. */
+const ringBytes = 8 * 1024 * 1024
 
 /** Tells a program that it runs as an inspection thread. */
 export const inspectionRole = 'inspection'
 
-type InspectionRequest = readonly [batch: Uint8Array<ArrayBuffer>, rules: RecordRules]
-
-interface Asked {
-  resolve: (findings: Findings) => void
-  reject: (error: Error) => void
-}
+type InspectionRequest = readonly [start: number, end: number, rules: RecordRules]
 
 /**
  * Decompresses and inspects batches in a thread while many arrive, so that the event loop stays free. `program` is a file that
- * calls `serveInspections` when it runs in a thread with `inspectionRole` as its data. While the thread starts, batches are
- * inspected here.
+ * calls `serveInspections` when it runs in a thread with `inspectionRole` as its data. While the thread starts, or is too far behind,
+ * batches are inspected here.
  */
 export function inspectInThread(program: URL): Inspect {
   let thread: InspectionThread | null = null
   let recentBytes = 0
   let windowEndMs = 0
   return (batch, rules) => {
-    if (thread !== null && !thread.hasEnded) return thread.hasStarted ? thread.ask(batch, rules) : null
+    if (thread !== null && !thread.isRetired) return thread.isReady ? thread.ask(batch, rules) : null
     const nowMs = performance.now()
     if (nowMs > windowEndMs) {
       recentBytes = 0
       windowEndMs = nowMs + windowMs
     }
-    recentBytes += batch.length
-    // If a thread could not start, do not try again.
-    if (recentBytes >= busyBytes && thread?.hasStarted !== false) thread = new InspectionThread(program)
+    recentBytes += batch.length * (new BatchCursor(batch).compression === 0 ? uncompressedWeight : 1)
+    if (recentBytes >= busyBytes) thread = new InspectionThread(program)
     return null
   }
 }
 
-class InspectionThread {
-  readonly #thread: Worker
-  hasStarted = false
-  hasEnded = false
-  /** Pending requests, oldest first. Responses arrive in the same order. */
-  #asked: Asked[] = []
-  /** Batches of this event-loop tick. They are sent in one message, because each message has a cost. */
-  #requests: InspectionRequest[] = []
-  readonly #idle: NodeJS.Timeout
+class InspectionThread extends HelperThread<Findings> {
+  /** Holds copies of the batches. A transfer would take all the memory of a request, and new memory costs page faults. */
+  readonly #ring = Buffer.from(new SharedArrayBuffer(ringBytes))
+  /** The requests whose batches are in the ring, oldest first. */
+  readonly #held: InspectionRequest[] = []
+  /** Requests of this event-loop tick. They are sent in one message, because each message has a cost. */
+  readonly #unsent: InspectionRequest[] = []
 
   constructor(program: URL) {
-    this.#thread = new Worker(program, { workerData: inspectionRole })
-    this.#thread.unref()
-    this.#idle = setTimeout(() => {
-      if (this.#asked.length > 0) return void this.#idle.refresh()
-      this.#end(new Error('the inspection thread was idle'))
-      void this.#thread.terminate()
-    }, idleMs)
-    this.#idle.unref()
-    this.#thread.on('message', (answers: 'ready' | readonly Findings[]) => {
-      if (answers === 'ready') this.hasStarted = true
-      else for (const findings of answers) this.#asked.shift()!.resolve(findings)
-      if (this.#asked.length === 0) this.#thread.unref()
-    })
-    this.#thread.on('error', (error: Error) => this.#end(error))
-    this.#thread.on('exit', () => this.#end(new Error('the inspection thread exited')))
+    super('inspection', program, inspectionRole)
+    this.worker.postMessage(this.#ring.buffer)
   }
 
-  ask(batch: Buffer, rules: RecordRules): Promise<Findings> {
-    // Copy the batch, because the memory of the request is reused, and a transfer would take all of it.
-    const copy = new Uint8Array(batch.length)
-    copy.set(batch)
-    if (this.#requests.length === 0) setImmediate(() => this.#send())
-    this.#requests.push([copy, rules])
-    if (this.#asked.length === 0) this.#thread.ref()
-    this.#idle.refresh()
-    return new Promise((resolve, reject) => this.#asked.push({ resolve, reject }))
+  ask(batch: Buffer, rules: RecordRules): Promise<Findings> | null {
+    const start = this.#roomFor(batch.length)
+    if (start === null) return null
+    const request = [start, start + batch.length, rules] as const
+    this.#ring.fill(batch, start, start + batch.length)
+    this.#held.push(request)
+    if (this.#unsent.push(request) === 1) setImmediate(() => this.worker.postMessage(this.#unsent.splice(0)))
+    return this.expect()
   }
 
-  #send(): void {
-    const requests = this.#requests
-    this.#requests = []
-    const transferred = requests.map(([batch]) => batch.buffer)
-    if (!this.hasEnded) this.#thread.postMessage(requests, transferred)
+  override answer(findings: Findings): void {
+    this.#held.shift()
+    super.answer(findings)
   }
 
-  #end(error: Error): void {
-    this.hasEnded = true
-    clearTimeout(this.#idle)
-    const asked = this.#asked
-    this.#asked = []
-    for (const { reject } of asked) reject(error)
+  /** The position of free space in the ring; null if it is full. */
+  #roomFor(sizeBytes: number): number | null {
+    const oldest = this.#held[0]?.[0]
+    const end = this.#held.at(-1)?.[1] ?? 0
+    const hasWrapped = oldest !== undefined && end <= oldest
+    if (end + sizeBytes <= (hasWrapped ? oldest : ringBytes)) return end
+    return !hasWrapped && sizeBytes <= (oldest ?? 0) ? 0 : null
   }
 }
 
 /** Runs in the thread, and serves the requests. */
 export function serveInspections(port: MessagePort): void {
-  // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand messages in one.
-  port.on('message', (requests: readonly InspectionRequest[]) =>
-    setImmediate(() => port.postMessage(requests.map(answerTo))),
-  )
-  port.postMessage('ready')
+  port.once('message', (ring: SharedArrayBuffer) => {
+    const answerTo = ([start, end, rules]: InspectionRequest): Findings => {
+      const bytes = Buffer.from(ring, start, end - start)
+      return { ...inspectRecords(bytes, rules), isValidated: isValid(new BatchCursor(bytes)) }
+    }
+    // Node frees the results of native codecs only between event-loop ticks, and delivers up to a thousand messages in one.
+    port.on('message', (requests: readonly InspectionRequest[]) =>
+      setImmediate(() => port.postMessage(requests.map(answerTo))),
+    )
+    port.postMessage('ready')
+  })
 }
 
-function answerTo([batch, rules]: InspectionRequest): Findings {
-  const findings = inspectRecords(Buffer.from(batch.buffer), rules)
-  free(batch)
-  return findings
+function isValid(batch: BatchCursor): boolean {
+  try {
+    if (!batch.next()) return false
+    batch.validate()
+    return true
+  } catch {
+    // The log validates the batch again, and reports the error.
+    return false
+  }
 }

@@ -9,11 +9,11 @@ import {
 } from '@vivarium/kafka-protocol'
 import type { RecordError } from '../log-error.ts'
 import type { TopicLogConfig } from '../topic-log-config.ts'
+import { free } from './free.ts'
 import { decompressToScratch } from './scratch-decompression.ts'
 
 const maxRecordBytes = 256 * 1024 * 1024
-const minThreadBytes = 16 * 1024
-const minFreedBytes = 4_096
+const minThreadBytes = { compressed: 16 * 1024, uncompressed: 256 * 1024 }
 
 /** The topic's rules for each record. Plain data like the findings, so that both can be sent between threads. */
 export interface RecordRules {
@@ -34,6 +34,8 @@ export interface Findings {
   refusal: Refusal | null
   /** The newest timestamp of the records. The one in the batch's header may be wrong. */
   maxTimestampMs: number
+  /** @internal Whether the checksum of the batch is known to match. */
+  isValidated?: boolean
 }
 
 /** Inspects the records of a batch in another thread. Returns null if the caller must inspect them itself. */
@@ -53,9 +55,10 @@ export function recordRules(config: TopicLogConfig, nowMs: number): RecordRules 
   }
 }
 
-/** Whether a batch takes longer to decompress than to hand to another thread. */
+/** Whether a batch takes longer to inspect than to hand to another thread. */
 export function isWorthAThread(bytes: Buffer): boolean {
-  return bytes.length >= minThreadBytes && new BatchCursor(bytes).compression !== 0
+  if (bytes.length < minThreadBytes.compressed) return false
+  return bytes.length >= minThreadBytes.uncompressed || new BatchCursor(bytes).compression !== 0
 }
 
 /**
@@ -98,12 +101,6 @@ function findingsOf(bytes: Buffer, { needsKeys, times }: RecordRules): Findings 
       refusalFor(errorCode.INVALID_TIMESTAMP, wrongTimes) ?? refusalFor(errorCode.INVALID_RECORD, withoutKey),
     maxTimestampMs: baseTimestampMs + largestDelta,
   }
-}
-
-/** Frees the memory of a large array immediately. The garbage collector would let hundreds of MB pile up first. */
-export function free({ buffer, length }: Uint8Array): void {
-  // An array that is only a part of its memory may share it with others.
-  if (length >= minFreedBytes && length === buffer.byteLength) (buffer as ArrayBuffer).transfer(0)
 }
 
 const keyIsMissing = 'a compacted topic does not accept records without a key'

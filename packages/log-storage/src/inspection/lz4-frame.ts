@@ -1,16 +1,16 @@
 /**
- * Decodes LZ4 frames into the caller's memory. The native codec clears a whole block for each frame, which is 4 MB for a batch of
- * franz-go or Sarama, however small. Source: LZ4 Frame Format Description 1.6, and LZ4 Block Format Description.
+ * Decodes LZ4 frames into the caller's memory, block by block. Given a whole frame, the native codec clears the largest possible
+ * block, which is 4 MB for a batch of franz-go or Sarama, however small. Source: LZ4 Frame Format Description 1.6.
  */
+import { lz4 } from '@vivarium/kafka-protocol/internal'
+import { free } from './free.ts'
 
 const magic = 0x184d2204
-const flag = { independentBlocks: 0x20, blockChecksums: 0x10, contentSize: 8, contentChecksum: 4 }
-/** Copies move 16 bytes at a time, and may pass the end by as many. */
-const slackBytes = 16
-/** A block ends with at least this many literals. */
-const lastLiterals = 5
+const flag = { blockChecksums: 0x10, contentSize: 8, contentChecksum: 4 }
+/** The first guess at how much a block expands, and the factor between guesses. */
+const expansion = 8
 
-/** Returns the number of bytes in `output`; −1 unless `input` is exactly one valid frame without a dictionary, and fits. */
+/** Returns the number of bytes in `output`; −1 unless `input` is exactly one valid frame of independent blocks, and fits. */
 export function decodeLz4Frame(input: Buffer, output: Buffer): number {
   if (input.length < 11 || input.readUInt32LE(0) !== magic) return -1
   const from = viewOf(input)
@@ -32,10 +32,10 @@ export function decodeLz4Frame(input: Buffer, output: Buffer): number {
     const next = end + (flags & flag.blockChecksums ? 4 : 0)
     if (end === at || end - at > maxBlockBytes || next > input.length) return -1
     if (next > end && from.getInt32(end, true) !== xxHash32(from, at, end)) return -1
-    const limit = Math.min(length + maxBlockBytes, output.length - slackBytes)
+    const limit = Math.min(length + maxBlockBytes, output.length)
     const isStored = header >>> 31 === 1
     if (isStored) length = length + end - at > limit ? -1 : length + input.copy(output, length, at, end)
-    else length = decodeBlock(from, at, end, to, length, flags & flag.independentBlocks ? length : 0, limit)
+    else length = decodeBlock(input.subarray(at - 4, end), output, length, limit)
     if (length < 0) return -1
     at = next
   }
@@ -48,59 +48,24 @@ function viewOf({ buffer, byteOffset, length }: Buffer): DataView {
   return new DataView(buffer, byteOffset, length)
 }
 
-/** Writes from `outStart` up to `limit` at most. Matches may reach back to `windowStart`. Returns the end of the output, or −1. */
-function decodeBlock(
-  from: DataView,
-  start: number,
-  end: number,
-  to: DataView,
-  outStart: number,
-  windowStart: number,
-  limit: number,
-): number {
-  let at = start
-  let out = outStart
-  while (at < end) {
-    const token = from.getUint8(at++)
-    let literals = token >> 4
-    for (let more = literals === 15 ? 255 : 0; more === 255; literals += more) {
-      if (at >= end) return -1
-      more = from.getUint8(at++)
+/** Takes a block with its header, and writes from `start` up to `limit` at most. Returns the end of the output, or −1. */
+function decodeBlock(block: Buffer, output: Buffer, start: number, limit: number): number {
+  const codec = lz4()
+  const header = block.readUInt32LE(0)
+  // The codec expects the size of its output where the header is.
+  for (let room = expansion * block.length; ; room *= expansion) {
+    try {
+      block.writeUInt32LE(Math.min(room, limit - start))
+      const plain = codec.uncompressSync(block)
+      const end = start + plain.copy(output, start)
+      free(plain)
+      return end
+    } catch {
+      if (room >= limit - start) return -1
+    } finally {
+      block.writeUInt32LE(header)
     }
-    if (literals > end - at || literals > limit - out) return -1
-    if (at + literals + 16 <= end) {
-      copy16(from, at, to, out)
-      for (let i = 16; i < literals; i += 16) copy16(from, at + i, to, out + i)
-    } else copyBytes(from, at, to, out, literals)
-    at += literals
-    out += literals
-    if (at === end) return literals >= lastLiterals || out - literals === outStart ? out : -1
-    if (at + 2 > end) return -1
-    const distance = from.getUint16(at, true)
-    at += 2
-    let matched = (token & 15) + 4
-    for (let more = matched === 19 ? 255 : 0; more === 255; matched += more) {
-      if (at >= end) return -1
-      more = from.getUint8(at++)
-    }
-    if (distance === 0 || distance > out - windowStart || matched > limit - out) return -1
-    if (distance >= 8) {
-      copy16(to, out - distance, to, out)
-      for (let i = 16; i < matched; i += 16) copy16(to, out - distance + i, to, out + i)
-    } else copyBytes(to, out - distance, to, out, matched)
-    out += matched
   }
-  return -1
-}
-
-/** Most literals and matches are this short. The compiler keeps the 64-bit values in registers. */
-function copy16(from: DataView, at: number, to: DataView, out: number): void {
-  to.setBigInt64(out, from.getBigInt64(at, true), true)
-  to.setBigInt64(out + 8, from.getBigInt64(at + 8, true), true)
-}
-
-function copyBytes(from: DataView, at: number, to: DataView, out: number, count: number): void {
-  for (let i = 0; i < count; i++) to.setUint8(out + i, from.getUint8(at + i))
 }
 
 const prime1 = 0x9e3779b1 | 0
