@@ -11,7 +11,7 @@ type Run = { bytes: Buffer; first: number }
 /** Caches the most recently read pages of index files, for all logs of a directory. */
 export class PageCache {
   readonly #maxPages: number
-  readonly #pages = new Map<number, Buffer>()
+  readonly #pages = new Map<number, { bytes: Buffer; wasUsed: boolean }>()
   #files = 0
 
   constructor(maxPages = 1024) {
@@ -28,15 +28,18 @@ export class PageCache {
 
   get(key: number): Buffer | undefined {
     const page = this.#pages.get(key)
-    if (page === undefined) return undefined
-    this.#pages.delete(key)
-    this.#pages.set(key, page)
-    return page
+    if (page !== undefined) page.wasUsed = true
+    return page?.bytes
   }
 
-  put(key: number, page: Buffer): void {
-    this.#pages.set(key, page)
-    if (this.#pages.size > this.#maxPages) this.#pages.delete(this.#pages.keys().next().value!)
+  /** Evicts by second chance, because reordering the map at each `get` would slow down every fetch. */
+  put(key: number, bytes: Buffer): void {
+    this.#pages.set(key, { bytes, wasUsed: false })
+    for (const [oldest, page] of this.#pages) {
+      if (this.#pages.size <= this.#maxPages) return
+      this.#pages.delete(oldest)
+      if (page.wasUsed) this.#pages.set(oldest, { bytes: page.bytes, wasUsed: false })
+    }
   }
 
   delete(key: number): void {
@@ -192,6 +195,14 @@ export class IndexFile {
       else return first + found
     }
     return low
+  }
+
+  /** @internal The file position in the last entry of an offset index for which `isBefore` holds; 0 if there is none. */
+  async lastPosition(isBefore: (bytes: Buffer, at: number) => boolean): Promise<number> {
+    const index = (await this.countWhile(isBefore)) - 1
+    if (index < 0) return 0
+    const { bytes, first } = this.#cachedRun(index) ?? (await this.#readRun(index))
+    return bytes.readInt32BE((index - first) * this.#entryBytes + 4)
   }
 
   /** Keeps the first `count` entries. The next `store` shortens the file. */

@@ -59,15 +59,20 @@ export class WrittenBatches {
     await this.#file.hold()
     let isFound = false
     try {
-      const position = await this.#positionOf(offset)
-      const limit = await this.#positionOf(upTo)
+      const position = this.#knownPosition(offset) ?? (await this.#search(offset))
+      const limit = this.#knownPosition(upTo) ?? (await this.#search(upTo))
       if (position >= limit) return null
-      const end =
-        position + maxBytes >= limit ? limit : await this.#lastBoundary(position, position + maxBytes)
-      const length = Math.min(end, limit) - position
-      const endOffset = await this.#baseOffsetAt(position + length)
+      const max = position + maxBytes
+      let end =
+        max >= limit
+          ? limit
+          : await this.#offsets.lastPosition((bytes, at) => bytes.readInt32BE(at + 4) <= max)
+      if (end <= position) end = Math.min(limit, await this.#lastBoundary(position, max))
+      let endOffset = end >= this.#sizeBytes ? this.#nextOffset : upTo
+      if (end < this.#sizeBytes && this.#positions.get(upTo) !== end)
+        endOffset = await this.#baseOffsetAt(end)
       isFound = true
-      return this.heldSlice(position, length, endOffset)
+      return this.heldSlice(position, end - position, endOffset)
     } finally {
       if (!isFound) this.#file.release()
     }
@@ -83,19 +88,17 @@ export class WrittenBatches {
     return { file, position, length, endOffset, read, release: () => this.#file.release() }
   }
 
+  #knownPosition(offset: number): number | undefined {
+    return this.#positions.get(offset) ?? (offset >= this.#nextOffset ? this.#sizeBytes : undefined)
+  }
+
   /** Returns the position of the first batch that ends at or after `offset`; the end of the file if there is none. */
-  async #positionOf(offset: number): Promise<number> {
-    const remembered = this.#positions.get(offset)
-    if (remembered !== undefined) return remembered
-    if (offset >= this.#nextOffset) return this.#sizeBytes
+  async #search(offset: number): Promise<number> {
     return this.#hop(await this.indexedPosition(offset), batch => batch.lastOffset < offset)
   }
 
   /** Returns the last start of a batch after `position` and up to `max`; the end of the first batch if that is later. */
-  async #lastBoundary(position: number, max: number): Promise<number> {
-    const count = await this.#offsets.countWhile((bytes, at) => bytes.readInt32BE(at + 4) <= max)
-    const indexed = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
-    if (indexed > position) return indexed
+  #lastBoundary(position: number, max: number): Promise<number> {
     let isFirst = true
     return this.#hop(position, (_, end) => {
       const fits = isFirst || end <= max
@@ -129,7 +132,6 @@ export class WrittenBatches {
 
   /** Returns the base offset of the batch at `position`, and remembers its position, because the reader will ask for it next. */
   async #baseOffsetAt(position: number): Promise<number> {
-    if (position >= this.#sizeBytes) return this.#nextOffset
     const bytes = Buffer.allocUnsafe(baseOffsetBytes)
     // A follower has truncated its log in the meantime, so the slice cannot be read either.
     if ((await this.#file.held.read(bytes, position)) < baseOffsetBytes) return this.#nextOffset
@@ -147,8 +149,7 @@ export class WrittenBatches {
   /** Returns a position at or before the batch that holds `offset`. */
   async indexedPosition(offset: number): Promise<number> {
     const relativeOffset = offset - this.#baseOffset
-    const count = await this.#offsets.countWhile((bytes, at) => bytes.readInt32BE(at) <= relativeOffset)
-    const position = count === 0 ? 0 : (await this.#offsets.entry(count - 1)).readInt32BE(4)
+    const position = await this.#offsets.lastPosition((bytes, at) => bytes.readInt32BE(at) <= relativeOffset)
     // A damaged entry must not make the segment look empty.
     return position >= 0 && position <= this.#sizeBytes ? position : 0
   }

@@ -28,8 +28,12 @@ export async function sendWithStored(
     for (const piece of pieces) {
       const slice = parts.stored.get(piece)
       if (slice !== undefined) {
-        const sentBytes = await sendFromFile(connection, last, slice, { clock, deadlineMs })
-        isTaken = sentBytes === last.length + slice.length
+        const totalBytes = last.length + slice.length
+        let sentBytes = (await connection.sendFileInBackground?.(last, slice)) ?? 0
+        if (sentBytes > last.length && sentBytes < totalBytes)
+          sentBytes =
+            last.length + (await sendRest(connection, slice, sentBytes - last.length, { clock, deadlineMs }))
+        isTaken = sentBytes === totalBytes
         last = isTaken ? nothing : await readRest(connection, last, piece, slice, sentBytes)
         parts.stored.delete(piece)
         slice.release()
@@ -51,16 +55,14 @@ export async function sendWithStored(
   parts.release()
 }
 
-/** Sends `head` and the slice, and continues whenever a full socket drains in time. Resolves to the number of bytes that it has passed on. */
-async function sendFromFile(
+/** Continues with a slice whenever a full socket drains in time. Resolves to the number of its bytes that the connection has. */
+async function sendRest(
   connection: Connection,
-  head: Buffer,
   { file, position, length }: LogSlice,
+  sentBytes: number,
   { clock, deadlineMs }: { clock: Clock; deadlineMs: number },
 ): Promise<number> {
-  const sentBytes = (await connection.sendFileInBackground?.(head, { file, position, length })) ?? 0
-  if (sentBytes <= head.length) return sentBytes
-  let done = sentBytes - head.length
+  let done = sentBytes
   while (length - done > 2 * probeBytes && clock.monotonicMs() < deadlineMs) {
     const probe = Buffer.allocUnsafe(probeBytes)
     if ((await file.read(probe, position + done)) < probeBytes) break
@@ -75,7 +77,7 @@ async function sendFromFile(
     if (count === 0) break
     done += count
   }
-  return head.length + done
+  return done
 }
 
 /**

@@ -1,0 +1,85 @@
+// Each call of a file or a socket is a system call on a real machine. Counting them shows a regression without a clock.
+import assert from 'node:assert/strict'
+import { type TestContext, test } from 'node:test'
+import { errorCode } from '@vivarium/kafka-protocol'
+import { during } from '../../../test-support/src/simulation/cluster.ts'
+import { clusterWithOrders } from './orders.ts'
+
+const leader = { id: 1, epoch: -1 }
+
+/** A cluster whose broker 1 has the only replica of `orders-0`, and counts the calls for that log and for the client. */
+async function countingCluster(t: TestContext, settings: Record<string, number> = {}) {
+  const calls: string[] = []
+  const count = (target: object, names: Record<string, string>) => {
+    for (const [method, name] of Object.entries(names)) {
+      const methods = target as Record<string, (...args: unknown[]) => unknown>
+      const call = methods[method]!.bind(target)
+      methods[method] = (...args) => {
+        calls.push(name)
+        return call(...args)
+      }
+    }
+  }
+  const made = await clusterWithOrders(
+    1,
+    [[1]],
+    { 'log.segment.bytes': 1_000_000, ...settings },
+    ({ world, brokers }) => {
+      const machine = world.machine(brokers[0]!.host)
+      const start = machine.start.bind(machine)
+      t.mock.method(machine, 'start', (): ReturnType<typeof start> => {
+        const { disk, network, ...rest } = start()
+        const open: typeof disk.open = async (path, mode) => {
+          const file = await disk.open(path, mode)
+          if (path.includes('orders-0')) {
+            calls.push('open')
+            count(file, { read: 'pread', write: 'pwritev', sync: 'fdatasync', size: 'fstat' })
+          }
+          return file
+        }
+        const listen: typeof network.listen = (address, onConnection, options) => {
+          const accept: typeof onConnection = connection => {
+            // A simulated `writeNow` calls `write`.
+            if (connection.remote.host === '10.0.4.1') count(connection, { write: 'write' })
+            onConnection(connection)
+          }
+          return network.listen(address, accept, options)
+        }
+        return { ...rest, disk: { ...disk, open }, network: { ...network, listen } }
+      })
+    },
+  )
+  const { world, client } = made
+  const write = async () => assert.equal(await client.write(1, 'orders', 0, 'x'.repeat(900)), errorCode.NONE)
+  const callsOf = async (request: () => Promise<unknown>) => {
+    calls.length = 0
+    await during(world, 'it is answered', request())
+    return calls.toSorted()
+  }
+  for (let offset = 0; offset < 10; offset++) await callsOf(write)
+  await world.pass(100)
+  return { client, write, callsOf }
+}
+
+test('a produce request costs one write to the log, and one to the socket', async t => {
+  const { write, callsOf } = await countingCluster(t)
+  assert.deepEqual(await callsOf(write), ['pwritev', 'write'])
+})
+
+test('with flush.messages=1, pipelined requests share their syncs', async t => {
+  const { write, callsOf } = await countingCluster(t, { 'log.flush.interval.messages': 1 })
+  assert.deepEqual(await callsOf(write), ['fdatasync', 'pwritev', 'write'])
+  const calls = await callsOf(() => Promise.all(Array.from({ length: 20 }, write)))
+  assert.ok(calls.filter(call => call === 'fdatasync').length <= 3, calls.join())
+})
+
+test('a fetch at the end of the log costs one read of the log, and one write to the socket', async t => {
+  const { client, callsOf } = await countingCluster(t)
+  assert.deepEqual(await callsOf(() => client.fetch(leader, 'orders', 0, 9)), ['pread', 'write'])
+  assert.deepEqual(await callsOf(() => client.fetch(leader, 'orders', 0, 10, 0)), ['write'])
+})
+
+test('a fetch further back also reads the headers that show where its batches end', async t => {
+  const { client, callsOf } = await countingCluster(t)
+  assert.deepEqual(await callsOf(() => client.fetch(leader, 'orders', 0, 1)), ['pread', 'pread', 'write'])
+})
