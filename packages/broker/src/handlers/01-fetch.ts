@@ -53,13 +53,15 @@ export default handler(fetch, [0, 17], async (request, context, broker) => {
   const fetched = verdict.partitions.map(from => new FetchedPartition(broker, reader, from))
   const { expected } = broker.replicas.led
   const onExpected = (listener: () => void) => expected.onAdded(reader.replicaId, listener)
+  session?.catchUp.requested(nowMs)
   context.waitedMs = 0
   for (;;) {
-    await readAll(fetched, limitOf(broker, request, reader), memory)
+    const catchUpBytes = await readAll(fetched, limitOf(broker, request, reader), session, memory)
     const remoteWaitMs = fetched.some(one => one.awaitsRemote)
       ? broker.settings.values['remote.fetch.max.wait.ms']
       : 0
     const readMs = clock.monotonicMs()
+    session?.catchUp.responded(catchUpBytes, readMs)
     const waitMs = expected.maxWaitMs(reader.replicaId, Math.max(request.maxWaitMs, remoteWaitMs), readMs)
     const leftMs = nowMs + waitMs - readMs
     if (leftMs <= 0 || !mustWait(fetched, request, session)) break
@@ -115,20 +117,30 @@ function limitOf({ settings }: Broker, { maxBytes }: FetchRequest, { replicaId }
   return replicaId >= 0 ? maxBytes : Math.min(maxBytes, settings.values['fetch.max.bytes'])
 }
 
-/** Reads records for every partition, within the request's limits and the available memory. */
+/**
+ * Reads records for every partition, within the request's limits and the available memory. Resolves to the bytes for replicas that
+ * are catching up.
+ */
 async function readAll(
   fetched: readonly FetchedPartition[],
   limitBytes: number,
+  session: FetchSession | null,
   memory: ResponseMemory,
-): Promise<void> {
+): Promise<number> {
   const budgetBytes = Math.min(limitBytes, memory.fairBytes)
   let leftBytes = budgetBytes
+  let catchUpBytes = 0
   for (const one of fetched) {
+    const { isCatchingUp } = one
+    // A session lists the partitions that were left out first next time.
+    const isLeftOut = isCatchingUp && session !== null && catchUpBytes >= session.catchUp.bytes
     // A batch larger than the limits is sent if it is the only one. Otherwise its reader would be stuck (KIP-74).
-    const reading = one.read(leftBytes, leftBytes === budgetBytes, memory)
+    const reading = one.read(isLeftOut ? 0 : leftBytes, leftBytes === budgetBytes, memory)
     if (reading !== undefined) await reading
     leftBytes -= one.sizeBytes
+    if (isCatchingUp) catchUpBytes += one.sizeBytes
   }
+  return catchUpBytes
 }
 
 function mustWait(

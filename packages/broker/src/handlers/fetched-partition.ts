@@ -169,6 +169,12 @@ export class FetchedPartition {
     return wantsCommittedOnly ? partition.lastStableOffset : partition.highWatermark
   }
 
+  /** Whether the reader is a follower that is behind, so that no producer waits for it. */
+  get isCatchingUp(): boolean {
+    const { partition, from } = this
+    return this.#reader.replicaId >= 0 && partition !== null && from.fetchOffset < partition.highWatermark
+  }
+
   /** Whether the reader has caught up. */
   get isRead(): boolean {
     return this.#sizeBytes === 0 && !this.isSettled && this.#end <= this.from.fetchOffset
@@ -250,7 +256,9 @@ export class FetchedPartition {
     this.#endOffset = slice.endOffset
     // The socket refers to the file until the reader has the records. Those that may still be truncated must be copied.
     const staysInFile = slice.endOffset <= partition.highWatermark && !this.#reader.needsConversion
-    const records = await recordsOf(slice, staysInFile, memory)
+    // Several small slices are cheaper to send from memory.
+    const records =
+      staysInFile && slice.length >= minSentFromFile ? memory.reserve(slice) : await copyOf(slice, memory)
     if (records === null) return
     this.#records = [records]
     this.#sizeBytes = records.length
@@ -334,16 +342,8 @@ export class FetchedPartition {
   }
 }
 
-/**
- * Reads small slices into memory right away, because several are cheaper to send from there. Null if the log has been truncated in
- * the meantime.
- */
-async function recordsOf(
-  slice: LogSlice,
-  staysInFile: boolean,
-  memory: ResponseMemory,
-): Promise<Buffer | null> {
-  if (staysInFile && slice.length >= minSentFromFile) return memory.reserve(slice)
+/** Null if the log has been truncated in the meantime. */
+async function copyOf(slice: LogSlice, memory: ResponseMemory): Promise<Buffer | null> {
   try {
     return await slice.read(sizeBytes => memory.allocate(sizeBytes))
   } finally {

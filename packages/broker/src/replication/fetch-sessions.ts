@@ -1,4 +1,5 @@
 import type { FetchRequest } from '@vivarium/kafka-protocol'
+import { CatchUpBudget } from './catch-up-budget.ts'
 import type { Partition } from './partition.ts'
 import { PartitionMap } from './partition-map.ts'
 
@@ -25,6 +26,7 @@ export class FetchSession {
   readonly id: number
   epoch = 1
   lastUsedMs: number
+  readonly catchUp = new CatchUpBudget()
   /** By topic id, or by name if the reader uses no ids. */
   readonly #partitions = new PartitionMap<FetchedFrom>()
   /** Partitions that the next request must check. */
@@ -206,14 +208,8 @@ function merge(
   for (const topic of request.topics) {
     const key = usesIds ? topic.topicId : topic.topic
     const name = usesIds ? nameOf(topic.topicId) : topic.topic
-    for (const {
-      partition,
-      currentLeaderEpoch,
-      fetchOffset,
-      lastFetchedEpoch,
-      logStartOffset,
-      partitionMaxBytes,
-    } of topic.partitions) {
+    for (const asked of topic.partitions) {
+      const { partition, currentLeaderEpoch, fetchOffset, lastFetchedEpoch, logStartOffset } = asked
       const known = session.get(key, partition)
       session.set(key, {
         topic: name,
@@ -223,7 +219,7 @@ function merge(
         fetchOffset,
         lastFetchedEpoch,
         logStartOffset,
-        maxBytes: partitionMaxBytes,
+        maxBytes: asked.partitionMaxBytes,
         lastHighWatermark: known?.lastHighWatermark ?? -1,
         lastLogStartOffset: known?.lastLogStartOffset ?? -1,
       })
