@@ -11,6 +11,7 @@ import { LogDirectory } from '../src/index.ts'
 import { smallLog } from './simulated-directory.ts'
 
 const sizeBytes = 200e6
+const passes = 5
 const path = mkdtempSync(join(tmpdir(), 'vivarium-scrub-'))
 const config = { ...smallLog, segmentBytes: 2 ** 30, maxMessageBytes: 2 ** 20, indexIntervalBytes: 4096 }
 const journal = createLog({ layout: ({ message }) => message, sink: () => {}, wallMs: clock.wallMs })
@@ -23,12 +24,14 @@ for (const batchBytes of [16_000, 1_000, 200]) {
     for (let n = 0; n < 500; n++) log.appendAsLeader(Buffer.from(batch), 0, 'coordinator')
     await log.written()
   }
-  const before = process.cpuUsage()
+  // The first pass includes compiling the code.
   await log.verify(log.segments[0]!)
+  const before = process.cpuUsage()
+  for (let pass = 0; pass < passes; pass++) await log.verify(log.segments[0]!)
   const { user, system } = process.cpuUsage(before)
   assert.ok(!log.isDamaged)
   console.log(
-    `batches of ${batchBytes} bytes: ${(((user + system) * 1e3) / log.sizeBytes).toFixed(2)} CPU s/GB`,
+    `batches of ${batchBytes} bytes: ${(((user + system) * 1e3) / passes / log.sizeBytes).toFixed(2)} CPU s/GB`,
   )
   await directory.delete('scrub', batchBytes, '0'.repeat(32))
 }

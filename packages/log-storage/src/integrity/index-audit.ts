@@ -6,9 +6,13 @@ import { ProducerState } from '../producer-state.ts'
 export class IndexAudit {
   largestTimestampMs = -1
   readonly #baseOffset: number
-  /** The entries that no batch has confirmed yet; null if the file is missing, or lacks an entry. */
+  /** Null if the file is missing, or has a wrong entry. */
   #offsets: Buffer | null
   #times: Buffer | null
+  /** Positions of the first entries that no batch has confirmed yet. */
+  #offsetsAt = 0
+  #timesAt = 0
+  /** The unconfirmed entries; null if the file is missing, or lacks an entry. */
   #aborted: Buffer | null
   readonly #producers: ProducerState
   readonly #knowsProducers: boolean
@@ -28,7 +32,7 @@ export class IndexAudit {
   }
 
   get arePositionsRight(): boolean {
-    return this.#offsets?.length === 0 && this.#times?.length === 0
+    return this.#offsets?.length === this.#offsetsAt && this.#times?.length === this.#timesAt
   }
 
   get areTransactionsRight(): boolean {
@@ -39,11 +43,22 @@ export class IndexAudit {
     const offsets = this.#offsets
     const times = this.#times
     this.largestTimestampMs = Math.max(this.largestTimestampMs, batch.maxTimestampMs)
-    if (offsets?.length && offsets.readInt32BE(4) === position)
-      this.#offsets =
-        this.#baseOffset + offsets.readInt32BE(0) >= batch.baseOffset ? offsets.subarray(8) : null
-    if (times?.length && this.#baseOffset + times.readInt32BE(8) <= batch.lastOffset)
-      this.#times = Number(times.readBigInt64BE(0)) === this.largestTimestampMs ? times.subarray(12) : null
+    if (
+      offsets !== null &&
+      this.#offsetsAt < offsets.length &&
+      offsets.readInt32BE(this.#offsetsAt + 4) === position
+    ) {
+      if (this.#baseOffset + offsets.readInt32BE(this.#offsetsAt) < batch.baseOffset) this.#offsets = null
+      this.#offsetsAt += 8
+    }
+    if (
+      times !== null &&
+      this.#timesAt < times.length &&
+      this.#baseOffset + times.readInt32BE(this.#timesAt + 8) <= batch.lastOffset
+    ) {
+      if (Number(times.readBigInt64BE(this.#timesAt)) !== this.largestTimestampMs) this.#times = null
+      this.#timesAt += 12
+    }
     if (batch.isTransactional) this.#addTransactional(batch)
   }
 

@@ -53,7 +53,7 @@ export class Survey {
       // Either offset may be the wrong one, unless the held batch fits exactly before this one.
       if (offset !== nextOffset + held.nextOffset - held.offset) return
     }
-    // Damaged bytes stand for some offsets. A batch after them that leaves none, or has a gap behind it, was hit by them too.
+    // Damaged bytes held at least one offset. If the next batch leaves no room for it, or a gap follows, that batch's offset is damaged too.
     if (position > (held ?? this.#last).end && offset === (held ?? this.#last).nextOffset) return
     if (
       held?.end === position &&
