@@ -3,28 +3,33 @@ export function adler32(bytes: Uint8Array, seed = 1): number {
   let a = seed & 0xffff
   let b = seed >>> 16
   const { length } = bytes
-  for (let at = 0; at < length; ) {
-    // 3800 additions of at most 255 keep both sums below 2³¹.
-    const end = Math.min(at + 3800, length)
-    // Eight bytes at once, so that the additions depend less on each other.
-    for (; at < end - 7; at += 8) {
-      const x0 = bytes[at]!
-      const x1 = bytes[at + 1]!
-      const x2 = bytes[at + 2]!
-      const x3 = bytes[at + 3]!
-      const x4 = bytes[at + 4]!
-      const x5 = bytes[at + 5]!
-      const x6 = bytes[at + 6]!
-      const x7 = bytes[at + 7]!
-      b = (b + 8 * a + 8 * x0 + 7 * x1 + 6 * x2 + 5 * x3 + 4 * x4 + 3 * x5 + 2 * x6 + x7) | 0
-      a = (a + x0 + x1 + x2 + x3 + x4 + x5 + x6 + x7) | 0
+  const view = new DataView(bytes.buffer, bytes.byteOffset, length)
+  let at = 0
+  while (at + 4 <= length) {
+    // Each of the four bytes of a word is summed in a lane of 16 bits, as are the running sums. Those of 22 words fit.
+    const words = Math.min(22, (length - at) >> 2)
+    let even = 0
+    let odd = 0
+    let evenSums = 0
+    let oddSums = 0
+    for (const end = at + 4 * words; at < end; at += 4) {
+      const word = view.getInt32(at, true)
+      even = (even + (word & 0xff00ff)) | 0
+      odd = (odd + ((word >>> 8) & 0xff00ff)) | 0
+      evenSums = (evenSums + even) | 0
+      oddSums = (oddSums + odd) | 0
     }
-    for (; at < end; at++) {
-      a = (a + bytes[at]!) | 0
-      b = (b + a) | 0
-    }
-    a %= 65521
-    b %= 65521
+    const lateness = (odd & 0xffff) + 2 * (even >>> 16) + 3 * (odd >>> 16)
+    b = (b + 4 * (words * a + bothLanes(evenSums) + bothLanes(oddSums)) - lateness) % 65521
+    a = (a + bothLanes(even + odd)) % 65521
+  }
+  for (; at < length; at++) {
+    a = (a + bytes[at]!) % 65521
+    b = (b + a) % 65521
   }
   return ((b << 16) | a) >>> 0
+}
+
+function bothLanes(lanes: number): number {
+  return (lanes & 0xffff) + (lanes >>> 16)
 }
