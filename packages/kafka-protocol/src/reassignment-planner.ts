@@ -149,7 +149,7 @@ export class Planner {
     for (const one of this.#placements) {
       while (one.replicas.length < factor)
         this.#place(one, [...one.replicas, this.#bestAddition(one.of, one.replicas)!])
-      while (one.replicas.length > factor) this.#place(one, without(one.replicas, this.#leastNeeded(one)))
+      while (one.replicas.length > factor) this.#place(one, without(one.replicas, this.#replicaToRemove(one)))
     }
     return this
   }
@@ -226,7 +226,7 @@ export class Planner {
   }
 
   /** Keeps in-sync replicas, then the leader, then the racks, then the preferred leader. Else relieves the busiest broker. */
-  #leastNeeded({ of: { leader, isr = [] }, replicas }: Placement): number {
+  #replicaToRemove({ of: { leader, isr = [] }, replicas }: Placement): number {
     const isOnlyInRack = (id: number) => this.#rackCount(without(replicas, id)) < this.#rackCount(replicas)
     const worth = (id: number) =>
       8 * Number(isr.includes(id)) +
