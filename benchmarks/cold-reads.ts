@@ -6,7 +6,7 @@ import { applicationLoad } from './applications.ts'
 import { LineProgram } from './line-program.ts'
 import { compileApplicationLoad, runLoadProgram } from './load-program.ts'
 import { type Figure, isNamed, less, more, type Options } from './results.ts'
-import { inTurn, type Kind, Servers } from './servers.ts'
+import { inTurn, type Kind, kinds, Servers } from './servers.ts'
 import { create } from './topics.ts'
 import { warmUp } from './warm-up.ts'
 
@@ -21,11 +21,19 @@ const historyBytes = 1e9
 
 export async function compareColdReads(figures: Record<Kind, Figure[]>, options: Options): Promise<void> {
   if (!isNamed(name, options.only)) return
-  for (const kind of inTurn(options.rounds)) figures[kind].push(...(await measure(kind, options)))
+  await using stack = new AsyncDisposableStack()
+  const measures = {} as Record<Kind, () => Promise<Figure[]>>
+  for (const kind of kinds) measures[kind] = await prepare(stack, kind, options)
+  for (const kind of inTurn(options.rounds)) figures[kind].push(...(await measures[kind]()))
 }
 
-async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]> {
-  await using servers = new Servers(kind, { deletesSoon: false })
+/** Starts a warm broker with its history. Resolves to the function that measures a round. */
+async function prepare(
+  stack: AsyncDisposableStack,
+  kind: Kind,
+  { warmUpSeconds }: Options,
+): Promise<() => Promise<Figure[]>> {
+  const servers = stack.use(new Servers(kind, { deletesSoon: false }))
   const zookeeper = await servers.startZooKeeper(1)
   const port = (await servers.startBrokers(1, zookeeper.ports))[0]!.plain
   await create(port, 1, [
@@ -36,7 +44,9 @@ async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]
     const args = [port, 'history', 'produce', batchBytes, 1, partitions, 5, 0.25]
     writtenBytes += ((await runLoadProgram('kafka-load', args)) as { bytes: number }).bytes
   }
-  await using program = await LineProgram.start(compileApplicationLoad(), [`127.0.0.1:${port}`, 'recent'])
+  const program = stack.use(
+    await LineProgram.start(compileApplicationLoad(), [`127.0.0.1:${port}`, 'recent']),
+  )
   const tail = applicationLoad(servers, program, 'none')
   const readHistory = (forSeconds: number) => {
     const args = [port, 'history', 'fetch', batchBytes, 1024 * 1024, partitions, 1, forSeconds]
@@ -48,17 +58,19 @@ async function measure(kind: Kind, { warmUpSeconds }: Options): Promise<Figure[]
     return { cpu: cpu * 1e6, requests: records }
   }
   await warmUp(servers, name, second, warmUpSeconds)
-  await evictHistory(servers)
-  const alone = await tail(rate, seconds)
-  const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
-  while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict')
+  return async () => {
     await evictHistory(servers)
-  const [beside, history] = await together
-  return [
-    more(`${name}: read`, 'MB/s', history.bytes / 1e6 / history.seconds),
-    less(`${name}: 99th percentile of new records without it`, 'ms', alone.p99Ms),
-    less(`${name}: 99th percentile of new records beside it`, 'ms', beside.p99Ms),
-  ]
+    const alone = await tail(rate, seconds)
+    const together = Promise.all([tail(rate, seconds), readHistory(seconds)])
+    while ((await Promise.race([together, delay(evictEveryMs, 'evict')])) === 'evict')
+      await evictHistory(servers)
+    const [beside, history] = await together
+    return [
+      more(`${name}: read`, 'MB/s', history.bytes / 1e6 / history.seconds),
+      less(`${name}: 99th percentile of new records without it`, 'ms', alone.p99Ms),
+      less(`${name}: 99th percentile of new records beside it`, 'ms', beside.p99Ms),
+    ]
+  }
 }
 
 /** Removes the segments from the page cache. */

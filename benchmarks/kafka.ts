@@ -143,8 +143,8 @@ async function compareTransactions(figures: Record<Kind, Figure[]>, rounds: numb
   await using apache = new Servers('apache')
   const servers = { ours, apache }
   const ports = { ours: 0, apache: 0 }
-  const run = (kind: Kind, seconds: number) => {
-    const args = [ports[kind], 'produced', transactionalProducers, seconds]
+  const run = (kind: Kind, seconds: number, producers = transactionalProducers) => {
+    const args = [ports[kind], 'produced', producers, seconds]
     return runLoadProgram('transaction-load', [...args, ...servers[kind].pids]) as Promise<Committed>
   }
   for (const kind of kinds) {
@@ -162,8 +162,9 @@ async function compareTransactions(figures: Record<Kind, Figure[]>, rounds: numb
     figures[kind].push(
       more(transactions, '1/s', count / seconds),
       less(`${transactions}: CPU`, 'µs', cpu / count),
-      less('commit, median', 'ms', p50 / 1000),
-      less('commit, 99th percentile', 'ms', p99 / 1000),
+      less('commit of a transaction at that rate, median', 'ms', p50 / 1000),
+      less('commit of a transaction at that rate, 99th percentile', 'ms', p99 / 1000),
+      less('commit of a lone producer, median', 'ms', (await run(kind, secondsPerTurn, 1)).p50 / 1000),
     )
   }
 }
@@ -226,12 +227,14 @@ async function compare(
         ])
       await warmUp(servers[kind], what.name, () => run(kind, what, 1), warmUpSeconds)
     }
-    for (const kind of inTurn(rounds))
-      figures[kind].push(...figuresOf(what, await run(kind, what, secondsPerTurn)))
-  }
-  for (const kind of kinds) {
-    const name = `memory after the load (PSS), ${brokers === 1 ? 'one broker' : 'three brokers'}`
-    figures[kind].push(less(name, 'MB', servers[kind].memoryMb()))
+    for (const kind of inTurn(rounds)) {
+      const before = ours.mainThreadSeconds()
+      const loaded = await run(kind, what, secondsPerTurn)
+      const mainThread = kind === 'ours' ? ours.mainThreadSeconds() - before : null
+      figures[kind].push(...figuresOf(what, loaded, mainThread))
+      const memory = `memory after the load (PSS), ${brokers === 1 ? 'one broker' : 'three brokers'}`
+      if (what === loads.at(-1)) figures[kind].push(less(memory, 'MB', servers[kind].memoryMb()))
+    }
   }
   await afterwards?.(servers, ports)
 }
@@ -241,7 +244,8 @@ async function fill(port: number): Promise<void> {
   await runLoadProgram('kafka-load', [port, 'fetched', 'produce', 16 * kb, 1, partitions, produceWindow, 1])
 }
 
-function figuresOf({ name, batchBytes, codec }: Load, loaded: Loaded): Figure[] {
+/** `mainThread`: CPU seconds of the brokers' event loops, which limit them on a machine with many cores. */
+function figuresOf({ name, batchBytes, codec }: Load, loaded: Loaded, mainThread: number | null): Figure[] {
   const { requests, seconds, p99, cpu } = loaded
   const isSingle = batchBytes === 1
   const bytes = codec === undefined ? loaded.bytes : requests * batchBytes
@@ -251,5 +255,11 @@ function figuresOf({ name, batchBytes, codec }: Load, loaded: Loaded): Figure[] 
       ? less(`${name}: CPU`, 'µs', cpu / requests)
       : less(`${name}: CPU`, 's/GB', cpu / 1e6 / (bytes / 1e9)),
     less(`${name}: 99th percentile`, 'ms', p99 / 1000),
+    ...(mainThread === null
+      ? []
+      : [
+          less(`${name}: share of the main thread`, '%', (100 * mainThread * 1e6) / cpu),
+          more(`${name}: ceiling of the main thread`, 'MB/s', bytes / 1e6 / mainThread),
+        ]),
   ]
 }

@@ -8,64 +8,61 @@ interface Section {
   readonly rows: readonly Cells[]
 }
 
-/** The rows of the summary, which the README shows too. Each covers all variants of its workload, so that none can be picked. */
-const headlines: Readonly<Record<string, RegExp>> = {
-  'ZooKeeper reads, one server': /^one server: reads, pipelined$/,
-  'ZooKeeper writes, three servers': /^three servers: writes through the leader, pipelined$/,
-  'one ZooKeeper write at a time, 99th percentile': /^three servers: one write at a time, 99th/,
-  'Kafka writes, one broker, batches of 16 KB to 1 MB': /^produce, \d+ .B batches$/,
-  'the same with TLS': /^produce with TLS, \d+ .B batches$/,
-  'Kafka writes, one broker, four compression codecs': /^produce, 128 KB in \w+$/,
-  'Kafka writes, three brokers, `acks=all`, 16 KB to 1 MB': /^three brokers, acks=all, \d+ .B batches$/,
-  'their 99th percentile': /^three brokers, acks=all, .*: 99th/,
-  'memory of three brokers after that load': /^memory after the load \(PSS\), three brokers$/,
-  'Kafka fetches of 64 KB, 1 MB and cold history': /^(fetch, \d+ .B|cold history: read)$/,
-  'Kafka fetches with TLS, 64 KB and 1 MB': /^fetch with TLS, \d+ .B$/,
-  'commit of a transaction, median': /^commit, median$/,
-  'stall of writes after `kill -9` of a broker': /^failover, kill -9/,
+/** The rows of the summary, which the README shows too. The row with the worst ratio is always added. */
+const headlines: Readonly<Record<string, string>> = {
+  'one server: reads, pipelined': 'ZooKeeper reads, one server',
+  'three servers: writes through the leader, pipelined': 'ZooKeeper writes, three servers',
+  'three brokers, acks=all, 16 KB batches': 'Kafka writes, three brokers, `acks=all`, 16 KB batches',
+  'three brokers, 100 partitions, fsync on': 'the same on 100 partitions, with fsync on every replica',
+  'produce, 1 MB batches': 'Kafka writes, one broker, 1 MB batches',
+  'fetch, 64 KB': 'Kafka fetches of 64 KB',
+  'fetch, 1 MB': 'Kafka fetches of 1 MB',
+  'fan-out to 10 groups, 100 partitions: highest rate within 100 ms':
+    'records for each of 10 consumer groups, within 100 ms',
+  'memory after the load (PSS), three brokers': 'memory of three brokers after load',
+  'failover, kill -9 of a broker: longest write, Java': 'stall of writes after `kill -9` of a broker',
 }
 
 /** The suite `kafka` has several sections. The first pattern that matches a workload names its section. */
 const kafkaSections: readonly (readonly [RegExp, string])[] = [
   [/^failover/, 'failover'],
-  [/TLS/, 'TLS'],
   [/^transactions|^commit/, 'transactions'],
   [/three brokers/, 'replication'],
   [/^produce|one broker/, 'produce'],
-  [/^fetch|^cold|^fan-out|^lone/, 'fetch'],
-  [/^many partitions/, 'many partitions'],
+  [/^fetch|^cold|^lone/, 'fetch'],
   [/^/, 'application loads'],
 ]
 
-/** Returns the page with the rows of one run. Throws if the other rows come from another machine. */
+/** Returns the page with the rows of one run. Rows of another commit or machine are dropped. */
 export function withResults(
   page: string,
-  run: { suite: string; method: string; machine: string; rows: readonly Cells[] },
+  run: { suite: string; method: string; origin: string; rows: readonly Cells[] },
 ): string {
-  if (page !== '' && !page.includes(run.machine))
-    throw new Error(`results.md has figures of another machine than ${run.machine}. Fix: delete it first`)
   const sections = sectionsOf(page)
+  if (!page.includes(run.origin)) {
+    console.error('results.md had figures of another commit or machine, which were dropped.')
+    for (const [title, { method }] of sections) sections.set(title, { method, rows: [] })
+  }
   for (const [title, rows] of Map.groupBy(run.rows, ({ workload }) => sectionOf(run.suite, workload!))) {
     const { method = '', rows: earlier = [] } = sections.get(title) ?? {}
     const merged = new Map([...earlier, ...rows].map(row => [row.workload, row]))
     sections.set(title, { method: run.method || method, rows: [...merged.values()] })
   }
   const body = [...sections].map(([title, { method, rows }]) =>
-    [`## ${title}`, method, tableOf(rows)].filter(part => part !== '').join('\n\n'),
+    [`## ${title}`, method, rows.length === 0 ? '' : tableOf(rows)].filter(part => part !== '').join('\n\n'),
   )
   return `# Benchmarks
 
 ${summaryOf([...sections.values()])}
 
-All figures come from ${run.machine}.
+All figures come from ${run.origin}.
 
-- \`npm run bench -- SUITE\` measures a suite: the first word of a heading, in lower case. \`--only TEXT\` picks the rows whose name contains the
-  text, and \`--save\` updates this page.
-- The sides run in turn on the same machine, which also runs the load generators. Each value is the median of all rounds. \`ratio\` is
-  Vivarium's value divided by Apache's. Where parentheses follow, they give the lowest and the highest ratio of a round.
-- The summary gives the range over all variants of a workload. Its ratios are bold where Apache wins a variant.
-- In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time,
-  unless a row names a shorter warm-up.
+- \`npm run bench -- --published --save\` measures these rows, and updates this page. \`npm run bench -- SUITE\` measures all rows of a suite, which is
+  the first word of a heading, and \`--help\` lists further suites. \`--only TEXT\` picks the workloads whose name contains the text.
+- The sides run in turn on the same machine, which also runs the load generators. Each value is the median of at least three rounds. \`ratio\`
+  is Vivarium's value divided by the other. Parentheses give the lowest and the highest of a round.
+- In the summary, a ratio is bold where Apache wins. Its last row has the worst ratio of this page.
+- In the suites ZooKeeper and Kafka, each load first runs until its cost is steady and the JVMs' compilers take less than 5 % of the CPU time.
 - Rows with TLS use version 1.3 and the cipher TLS_AES_256_GCM_SHA384 on both sides.
 
 ${body.join('\n\n')}
@@ -97,39 +94,26 @@ function sectionsOf(page: string): Map<string, Section> {
 }
 
 function summaryOf(sections: readonly Section[]): string {
-  const all = sections.flatMap(({ rows }) => rows)
+  const all = sections.flatMap(({ rows }) => rows).filter(row => row.Apache)
+  const advantage = (row: Cells) => Number.parseFloat(row.ratio!) ** (row['better is'] === 'more' ? 1 : -1)
+  const worst = all.toSorted((a, b) => advantage(a) - advantage(b)).slice(0, 1)
+  const chosen = Object.keys(headlines).flatMap(name =>
+    all.filter(row => row.workload === name && row !== worst[0]),
+  )
   return tableOf(
-    Object.entries(headlines).flatMap(([workload, pattern]) => {
-      const rows = all.filter(row => pattern.test(row.workload!))
-      return rows.length === 0 ? [] : [{ workload, ...rangesOf(rows) }]
-    }),
+    [...chosen, ...worst].map(row => ({
+      ...row,
+      workload: headlines[row.workload!] ?? row.workload!,
+      ratio: advantage(row) < 1 ? `**${row.ratio}**` : row.ratio!,
+    })),
   )
 }
 
-/** Merges rows into one with the range of each column. The ratio is bold if Apache wins any of them. */
-function rangesOf(rows: readonly Cells[]): Cells {
-  const numberOf = (cell: string) => Number(cell.replaceAll(',', ''))
-  const range = (cells: readonly string[]) => {
-    const sorted = cells.toSorted((a, b) => numberOf(a) - numberOf(b))
-    return [...new Set([sorted[0], sorted.at(-1)])].join('–')
-  }
-  const better = rows[0]!['better is']!
-  const ratios = rows.map(row => numberOf(row.Vivarium!) / numberOf(row.Apache!))
-  const ratio = range(ratios.map(one => one.toFixed(2)))
-  return {
-    unit: rows[0]!.unit!,
-    Vivarium: range(rows.map(row => row.Vivarium!)),
-    Apache: range(rows.map(row => row.Apache!)),
-    ratio: ratios.some(one => (better === 'more' ? one < 1 : one > 1)) ? `**${ratio}**` : ratio,
-    'better is': better,
-  }
-}
-
 function tableOf(rows: readonly Cells[]): string {
-  const last = ['ratio', 'better is', 'measured']
+  const last = ['ratio', 'better is']
   const all = [...new Set(rows.flatMap(Object.keys))]
   const columns = [...all.filter(name => !last.includes(name)), ...last.filter(name => all.includes(name))]
-  const isText = (name: string) => ['workload', 'unit', 'better is', 'measured'].includes(name)
+  const isText = (name: string) => ['workload', 'unit', 'better is'].includes(name)
   const line = (cells: readonly string[]) => `| ${cells.join(' | ')} |`
   return [
     line(columns),

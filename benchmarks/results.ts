@@ -8,7 +8,7 @@ export const defaultWarmUpSeconds = 240
 /** Options of a suite. */
 export interface Options {
   rounds: number
-  /** Measures only the workloads whose name contains this text. */
+  /** Measures only the workloads whose name contains this text, or one of several between `|`. */
   only: string
   /** Sizes of state for the streams suite, in MB. */
   stateMb?: readonly number[]
@@ -18,9 +18,9 @@ export interface Options {
   partitions?: number
 }
 
-/** Whether a workload's name contains `only`, regardless of case. */
+/** Whether a workload's name contains one of the texts in `only`, regardless of case. */
 export function isNamed(workload: string, only: string): boolean {
-  return workload.toLowerCase().includes(only.toLowerCase())
+  return only.split('|').some(text => workload.toLowerCase().includes(text.toLowerCase()))
 }
 
 /** One measured value of one round. */
@@ -54,6 +54,8 @@ export interface Row {
   ratio: number
   /** The same for each round. */
   ratios: readonly number[]
+  /** Vivarium's value in each round. */
+  rounds: readonly number[]
   isMoreBetter: boolean
 }
 
@@ -83,6 +85,7 @@ export function summarise(figures: Figures): Row[] {
       values,
       ratio: rivals.length === 0 ? Number.NaN : values.ours! / best(...rivals.map(([side]) => values[side]!)),
       ratios,
+      rounds: sides[0]![1].map(({ value }) => value),
       isMoreBetter,
     }
   })
@@ -114,15 +117,19 @@ function titleOf(side: string): string {
 }
 
 /** The rows as results.md shows them. */
-export function asCells(rows: readonly Row[], { rounds, warmUpSeconds }: Options): Cells[] {
+export function asCells(rows: readonly Row[]): Cells[] {
   const sides = sidesOf(rows)
   const columns = ['workload', 'unit', ...sides.map(titleOf), 'ratio', 'better is']
-  const warmUp = warmUpSeconds === defaultWarmUpSeconds ? '' : `, warm-up of ${warmUpSeconds} s at most`
-  const measured = `${new Date().toISOString().slice(0, 10)}, ${rounds} round${rounds === 1 ? '' : 's'}${warmUp}`
-  return rows.map(row => ({
-    ...Object.fromEntries(cells(row, sides).map((cell, i) => [columns[i], cell])),
-    measured,
-  }))
+  return rows.map(row => Object.fromEntries(cells(row, sides).map((cell, i) => [columns[i]!, cell])))
+}
+
+/** The last commit that changed the sources, and the machine. Throws if they have uncommitted changes. */
+export function origin(): string {
+  const git = (...args: string[]) =>
+    execFileSync('git', [...args, '--', 'packages/*/src/*'], { encoding: 'utf8' }).trim()
+  if (git('status', '--porcelain') !== '')
+    throw new Error('saved figures must belong to a commit. Fix: commit your changes first')
+  return `the sources of commit ${git('log', '-1', '--abbrev=8', '--format=%h')}, on ${machine()}`
 }
 
 export function machine(): string {
@@ -132,13 +139,14 @@ export function machine(): string {
 }
 
 function cells(
-  { workload, unit, values, ratio, ratios, isMoreBetter }: Row,
+  { workload, unit, values, ratio, ratios, rounds, isMoreBetter }: Row,
   sides: readonly string[],
 ): string[] {
   const columns = sides.map(side => (values[side] === undefined ? '' : short(values[side])))
-  const spread =
-    ratios.length > 1 ? ` (${Math.min(...ratios).toFixed(2)}–${Math.max(...ratios).toFixed(2)})` : ''
-  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x${spread}` : ''
+  const spread = (all: readonly number[], format: (value: number) => string) =>
+    all.length > 1 ? ` (${format(Math.min(...all))}–${format(Math.max(...all))})` : ''
+  const times = Number.isFinite(ratio) ? `${ratio.toFixed(2)}x${spread(ratios, one => one.toFixed(2))}` : ''
+  if (times === '') columns[0] += spread(rounds, short)
   return [workload, unit, ...columns, times, isMoreBetter ? 'more' : 'less']
 }
 

@@ -5,10 +5,12 @@ import { Command, InvalidArgumentError } from 'commander'
 import { fetchPeer } from '../tools/interop/peers.ts'
 import * as clients from './clients.ts'
 import * as compaction from './compaction.ts'
+import * as idle from './idle.ts'
 import * as kafka from './kafka.ts'
 import { compileLoadPrograms } from './load-program.ts'
 import * as logs from './logs.ts'
 import * as pages from './pages.ts'
+import { published } from './published.ts'
 import * as queues from './queues.ts'
 import {
   asCells,
@@ -18,6 +20,7 @@ import {
   type Figures,
   machine,
   type Options,
+  origin,
   type Row,
   summarise,
 } from './results.ts'
@@ -31,11 +34,8 @@ const resultsFile = fileURLToPath(new URL('results.md', import.meta.url))
 
 /** Each suite's function measures Vivarium and others in turn, for the given number of rounds. */
 const suites: Record<string, (options: Options) => Promise<Figures>> = {
-  ZooKeeper: eachRound(zookeeper.measure),
-  Scale: eachRound(async () => ({
-    ours: await scale.measure('ours'),
-    apache: await scale.measure('apache'),
-  })),
+  ZooKeeper: zookeeper.measure,
+  Scale: scale.measure,
   Kafka: kafka.measure,
   Partitions: kafka.measurePartitions,
   Compaction: eachRound(compaction.measure),
@@ -45,6 +45,7 @@ const suites: Record<string, (options: Options) => Promise<Figures>> = {
   Pages: pages.measure,
   Transfers: transfers.measure,
   Logs: eachRound(logs.measure),
+  Idle: idle.measure,
 }
 const methods: Readonly<Record<string, string>> = {
   Clients: clients.method,
@@ -53,6 +54,8 @@ const methods: Readonly<Record<string, string>> = {
   Pages: pages.method,
   Transfers: transfers.method,
   Logs: logs.method,
+  Scale: scale.method,
+  Idle: idle.method,
 }
 
 const command = new Command('npm run bench --')
@@ -61,12 +64,12 @@ const command = new Command('npm run bench --')
   )
   .argument(
     '[suites...]',
-    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages, transfers, logs; default: all',
+    'zookeeper, scale, kafka, partitions, compaction, queues, streams, clients, pages, transfers, logs, idle; default: all',
   )
   .option('--rounds <count>', 'how often to measure each side, in turn', rounds, 3)
   .option(
     '--only <text>',
-    'measure only the workloads of kafka, streams or clients whose name contains this text',
+    'measure only the workloads of scale, kafka, streams or clients whose name contains this text, or one of several between |',
     '',
   )
   .option(
@@ -87,16 +90,25 @@ const command = new Command('npm run bench --')
     count,
     20_000,
   )
+  .option('--published', 'measure only the rows of benchmarks/results.md')
   .option('--json', 'print JSON')
-  .option('--save', 'update these rows in benchmarks/results.md')
+  .option('--save', 'with --published: update that page')
   .addHelpText(
     'after',
     '\nExamples:\n  npm run bench\n  npm run bench -- zookeeper --rounds 1\n  npm run bench -- kafka --only tls --rounds 2',
   )
   .parse()
-const { json, save, ...options } = command.opts<Options & { json?: boolean; save?: boolean }>()
+const {
+  json,
+  save,
+  published: isPublished,
+  ...options
+} = command.opts<Options & Partial<Record<'json' | 'save' | 'published', boolean>>>()
+if (save && (!isPublished || options.rounds < 3 || options.warmUpSeconds! < defaultWarmUpSeconds))
+  command.error('--save needs --published, at least three rounds, and the whole warm-up.')
+const measured = save ? origin() : ''
 const wanted = command.args.map(name => name.toLowerCase())
-const known = Object.keys(suites)
+const known = Object.keys(isPublished ? published : suites)
 const unknown = wanted.filter(name => !known.some(suite => suite.toLowerCase() === name))
 if (unknown.length > 0) {
   console.error(`Unknown suite ${unknown.join(', ')}. Choose from: ${known.join(', ').toLowerCase()}.`)
@@ -104,7 +116,7 @@ if (unknown.length > 0) {
 }
 
 const names = known.filter(suite => wanted.length === 0 || wanted.includes(suite.toLowerCase()))
-const needsApache = names.some(name => !['Clients', 'Pages', 'Logs'].includes(name))
+const needsApache = names.some(name => !['Clients', 'Pages', 'Logs', 'Idle'].includes(name))
 const missing =
   (needsApache ? await fetchPeer('apache-3.9') : null) ??
   (names.includes('Streams') ? await fetchPeer('kafka-streams') : null) ??
@@ -117,12 +129,15 @@ compileLoadPrograms()
 
 const results: Record<string, Row[]> = {}
 for (const name of names) {
-  const rows = summarise(await suites[name]!(options))
+  const selection = published[name]
+  const only = isPublished ? selection!.only.join('|') : options.only
+  const rows = summarise(await suites[name]!({ ...options, only }))
   results[name] = rows
   if (!json) console.log(`\n${name}\n${asTable(rows)}`)
   if (!save) continue
   const page = existsSync(resultsFile) ? readFileSync(resultsFile, 'utf8') : ''
-  const run = { suite: name, method: methods[name] ?? '', machine: machine(), rows: asCells(rows, options) }
+  const kept = rows.filter(({ workload }) => selection!.rows.test(workload))
+  const run = { suite: name, method: methods[name] ?? '', origin: measured, rows: asCells(kept) }
   writeFileSync(resultsFile, withResults(page, run))
 }
 if (json) {

@@ -1,5 +1,5 @@
-import { type Figure, less, median } from './results.ts'
-import { firstSnapshotMs, type Kind, Servers } from './servers.ts'
+import { type Figure, isNamed, less, median, type Options } from './results.ts'
+import { firstSnapshotMs, inTurn, type Kind, kinds, Servers } from './servers.ts'
 import { type Load, load } from './zookeeper-load.ts'
 
 const many = 1_000_000
@@ -9,8 +9,36 @@ const pipelined = { connections: 8, window: 64 }
 /** Number of turns in which two loads are compared: a shared machine may be twice as fast a minute later. */
 const turns = 5
 
+const start = 'start with 1 000 000 znodes'
+
+export const method = `A single server with znodes of 100 bytes is killed after ten seconds of writes, and timed until it accepts clients again.`
+
+export async function measure({ rounds, only }: Options): Promise<Record<Kind, Figure[]>> {
+  const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
+  if (isNamed('read, write, memory, watches', only))
+    for (const kind of inTurn(rounds)) figures[kind].push(...(await measureGrowth(kind)))
+  if (isNamed(`${start}, snapshot`, only)) await compareStarts(figures, rounds)
+  return figures
+}
+
+async function compareStarts(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
+  await using ours = new Servers('ours', { heapMb })
+  await using apache = new Servers('apache', { heapMb })
+  const servers = { ours, apache }
+  const ports = { ours: 0, apache: 0 }
+  for (const kind of kinds) ports[kind] = (await servers[kind].startZooKeeper(1)).ports[0]!
+  for (const kind of inTurn(rounds)) {
+    await load(ports[kind], [], { op: 'write', ...pipelined, znodes: many, seconds: 10 })
+    figures[kind].push(
+      less(start, 'ms', await servers[kind].restartZooKeeper()),
+      less('snapshot of 1 000 000 znodes', 'ms', await firstSnapshotMs(ports[kind])),
+    )
+    await servers[kind].quiet()
+  }
+}
+
 /** Measures one round: 1,000 znodes against 1,000,000, and 8 connections against 10,000. */
-export async function measure(kind: Kind): Promise<Figure[]> {
+async function measureGrowth(kind: Kind): Promise<Figure[]> {
   await using few = new Servers(kind, { heapMb })
   await using servers = new Servers(kind, { heapMb })
   const fewPort = (await few.startZooKeeper(1)).ports[0]!
@@ -57,8 +85,6 @@ export async function measure(kind: Kind): Promise<Figure[]> {
     load(port, [], { ...write, znodes: many, seconds: 8 }),
   ])
   const watches = await cost({ op: 'watch', ...pipelined, znodes: 200_000, seconds: 120 })
-  const restartMs = await servers.restartZooKeeper()
-  const snapshotMs = await firstSnapshotMs(port)
   return [
     less('read: CPU, 1 000 znodes', 'µs', reads.small),
     less('read: CPU, 1 000 000 znodes', 'µs', reads.large),
@@ -70,8 +96,6 @@ export async function measure(kind: Kind): Promise<Figure[]> {
     less('memory of a znode of 100 bytes (PSS)', 'bytes', ((after - before) * 2 ** 20) / many),
     less('200 000 watches: CPU to set one, fire it and write', 'µs', watches),
     less('longest wait of a read under writes and snapshots', 'ms', waited.max / 1000),
-    less('start with 1 000 000 znodes', 'ms', restartMs),
-    less('snapshot of 1 000 000 znodes', 'ms', snapshotMs),
   ]
 }
 

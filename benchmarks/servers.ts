@@ -158,6 +158,11 @@ export class Servers implements AsyncDisposable {
     return join(this.#folder, `broker-${id}`)
   }
 
+  /** CPU seconds that the first threads of all brokers have used. */
+  mainThreadSeconds(): number {
+    return this.#brokers.values().reduce((sum, { pid }) => sum + cpuSecondsOf(`/proc/${pid}/task/${pid}`), 0)
+  }
+
   brokerCpuSeconds(id: number): number {
     return cpuSecondsOf(`/proc/${this.#brokers.get(id)!.pid}`)
   }

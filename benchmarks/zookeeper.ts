@@ -1,4 +1,4 @@
-import { type Figure, less, more } from './results.ts'
+import { type Figure, less, more, type Options } from './results.ts'
 import { inTurn, type Kind, kinds, modeOf, Servers, until } from './servers.ts'
 import { warmUp } from './warm-up.ts'
 import { type Load, load } from './zookeeper-load.ts'
@@ -9,16 +9,14 @@ const write = { op: 'write', ...pipelined } as const
 const single = { op: 'write', connections: 1, window: 1 } as const
 
 /**
- * Number of turns. Both sides run at the same time and are loaded in turn, because a shared machine may be twice as fast a
- * minute later.
+ * Measures a single server of each side, then an ensemble of three. Both sides run at the same time and are loaded in turn, because a
+ * shared machine may be twice as fast a minute later.
  */
-const turns = 4
-
-/** Measures one round: a single server of each side, then an ensemble of three. */
-export async function measure(): Promise<Record<Kind, Figure[]>> {
+export async function measure({ rounds }: Options): Promise<Record<Kind, Figure[]>> {
   const figures: Record<Kind, Figure[]> = { ours: [], apache: [] }
-  await measureOne(figures)
-  await measureThree(figures)
+  await measureOne(figures, rounds)
+  await measureThree(figures, rounds)
+  for (const kind of inTurn(rounds)) figures[kind].push(...(await measureStarts(kind)))
   return figures
 }
 
@@ -29,18 +27,17 @@ function warm(servers: Servers, port: number, what: Load): Promise<void> {
   })
 }
 
-async function measureOne(figures: Record<Kind, Figure[]>): Promise<void> {
+async function measureOne(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
   await using ours = new Servers('ours')
   await using apache = new Servers('apache')
   const servers = { ours, apache }
   const ports = { ours: 0, apache: 0 }
   for (const kind of kinds) {
     const started = await servers[kind].startZooKeeper(1)
-    figures[kind].push(less('one server: start', 'ms', started.startMs))
     ports[kind] = started.ports[0]!
     for (const what of [read, write]) await warm(servers[kind], ports[kind], what)
   }
-  for (const kind of inTurn(turns)) {
+  for (const kind of inTurn(rounds)) {
     const { pids } = servers[kind]
     for (const [name, what] of [
       ['reads', read],
@@ -52,12 +49,11 @@ async function measureOne(figures: Record<Kind, Figure[]>): Promise<void> {
         less(`one server: CPU of ${name}`, 'µs', cpu / operations),
       )
     }
-  }
-  for (const kind of kinds)
     figures[kind].push(less('one server: memory under load (PSS)', 'MB', servers[kind].memoryMb()))
+  }
 }
 
-async function measureThree(figures: Record<Kind, Figure[]>): Promise<void> {
+async function measureThree(figures: Record<Kind, Figure[]>, rounds: number): Promise<void> {
   await using ours = new Servers('ours')
   await using apache = new Servers('apache')
   const servers = { ours, apache }
@@ -66,12 +62,11 @@ async function measureThree(figures: Record<Kind, Figure[]>): Promise<void> {
   const loadLeader = (kind: Kind, what: Load) => load(ports[kind][leader[kind]]!, servers[kind].pids, what)
   for (const kind of kinds) {
     const started = await servers[kind].startZooKeeper(3)
-    figures[kind].push(less('three servers: start', 'ms', started.startMs))
     ports[kind] = started.ports
     leader[kind] = (await Promise.all(ports[kind].map(modeOf))).indexOf('leader')
     await warm(servers[kind], ports[kind][leader[kind]]!, write)
   }
-  for (const kind of inTurn(turns)) {
+  for (const kind of inTurn(rounds)) {
     const many = await loadLeader(kind, { ...write, seconds: 2 })
     const one = await loadLeader(kind, { ...single, seconds: 2 })
     figures[kind].push(
@@ -79,14 +74,23 @@ async function measureThree(figures: Record<Kind, Figure[]>): Promise<void> {
       less('three servers: CPU of a write, all three', 'µs', many.cpu / many.operations),
       less('three servers: one write at a time, median', 'µs', one.p50),
       less('three servers: one write at a time, 99th percentile', 'µs', one.p99),
+      less('three servers: memory under load (PSS)', 'MB', servers[kind].memoryMb()),
     )
   }
-  for (const kind of kinds) {
-    figures[kind].push(less('three servers: memory under load (PSS)', 'MB', servers[kind].memoryMb()))
-    servers[kind].kill(leader[kind])
-    const killedMs = performance.now()
-    const others = ports[kind].filter((_, index) => index !== leader[kind])
-    await until(async () => (await Promise.all(others.map(modeOf))).includes('leader'))
-    figures[kind].push(less('three servers: another leads after kill -9', 'ms', performance.now() - killedMs))
-  }
+}
+
+async function measureStarts(kind: Kind): Promise<Figure[]> {
+  await using lone = new Servers(kind)
+  const one = less('one server: start', 'ms', (await lone.startZooKeeper(1)).startMs)
+  await using servers = new Servers(kind)
+  const { ports, startMs } = await servers.startZooKeeper(3)
+  const leader = (await Promise.all(ports.map(modeOf))).indexOf('leader')
+  await load(ports[leader]!, [], { ...write, seconds: 2 })
+  await servers.quiet()
+  servers.kill(leader)
+  const killedMs = performance.now()
+  const others = ports.filter((_, index) => index !== leader)
+  await until(async () => (await Promise.all(others.map(modeOf))).includes('leader'))
+  const failover = less('three servers: another leads after kill -9', 'ms', performance.now() - killedMs)
+  return [one, less('three servers: start', 'ms', startMs), failover]
 }
