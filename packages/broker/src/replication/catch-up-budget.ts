@@ -1,6 +1,6 @@
-const minBytes = 1024 * 1024
+const minBytes = 256 * 1024
 /** How much longer than its fastest round trip a follower's response may take. */
-const maxDelayMs = 100
+const maxDelayMs = 50
 
 /**
  * Limits the records in a response for a follower's replicas that are not in sync. Producers wait for its other replicas, which share
@@ -25,6 +25,6 @@ export class CatchUpBudget {
     this.#sentMs = null
     this.#fastestMs = Math.min(this.#fastestMs, roundTripMs)
     if (roundTripMs > this.#fastestMs + maxDelayMs) this.bytes = Math.max(minBytes, this.bytes / 2)
-    else if (this.#isUsedUp) this.bytes *= 1.25
+    else if (this.#isUsedUp) this.bytes *= 1.1
   }
 }

@@ -26,7 +26,7 @@ function catchUpOver({ bytesPerMs, latencyMs }: { bytesPerMs: number; latencyMs:
 
 test('catching up over a slow link keeps round trips short, and the link busy', () => {
   const { slowestMs, bytesPerMs } = catchUpOver({ bytesPerMs: 10_000, latencyMs: 1 })
-  assert.ok(slowestMs < 300 && bytesPerMs > 9_500, `${slowestMs} ms, ${bytesPerMs} bytes/ms`)
+  assert.ok(slowestMs < 100 && bytesPerMs > 9_500, `${slowestMs} ms, ${bytesPerMs} bytes/ms`)
 })
 
 test('over a fast link, responses reach their full size, however long its latency is', () => {
@@ -69,10 +69,6 @@ test('a follower that is behind gets its partitions in turn, and uncommitted rec
       partitions.flatMap(one => (one.records?.length ? [`${topic}-${one.partitionIndex}`] : [])),
     )
   }
-  assert.deepEqual(await fetchAt({ orders: [0, 0, 0, 0], waiting: [0] }), [
-    'orders-0',
-    'orders-1',
-    'waiting-0',
-  ])
-  assert.deepEqual(await fetchAt({ orders: [1, 1], waiting: [1] }), ['orders-2', 'orders-3'])
+  assert.deepEqual(await fetchAt({ orders: [0, 0, 0, 0], waiting: [0] }), ['orders-0', 'waiting-0'])
+  assert.deepEqual(await fetchAt({ orders: [1], waiting: [1] }), ['orders-1'])
 })
