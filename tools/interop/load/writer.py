@@ -1,8 +1,10 @@
 """Writes records with librdkafka until its input ends: writer.py bootstrap topic pause_ms.
 
-Prints the latency of each in milliseconds, or "failed REASON".
+Prints the latency of each in milliseconds, or "failed REASON". The variable LIBRDKAFKA may hold settings as JSON.
 """
 
+import json
+import os
 import select
 import sys
 import time
@@ -10,7 +12,7 @@ import time
 from confluent_kafka import Producer
 
 bootstrap, topic, pause_ms = sys.argv[1:]
-producer = Producer({"bootstrap.servers": bootstrap})
+producer = Producer({"bootstrap.servers": bootstrap, **json.loads(os.environ.get("LIBRDKAFKA", "{}"))})
 
 
 def delivered(error, message):
