@@ -18,6 +18,7 @@ import {
   defaultWarmUpSeconds,
   type Figure,
   type Figures,
+  isNamed,
   machine,
   type Options,
   origin,
@@ -115,7 +116,9 @@ if (unknown.length > 0) {
   process.exit(2)
 }
 
-const names = known.filter(suite => wanted.length === 0 || wanted.includes(suite.toLowerCase()))
+const names = known
+  .filter(suite => wanted.length === 0 || wanted.includes(suite.toLowerCase()))
+  .filter(suite => !isPublished || published[suite]!.only.some(text => isNamed(text, options.only)))
 const needsApache = names.some(name => !['Clients', 'Pages', 'Logs', 'Idle'].includes(name))
 const missing =
   (needsApache ? await fetchPeer('apache-3.9') : null) ??
@@ -130,7 +133,9 @@ compileLoadPrograms()
 const results: Record<string, Row[]> = {}
 for (const name of names) {
   const selection = published[name]
-  const only = isPublished ? selection!.only.join('|') : options.only
+  const only = isPublished
+    ? selection!.only.filter(text => isNamed(text, options.only)).join('|')
+    : options.only
   const rows = summarise(await suites[name]!({ ...options, only }))
   results[name] = rows
   if (!json) console.log(`\n${name}\n${asTable(rows)}`)
