@@ -6,16 +6,16 @@ import { live } from './scenario.ts'
 
 /** One seed to repeat, as `npm run sim` prints it for a failure. */
 const onlySeed = process.env.SEED
-const seeds = 12
+/** Which faults a seed brings changes with the brokers' code, so further seeds run until each fault has occurred. */
+const seeds = { min: 12, max: 40 }
 
 test('results are complete after all faults, and exact with exactly once', async () => {
   if (onlySeed !== undefined) return void (await live(Number(onlySeed)))
   const seen = new Set<string>()
-  for (let seed = 1; seed <= seeds; seed++) for (const event of (await live(seed)).events) seen.add(event)
-  assert.deepEqual(
-    eventNames.filter(name => !seen.has(name)),
-    [],
-  )
+  const missing = () => eventNames.filter(name => !seen.has(name))
+  for (let seed = 1; seed <= (missing().length > 0 ? seeds.max : seeds.min); seed++)
+    for (const event of (await live(seed)).events) seen.add(event)
+  assert.deepEqual(missing(), [])
 })
 
 test('the same seed always gives the same history', async () => {
