@@ -105,8 +105,6 @@ export class LogManager {
     this.#directories = await Promise.all(
       paths.map(path => {
         const onFailure = (error: Error) => {
-          // `stop` reports that.
-          if (this.#isStopped && isOutOfSpace(error)) return
           const directory = this.#directories.find(each => each.path === path)
           // If a directory fails while it is being opened, it is offline from the start.
           if (directory !== undefined) onOffline(directory, error)
@@ -394,13 +392,16 @@ export class LogManager {
     for (const timer of this.#timers) timer.cancel()
     this.#timers.clear()
     await this.#cleaner.stop()
-    const close = (directory: LogDirectory) =>
-      directory.close().catch(error => {
+    const close = async (directory: LogDirectory) => {
+      try {
+        await directory.close()
+        if (directory.failure !== null && isOutOfSpace(directory.failure)) throw directory.failure
+      } catch (error) {
         if (!isOutOfSpace(error)) throw error
-        this.#world.log.warn(
-          `${directory.path} is too full for a clean shutdown, so the next startup will recover its logs`,
-        )
-      })
+        const problem = `${directory.path} is too full for a clean shutdown`
+        this.#world.log.warn(`${problem}, so the next startup will recover its logs`)
+      }
+    }
     await Promise.all(this.#directories.map(close))
   }
 }

@@ -8,6 +8,7 @@ import {
   type PartitionLog,
 } from '@vivarium/log-storage'
 import { background, type Clock, type Disk, type Log, type Random } from '@vivarium/platform'
+import { isOutOfSpace } from '@vivarium/platform/internal'
 import type { BrokerChannels } from '../cluster/broker-channels.ts'
 import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
@@ -204,6 +205,8 @@ export class ReplicaManager implements ControlledReplicas {
 
   /** The other directories stay in use. */
   #directoryFailed({ path }: LogDirectory, error: Error): void {
+    // A shutdown fails the writes that wait for space, and reports that when it closes the logs.
+    if (this.disks.stopping.aborted && isOutOfSpace(error)) return
     if (this.#logs.directories.every(({ failure }) => failure !== null))
       return this.#onFailure(new Error(`the log directory ${path} failed`, { cause: error }))
     this.#reportFailure(path, error)

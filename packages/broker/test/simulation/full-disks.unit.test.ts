@@ -129,6 +129,24 @@ test('a broker without a free byte or a ballast shuts down without an error, and
   await assertReadable(made, 1)
 })
 
+test('a broker shuts down without an error while a write and the controller wait for space', async () => {
+  const made = await clusterWithOrders(1, [[1, 2, 3]], { ...settings, 'controlled.shutdown.enable': 'false' })
+  const { world, cluster, client } = made
+  await world.pass(2_000)
+  assert.equal(await during(world, 'it is written', client.write(1, 'orders', 0, 'x')), errorCode.NONE)
+  const broker = cluster.brokers[0]!
+  const { disk } = world.machine(broker.host)
+  disk.replace('/kafka/.disk-reserve')
+  disk.capacityBytes = disk.usedBytes
+  void client.write(1, 'orders', 0, 'x'.repeat(5_000), 10)
+  await world.pass(30)
+  void client.create('payments', 3, 3)
+  await world.pass(300)
+  await during(world, 'it stops', broker.shutDown())
+  assert.equal(broker.failure, null)
+  assert.match(broker.log, /too full for a clean shutdown/)
+})
+
 test('a ZooKeeper server on a full disk goes on with its ballast, so that the retention can be lowered', async () => {
   const made = await scene()
   const [member] = made.cluster.ensemble.members
