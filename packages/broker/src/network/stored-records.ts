@@ -38,10 +38,8 @@ export async function sendWithStored(
         parts.stored.delete(piece)
         slice.release()
       } else {
-        if (last.length > 0) {
-          connection.write(last)
-          isTaken = false
-        }
+        if (last.length > 0) connection.write(last)
+        isTaken &&= last.length === 0
         last = piece
       }
     }

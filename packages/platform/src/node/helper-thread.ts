@@ -1,4 +1,4 @@
-import type { Worker, WorkerOptions } from 'node:worker_threads'
+import type { Worker } from 'node:worker_threads'
 import { Fifo } from '../fifo.ts'
 
 /** An idle thread exits after this time, to free its memory. */
@@ -18,7 +18,7 @@ export class HelperThread<Answer> {
   /** A function runs as text, so that this works from the sources and from a bundle. It must not refer to anything outside itself. */
   constructor(name: string, program: URL | (() => void), workerData?: unknown) {
     const { Worker } = process.getBuiltinModule('node:worker_threads')
-    const options: WorkerOptions = program instanceof URL ? {} : { eval: true, execArgv: [] }
+    const options = program instanceof URL ? {} : { eval: true, execArgv: [] }
     this.worker = new Worker(program instanceof URL ? program : `(${program})()`, { ...options, workerData })
     const end = (cause: unknown) => {
       this.#hasEnded = true
