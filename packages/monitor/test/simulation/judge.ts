@@ -18,6 +18,8 @@ export class Judge {
   mayRepeat = false
   /** The critical notifications that have opened an incident, repetitions not counted. */
   readonly pages: Notification[] = []
+  /** How many of them followed the failure of a process more than 20 s after the first page. Such an outage is notified separately. */
+  escalations = 0
   /** The alerts that fire according to the receiver, by fingerprint and start. */
   readonly open = new Map<string, Alert>()
   readonly heard: Alert[] = []
@@ -35,6 +37,7 @@ export class Judge {
   #monitorOffMs = 0
   #receiverOffMs = 0
   #pagedMs = Number.NEGATIVE_INFINITY
+  #firstPageMs = Number.POSITIVE_INFINITY
   #problem: string | null = null
 
   constructor(site: Site, workload: Workload) {
@@ -133,7 +136,10 @@ export class Judge {
       } else if (this.open.delete(key)) this.#resolved.add(key)
       else this.#problem ??= `resolved, but never fired: ${what}`
     }
-    if (isPage) this.pages.push(notification)
+    if (!isPage) return
+    this.pages.push(notification)
+    if (this.#downSinceMs.values().some(sinceMs => sinceMs > this.#firstPageMs + 20_000)) this.escalations++
+    this.#firstPageMs = Math.min(this.#firstPageMs, this.#site.world.nowMs)
   }
 }
 

@@ -95,8 +95,10 @@ async function outage(scene: Scene): Promise<void> {
   }
   await pass(chance.pick([5_000, 33_000, 33_000, 45_000, judge.planned.size > 0 ? 95_000 : 33_000]))
   await recover(scene)
+  // ZooKeeper servers survive a full disk until their next write, which may come long after the brokers have failed.
+  const maxPages = site.events.has('shared disk full') && judge.escalations > 0 ? 2 : 1
   if (isSimple && !site.events.has('monitors apart'))
-    assert.ok(judge.pages.length <= 1, `one incident has paged ${judge.pages.length} times`)
+    assert.ok(judge.pages.length <= maxPages, `one incident has paged ${judge.pages.length} times`)
 }
 
 /** Ends all faults, and waits until the receiver has got the resolutions. */

@@ -21,6 +21,11 @@ test('a monitor whose clock is a day behind publishes no log entry twice when it
   await live(51_882_011)
 })
 
+test('an ensemble that fails half a minute after its shared disk has filled pages again', async () => {
+  const { diary } = await live(110_059_848)
+  assert.equal(diary.filter(line => line.includes('firing NoLeader')).length, 1, diary.join('\n'))
+})
+
 test('every planted bug still applies to the code', () => {
   assert.deepEqual(staleBugs(), [], 'Write down in planted-bugs.ts what the line is now')
 })
