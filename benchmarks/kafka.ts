@@ -219,7 +219,8 @@ async function compare(
     if (loads.some(({ op }) => op === 'fetch')) await fill(ports[kind].plain)
   }
   for (const what of loads) {
-    for (const kind of kinds) {
+    // Ours last, because its helper threads exit while it waits for a JVM to warm up.
+    for (const kind of kinds.toReversed()) {
       if (what.topic !== undefined) await create(ports[kind].plain, brokers, [what.topic])
       if (what.idlePartitions !== undefined)
         await create(ports[kind].plain, brokers, [
