@@ -96,7 +96,10 @@ function sectionsOf(page: string): Map<string, Section> {
 function summaryOf(sections: readonly Section[]): string {
   const all = sections.flatMap(({ rows }) => rows).filter(row => row.Apache)
   const advantage = (row: Cells) => Number.parseFloat(row.ratio!) ** (row['better is'] === 'more' ? 1 : -1)
-  const worst = all.toSorted((a, b) => advantage(a) - advantage(b)).slice(0, 1)
+  const worst = all
+    .filter(row => row.ratio)
+    .toSorted((a, b) => advantage(a) - advantage(b))
+    .slice(0, 1)
   const chosen = Object.keys(headlines).flatMap(name =>
     all.filter(row => row.workload === name && row !== worst[0]),
   )
