@@ -1,5 +1,5 @@
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
-import { metadata } from '@vivarium/kafka-protocol'
+import { errorCode, metadata } from '@vivarium/kafka-protocol'
 import { alterKeptTopic, describeKeptTopics } from '@vivarium/kafka-protocol/internal'
 import { ToolError } from '../tool/tool-error.ts'
 import { brokersWith, checked, commitRestored, inParallel } from './common.ts'
@@ -8,6 +8,8 @@ export type KeptTopic = Awaited<ReturnType<typeof listKept>>[number]
 
 /** How long to wait for a deletion that has only just been confirmed. */
 const deletionTimeoutMs = 3_000
+const unfinishedDeletion =
+  'a deletion still waits for a broker. Fix: start all brokers that have replicas of a topic of this name'
 
 function askAll<T>(cluster: Cluster, ask: (broker: number) => Promise<T>): Promise<T[]> {
   return cluster.retry(async () =>
@@ -60,7 +62,8 @@ export async function undelete(cluster: Cluster, { name, topicId }: KeptTopic): 
       throw refusal(
         'another topic has its name. Fix: stop the clients that create it, delete it, and undelete with --topic-id',
       )
-    const kept = (await listKept(cluster, name)).find(one => one.topicId === topicId)
+    const namesakes = await listKept(cluster, name)
+    const kept = namesakes.find(one => one.topicId === topicId)
     if (kept === undefined) throw new ToolError(`Topic ${name} is no longer kept`)
     const { partitions, groups } = kept
     const lost = partitions.findIndex(({ isr }) => isr.length === 0)
@@ -70,10 +73,12 @@ export async function undelete(cluster: Cluster, { name, topicId }: KeptTopic): 
       )
     const request = { topicId, isPurge: false, partitions }
     // A refused undelete must leave no offsets behind for the next topic of this name.
-    if (kept.isDeleting)
-      throw refusal('its deletion still waits for a broker. Fix: start all brokers that have replicas of it')
+    if (namesakes.some(({ isDeleting }) => isDeleting)) throw refusal(unfinishedDeletion)
     await inParallel(groups, group => commitRestored(cluster, { ...group, topic: name, topicId }))
-    checked(await cluster.any(alterKeptTopic, request), `Undeleting ${name}`)
+    const answer = await cluster.any(alterKeptTopic, request)
+    // The other topic of this name is not kept.
+    if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS) throw refusal(unfinishedDeletion)
+    checked(answer, `Undeleting ${name}`)
     return kept
   }
   const kept = await cluster.retry(attempt, deletionTimeoutMs)

@@ -245,6 +245,24 @@ test('a topic is deleted, undeleted and purged', async () => {
   assert.match((await undelete('copy')).stderr, /No deleted topic copy is kept/)
 })
 
+test('an undelete waits for the deletion of another topic of the same name, whether that is kept or not', async () => {
+  await using site = await open()
+  const { admin, cluster, servers, undelete } = site
+  await using zk = await ZooKeeper.connect(servers.zookeeperConnect)
+  await servers.createTopic('twice')
+  const { topicId } = await cluster.topic('twice')
+  await admin.deleteTopics(['twice'])
+  await until(async () => (await zk.exists('/brokers/topics/twice')) === null)
+  // No broker has this id, so the deletion never ends.
+  await zk.create('/brokers/topics/twice', '{"version":1,"partitions":{"0":[99]}}')
+  await zk.create('/admin/delete_topics/twice', '')
+  await until(async () => JSON.parse(ok(await undelete('list --json'))).length === 2)
+  assert.match((await undelete(`--topic-id ${topicId}`)).stderr, /a deletion still waits for a broker/)
+  const other = JSON.parse(ok(await undelete('list --json'))).at(-1)
+  ok(await undelete(`purge --topic-id ${other.topicId}`))
+  assert.match((await undelete('twice')).stderr, /a deletion still waits for a broker/)
+})
+
 test('later backups copy only what is new, and pruning removes what none of the rest needs', async () => {
   const pruned = join(folder, 'pruned')
   const backUp = async (line: string) =>
