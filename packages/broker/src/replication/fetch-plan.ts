@@ -110,6 +110,11 @@ export class FetchPlan {
     if (this.#enter(followed, fetching)) this.#changed.add(followed)
   }
 
+  /** Reports the partition's position with the next request that includes it. */
+  noteChange(followed: FollowedPartition): void {
+    if (followed.state.kind === 'fetching') this.resume(followed)
+  }
+
   suspend(followed: FollowedPartition): void {
     this.#enter(followed, busy)
   }

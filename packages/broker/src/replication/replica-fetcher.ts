@@ -60,6 +60,7 @@ export interface FetcherOptions {
 }
 
 type Fetched = FetchResponse['responses'][number]['partitions'][number]
+type LeaderOffsets = Pick<Fetched, 'logStartOffset' | 'highWatermark'>
 
 /**
  * Replicates the partitions that one broker leads. Sends one request at a time, and appends all records of a response together. A
@@ -95,7 +96,8 @@ export class ReplicaFetcher {
     const followed = this.#plan.add(partition)
     const { log } = partition
     // The records of an earlier role may still be on their way to the disk.
-    if (log.writtenOffset < log.logEndOffset) void this.#write(followed, log.logStartOffset)
+    if (log.writtenOffset < log.logEndOffset)
+      void this.#write(followed, { logStartOffset: log.logStartOffset, highWatermark: 0 })
     this.#wake?.()
     this.#leaveIfLate()
     if (this.#isRunning || this.#isStopped) return
@@ -250,7 +252,7 @@ export class ReplicaFetcher {
           // The leader's session still holds a partition that is not followed any more.
           this.#plan.restartSession()
         } else if (isAwaited(one) && this.#take(one, fetched)) {
-          writes.push(this.#write(one, fetched.logStartOffset))
+          writes.push(this.#write(one, fetched))
         }
         // Also after an error: the batches before a corrupt one have been appended.
         if (one !== null && fetched.records !== null && fetched.records.length > 0)
@@ -261,11 +263,13 @@ export class ReplicaFetcher {
       () => release(true),
       () => release(false),
     )
-    if (writes.length === 0) return
-    const { clock } = this.#options
-    await new Promise<void>(resolve => {
-      const timer = clock.after(writeWaitMs, resolve)
-      void Promise.all(writes).then(() => {
+    if (writes.length > 0) await this.#waitBriefly(Promise.all(writes))
+  }
+
+  #waitBriefly(work: Promise<unknown>): Promise<void> {
+    return new Promise(resolve => {
+      const timer = this.#options.clock.after(writeWaitMs, resolve)
+      void work.then(() => {
         timer.cancel()
         resolve()
       })
@@ -320,17 +324,13 @@ export class ReplicaFetcher {
     return hasChanged
   }
 
-  /**
-   * A request for the next offset tells the leader that this broker has all earlier records, and that deleted records stay deleted.
-   * So write both first.
-   */
-  async #write(one: FollowedPartition, leaderStartOffset: number): Promise<void> {
+  /** A request for the next offset tells the leader that this broker has all earlier records. So write them first. */
+  async #write(one: FollowedPartition, leader: LeaderOffsets): Promise<void> {
     const { log } = one.partition
     this.#plan.suspend(one)
     try {
-      const hasStartMoved = Math.max(leaderStartOffset, log.logStartOffset) > log.storedStartOffset
-      if (hasStartMoved && leaderStartOffset <= log.logEndOffset)
-        await log.deleteRecordsBefore(leaderStartOffset)
+      const hasStartMoved = Math.max(leader.logStartOffset, log.logStartOffset) > log.storedStartOffset
+      if (hasStartMoved && leader.logStartOffset <= log.logEndOffset) await this.#raiseStart(one, leader)
       await log.written()
       this.#plan.moveToEnd(one)
       this.#resumeAtRate(one)
@@ -338,6 +338,22 @@ export class ReplicaFetcher {
       // The log has reported the failure of its disk.
       this.#plan.fail(one)
     }
+  }
+
+  /**
+   * Deletes what the leader has deleted. A replica that lags stores that before it can join the ISR. One that is in sync does not wait
+   * for a slow checkpoint, because producers with `acks=all` would wait, too, whenever retention has run.
+   */
+  async #raiseStart(one: FollowedPartition, { logStartOffset, highWatermark }: LeaderOffsets): Promise<void> {
+    const isNew = logStartOffset > one.partition.log.logStartOffset
+    const stored = one.partition.log.deleteRecordsBefore(logStartOffset)
+    if (one.fetchOffset < highWatermark) return stored
+    // The log has reported a failure of its disk.
+    const reported = stored.then(
+      () => this.#plan.noteChange(one),
+      () => this.#plan.fail(one),
+    )
+    if (isNew) await this.#waitBriefly(reported)
   }
 
   /** Asks for more when the throttle allows it. */

@@ -52,7 +52,7 @@ const sendBytes = 128 * 1024
 /** When the thread has this much left to send, the event loop helps. */
 const maxBacklogBytes = 2 * 1024 * 1024
 /** Half of Node's thread pool, so that readers of old records leave threads for writes. */
-const diskReaders = new Semaphore(2)
+let diskReaders: Semaphore | undefined
 
 let thread: SendThread | null = null
 const recent = { bytes: 0, atMs: 0, socket: -1 }
@@ -85,6 +85,7 @@ export async function sendFileInBackground(socket: number, head: Uint8Array, fil
   try {
     if (sender !== null) return await sender.send(duplicate, head, file)
     calls.adviseSequential(file.descriptor)
+    diskReaders ??= new Semaphore(Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2))
     return await diskReaders.run(async () => {
       const sentOfHead = sendHead(duplicate, head)
       if (sentOfHead < head.length) return sentOfHead

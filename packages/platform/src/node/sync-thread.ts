@@ -25,7 +25,7 @@ let thread: HelperThread<Failure | null> | null = null
  * Resolves when what was written to an open file survives a power loss. The file must stay open until then. Returns null while the
  * thread starts, and if it cannot.
  *
- * Node runs all file I/O in a pool of four threads, and syncing a large file can take seconds. Without a dedicated thread, a few
+ * Node runs all file I/O in a small pool of threads, and syncing a large file can take seconds. Without a dedicated thread, a few
  * such syncs would block every other read and write.
  */
 export function syncInThread(descriptor: number): Promise<void> | null {
