@@ -197,7 +197,7 @@ export class IndexFile {
     return low
   }
 
-  /** @internal The file position in the last entry of an offset index for which `isBefore` holds; 0 if there is none. */
+  /** @internal For an offset index: the position that the last matching entry points to, or 0 if none matches. */
   async lastPosition(isBefore: (bytes: Buffer, at: number) => boolean): Promise<number> {
     const index = (await this.countWhile(isBefore)) - 1
     if (index < 0) return 0

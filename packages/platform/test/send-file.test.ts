@@ -87,7 +87,7 @@ test('a small part in the page cache costs a send and a sendfile, and no other t
 })
 
 test(
-  'the send thread sends in order, accepts a bounded number, and reports a failure as 0',
+  'the send thread keeps the order, bounds its backlog, and reports a failed send as 0 bytes',
   options,
   async t => {
     const server = createServer().listen(0, '127.0.0.1')

@@ -34,7 +34,7 @@ export interface Findings {
   refusal: Refusal | null
   /** The newest timestamp of the records. The one in the batch's header may be wrong. */
   maxTimestampMs: number
-  /** @internal Whether the checksum of the batch is known to match. */
+  /** Whether the checksum of the batch is known to match. */
   isValidated?: boolean
 }
 
