@@ -3,11 +3,8 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
-import { setImmediate as nextTurn } from 'node:timers/promises'
-import type { NodeDiskFile } from '../src/node/disk.ts'
 import { ShortWork } from '../src/node/disk-speed.ts'
 import { nodeDisk } from '../src/node/index.ts'
-import { syncInThread } from '../src/node/sync-thread.ts'
 
 function folder(t: TestContext): string {
   const path = mkdtempSync(join(tmpdir(), 'vivarium-disk-'))
@@ -84,10 +81,9 @@ test('after waiting for a disk, the event loop leaves short file I/O to the thre
   assert.deepEqual([work.wasSlow(3505), work.wasSlow(70_000)], [true, false])
 })
 
-test('large files are synced in a thread, and are closed only after that', async t => {
+test('a file is closed only after its large syncs have had their turn', async t => {
   const file = await nodeDisk.open(join(folder(t), 'f'), 'create')
   const megabytes = [Buffer.alloc(2 ** 21)]
-  await threadStarts()
   const syncs: Promise<void>[] = []
   for (let i = 0; i < 3; i++) {
     await file.write(megabytes, i * 2 ** 21)
@@ -97,22 +93,13 @@ test('large files are synced in a thread, and are closed only after that', async
   await Promise.all(syncs)
 })
 
-test('a sync that fails in the thread rejects as it would without, and names the file', {
+test('small and large syncs reject in the same way, and name the file', {
   skip: process.platform !== 'linux' && 'only Linux has a file whose sync fails',
 }, async () => {
   const file = await nodeDisk.open('/dev/null', 'read-write')
-  await threadStarts()
   for (const sizeBytes of [1, 2 ** 21]) {
     await file.write([Buffer.alloc(sizeBytes)], 0)
     await assert.rejects(file.sync(), { code: 'EINVAL', syscall: 'fdatasync', path: '/dev/null' })
   }
   await file.close()
 })
-
-async function threadStarts(): Promise<void> {
-  const file = await nodeDisk.open(import.meta.filename, 'read')
-  let synced = syncInThread((file as NodeDiskFile).descriptor)
-  for (; synced === null; synced = syncInThread((file as NodeDiskFile).descriptor)) await nextTurn()
-  await synced
-  await file.close()
-}

@@ -348,11 +348,8 @@ export class ReplicaFetcher {
     const isNew = logStartOffset > one.partition.log.logStartOffset
     const stored = one.partition.log.deleteRecordsBefore(logStartOffset)
     if (one.fetchOffset < highWatermark) return stored
-    // The log has reported a failure of its disk.
-    const reported = stored.then(
-      () => this.#plan.noteChange(one),
-      () => this.#plan.fail(one),
-    )
+    // The log reports a failure of its disk.
+    const reported = stored.then(() => this.#plan.noteChange(one)).catch(() => this.#plan.fail(one))
     if (isNew) await this.#waitBriefly(reported)
   }
 

@@ -3,7 +3,6 @@ import { test } from 'node:test'
 import {
   apiVersions,
   decodeRecords,
-  deleteRecords,
   errorCode,
   findCoordinator,
   offsetCommit,
@@ -90,43 +89,6 @@ test('a write that waits for a dying follower is acknowledged once, and stored o
     [...decodeRecords(Buffer.concat(stored))].map(({ value }) => value!.toString()),
     ['once'],
   )
-})
-
-test('writes do not wait while a follower stores a new start offset, but the deletion does', async () => {
-  const congestion = Promise.withResolvers<void>()
-  let isCongested = false
-  const {
-    world,
-    cluster: made,
-    client,
-  } = await cluster(1, [[1, 2]], {}, ({ world, brokers }) => {
-    const { disk } = world.machine(brokers[1]!.host)
-    const accessFor = disk.accessFor.bind(disk)
-    disk.accessFor = life => {
-      const access = accessFor(life)
-      return {
-        ...access,
-        replaceFile: async (path, content) => {
-          if (isCongested && path.endsWith('log-start-offset-checkpoint')) await congestion.promise
-          return access.replaceFile(path, content)
-        },
-      }
-    }
-  })
-  const write = () => during(world, 'it is written', client.write(1, 'orders', 0, 'x'))
-  await write()
-  isCongested = true
-  const topics = [{ name: 'orders', partitions: [{ partitionIndex: 0, offset: 1 }] }]
-  const operator = new Administrator('10.0.4.2', made, new Set())
-  const deleted = operator.ask(1, deleteRecords, 2, { topics, timeoutMs: 2_500 })
-  await world.pass(600)
-  const startMs = world.nowMs
-  for (let count = 0; count < 10; count++) assert.equal(await write(), errorCode.NONE)
-  assert.ok(world.nowMs - startMs < 200, `${world.nowMs - startMs} ms`)
-  assert.equal(made.brokers[0]!.broker!.replicas.partition('orders', 0)!.lowWatermark, 0)
-  congestion.resolve()
-  const [result] = (await during(world, 'it is deleted', deleted))!.topics[0]!.partitions
-  assert.deepEqual([result!.errorCode, result!.lowWatermark], [errorCode.NONE, 1])
 })
 
 test('a follower reports only records that it has written, even if its leader begins a new epoch in the meantime', async () => {

@@ -20,7 +20,7 @@ import { lockFile } from './file-lock.ts'
 import { isolatedFiles } from './isolated-files.ts'
 import { maxOpenFiles } from './process-metrics.ts'
 import { nodeRandom } from './random.ts'
-import { syncInThread } from './sync-thread.ts'
+import { shareOfThreadPool } from './thread-pool.ts'
 import { isWindows, retryWhileBusy } from './windows.ts'
 
 // Importing node:fs as an ES module creates all its exports, which delays every start.
@@ -34,6 +34,7 @@ const smallWriteBytes = 16 * 1024
 
 /** Syncing this many new bytes may take a long time. */
 const largeSyncBytes = 1024 * 1024
+const runLargeSync = shareOfThreadPool(1 / 4)
 
 /** Linux accepts no more buffers in one call (IOV_MAX). */
 const maxBuffers = 1024
@@ -125,7 +126,7 @@ export class NodeDiskFile implements DiskFile {
   /** The same file opened with O_DSYNC, so that one call writes and syncs. */
   #durable: FileHandle | null = null
   #unsyncedBytes = 0
-  /** Pending while another thread syncs the file: the handle does not know about that, and could be closed too early. */
+  /** Pending while a sync waits for a thread: the handle does not know about that, and could be closed too early. */
   #syncing: Promise<unknown> = Promise.resolve()
 
   constructor(path: string, handle: FileHandle) {
@@ -190,10 +191,10 @@ export class NodeDiskFile implements DiskFile {
 
   async sync(): Promise<void> {
     try {
-      const inThread = this.#unsyncedBytes >= largeSyncBytes ? syncInThread(this.#handle.fd) : null
+      const large = this.#unsyncedBytes >= largeSyncBytes ? runLargeSync(() => this.#handle.datasync()) : null
       this.#unsyncedBytes = 0
-      if (inThread !== null) this.#syncing = Promise.allSettled([this.#syncing, inThread])
-      await (inThread ?? this.#handle.datasync())
+      if (large !== null) this.#syncing = Promise.allSettled([this.#syncing, large]).then(() => {})
+      await (large ?? this.#handle.datasync())
     } catch (error) {
       throw Object.assign(error as Error, { path: this.#path })
     }

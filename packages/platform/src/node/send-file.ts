@@ -1,8 +1,8 @@
-import { Semaphore } from '../semaphore.ts'
 import { isQuickRead, noteRead } from './disk-speed.ts'
 import { koffiPath } from './koffi.ts'
 import { type Part, SendThread } from './send-thread.ts'
 import { systemCalls } from './system-calls.ts'
+import { shareOfThreadPool } from './thread-pool.ts'
 
 const { closeSync } = process.getBuiltinModule('node:fs')
 
@@ -51,8 +51,7 @@ const busyBytes = 256 * 1024 * 1024
 const sendBytes = 128 * 1024
 /** When the thread has this much left to send, the event loop helps. */
 const maxBacklogBytes = 2 * 1024 * 1024
-/** Half of Node's thread pool, so that readers of old records leave threads for writes. */
-let diskReaders: Semaphore | undefined
+const readFromDisk = shareOfThreadPool(1 / 2)
 
 let thread: SendThread | null = null
 const recent = { bytes: 0, atMs: 0, socket: -1 }
@@ -85,8 +84,7 @@ export async function sendFileInBackground(socket: number, head: Uint8Array, fil
   try {
     if (sender !== null) return await sender.send(duplicate, head, file)
     calls.adviseSequential(file.descriptor)
-    diskReaders ??= new Semaphore(Math.ceil((Number(process.env.UV_THREADPOOL_SIZE) || 4) / 2))
-    return await diskReaders.run(async () => {
+    return await readFromDisk(async () => {
       const sentOfHead = sendHead(duplicate, head)
       if (sentOfHead < head.length) return sentOfHead
       const count = await calls.sendfileInBackground(duplicate, file.descriptor, file.position, file.length)
