@@ -94,7 +94,9 @@ async function main() {
   while (spans.filter(({ name }) => name.startsWith('request')).length < 2)
     await new Promise(resolve => setTimeout(resolve, 20))
   const names = new Map(spans.map(({ id, name }) => [id, name]))
-  const described = spans.map(({ id: _, parent, tags, ...span }) => {
+  // Sentry also traces the collector's requests, whose number depends on how long the program runs.
+  const ofProgram = spans.filter(({ tags }) => tags['sentry.op'] !== 'http.server')
+  const described = ofProgram.map(({ id: _, parent, tags, ...span }) => {
     const kept = Object.entries(tags).filter(([key]) =>
       /^(messaging|kafka|component|span\.kind|sentry\.o|error\.type)/.test(key),
     )
