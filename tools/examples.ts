@@ -24,8 +24,7 @@ export function runExamples(
   runtime: string,
   rename = (code: string) => code,
 ): void {
-  const files = writeExamples(project, pages)
-  for (const file of files) writeFileSync(file, rename(readFileSync(file, 'utf8')))
+  const files = writeExamples(project, pages, rename)
   assert.notEqual(files.length, 0)
   for (const name of ['kafkajs', 'vitest']) link(project, name)
   compileStrictly(project, files)
@@ -64,12 +63,12 @@ function link(project: string, name: string): void {
 }
 
 /** Writes each example to a TypeScript file, and without its types to a JavaScript file. */
-function writeExamples(project: string, pages: readonly string[]): string[] {
+function writeExamples(project: string, pages: readonly string[], rename: (code: string) => string): string[] {
   return pages.flatMap(path =>
     [...readFileSync(path, 'utf8').matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, code], index) => {
       const name = join(project, `${path.replace(/\W+/g, '-')}-${index + 1}.test`)
-      writeFileSync(`${name}.mjs`, stripTypeScriptTypes(code!))
-      writeFileSync(`${name}.mts`, code!)
+      writeFileSync(`${name}.mjs`, stripTypeScriptTypes(rename(code!)))
+      writeFileSync(`${name}.mts`, rename(code!))
       return `${name}.mts`
     }),
   )
