@@ -134,6 +134,13 @@ test('the page shows the worst value with which the alert has fired', async t =>
   assert.match(impact!, /5 of 40/)
 })
 
+test('an outage that has spread while its alert fired is shown at its widest afterwards', async t => {
+  const spreading = (rule: string) =>
+    episode(rule, 0, 5, 30).map(one => (one.state === 'resolved' ? { ...one, value: 40 } : one))
+  assert.match((await pageOf(t, spreading('OfflinePartitions'))).impact!, /fail on 40 partitions/)
+  assert.equal((await pageOf(t, spreading('QuorumAtRisk'))).alert.value, 1)
+})
+
 test('the timeline keeps the changes nearest to start and end, and counts the others', async t => {
   const range = (from: number, length: number) => Array.from({ length }, (_, i) => from + i)
   const changes = [500, ...range(960, 30), ...range(100, 30)]

@@ -95,7 +95,10 @@ export class Incidents {
 
 function episodesOf(transitions: readonly AlertRecord[], open: readonly AlertRecord[]): Map<string, Episode> {
   const openIds = new Set(open.map(episodeOf))
-  const weight = ({ state, value }: AlertRecord) => (state === 'firing' ? 2 ** 50 : 0) + (value ?? -1)
+  // An outage may spread to more partitions while its alert fires, and only the last record shows that.
+  const counts = ({ state, rule }: AlertRecord) =>
+    state === 'firing' || (state === 'resolved' && /^(Offline|Under|WritesStalled)/.test(rule))
+  const weight = (one: AlertRecord) => (counts(one) ? 2 ** 50 : 0) + (one.value ?? -1)
   return new Map(
     [...Map.groupBy([...open, ...transitions], episodeOf)].map(([id, records]) => {
       const endsAt = records.find(one => one.endsAt !== null)?.endsAt ?? null
