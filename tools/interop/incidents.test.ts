@@ -186,9 +186,9 @@ test('four incidents of an open cluster', { skip, timeout: 30 * minuteMs }, asyn
     // Its replicas stay in sync until they have used their part of the reserve. Some writes fail before it has handed over.
     for (let n = 0; n < 60; n++)
       await producer.send([{ topic: 'shop.orders', value: randomBytes(500_000) }]).catch(() => {})
-    await investigate('disk', /BrokerDiskFull|BrokerDown/, {
+    await investigate('disk', /BrokerDiskFull/, {
       impact: /replica missing|fail on/,
-      cause: /broker-3 (has filled 100 % of its disk|is down)/,
+      cause: /broker-3 has filled (9[89]|100) % of its disk/,
       evidence: /ENOSPC|no space left/i,
     })
     free()
