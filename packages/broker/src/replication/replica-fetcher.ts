@@ -96,8 +96,7 @@ export class ReplicaFetcher {
     const followed = this.#plan.add(partition)
     const { log } = partition
     // The records of an earlier role may still be on their way to the disk.
-    if (log.writtenOffset < log.logEndOffset)
-      void this.#write(followed, { logStartOffset: log.logStartOffset, highWatermark: 0 })
+    if (log.writtenOffset < log.logEndOffset) void this.#write(followed, log)
     this.#wake?.()
     this.#leaveIfLate()
     if (this.#isRunning || this.#isStopped) return
