@@ -92,7 +92,7 @@ export class LiveGroup {
     if (typeof decision === 'number') return decision
     const { group, member } = decision
     const code = this.#put(group)
-    if (hasChanged) this.#topicsVersion = version
+    if (hasChanged && this.#group === group) this.#topicsVersion = version
     this.heard(member, nowMs)
     const hasNewPartitions = before === undefined || !isSameSet(before.assigned, member.assigned)
     return (await code) || { member, hasNewPartitions }
