@@ -20,7 +20,6 @@ export const published: Readonly<Record<string, Selection>> = {
       'acks=all, 16 KB',
       'acks=all, 1 MB',
       'fsync',
-      'application, 100 partitions, uncompressed',
       'fan-out',
       'lone record',
       'cold history',
