@@ -63,7 +63,11 @@ function link(project: string, name: string): void {
 }
 
 /** Writes each example to a TypeScript file, and without its types to a JavaScript file. */
-function writeExamples(project: string, pages: readonly string[], rename: (code: string) => string): string[] {
+function writeExamples(
+  project: string,
+  pages: readonly string[],
+  rename: (code: string) => string,
+): string[] {
   return pages.flatMap(path =>
     [...readFileSync(path, 'utf8').matchAll(/^```ts\n([\s\S]*?)^```$/gm)].map(([, code], index) => {
       const name = join(project, `${path.replace(/\W+/g, '-')}-${index + 1}.test`)
