@@ -55,8 +55,6 @@ const log = createLog({
 const die = exitOnError(log)
 
 async function main(): Promise<void> {
-  // Node reads this at its first file operation. Its default of four threads can all be in slow syncs, and then no log is written.
-  process.env.UV_THREADPOOL_SIZE ||= '16'
   bypassProxy()
   const [configFile, ...rest] = process.argv.slice(2)
   const overrides = rest.filter((_, index) => index % 2 === 1)

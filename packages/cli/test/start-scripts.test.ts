@@ -63,6 +63,22 @@ test('without a bundle, the sources are run', t => {
   assert.equal(start(), source)
 })
 
+test('a broker starts with 16 file threads, unless its operator has chosen a number', t => {
+  const { at } = clone(t)
+  writeFileSync(join(at(dirname(bundle)), 'broker.mjs'), 'console.log(process.env.UV_THREADPOOL_SIZE)')
+  const commands = [
+    [at('bin/kafka-server-start.sh')],
+    [process.execPath, '--conditions=source', join(root, 'packages/cli/src/main.ts'), 'kafka-server-start'],
+  ]
+  for (const [command, ...args] of commands) {
+    const threadsWith = (UV_THREADPOOL_SIZE: string) => {
+      const env = { ...process.env, VIVARIUM_SERVERS: at(dirname(bundle)), UV_THREADPOOL_SIZE }
+      return execFileSync(command!, [...args, 'server.properties'], { env, encoding: 'utf8' })
+    }
+    assert.deepEqual([threadsWith(''), threadsWith('32')], ['16\n', '32\n'], command)
+  }
+})
+
 test('a stop script signals the server, and no other program that has its file on the command line', {
   skip: spawnSync('ps').error && 'needs ps',
 }, async t => {

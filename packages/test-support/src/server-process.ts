@@ -1,6 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { fileURLToPath } from 'node:url'
+import { serverEnvironment } from '../../cli/src/programs.ts'
 
 const keptOutput = 200_000
 
@@ -31,7 +32,10 @@ export class ServerProcess {
     env?: NodeJS.ProcessEnv,
   ): ServerProcess {
     const main = fileURLToPath(new URL(`../../${program}/src/main.ts`, import.meta.url))
-    return new ServerProcess(process.execPath, [...sourceFlags, main, configFile], env)
+    return new ServerProcess(process.execPath, [...sourceFlags, main, configFile], {
+      ...serverEnvironment(program),
+      ...env,
+    })
   }
 
   get hasExited(): boolean {

@@ -4,7 +4,7 @@ import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { join, resolve } from 'node:path'
 import { isWindows } from '@vivarium/platform/internal'
 import type { Command } from '../io.ts'
-import { serverArguments } from '../programs.ts'
+import { serverArguments, serverEnvironment } from '../programs.ts'
 
 /** Runs one server with a configuration file, with the arguments of Apache's start scripts. */
 export function startServer(name: string, server: string, usage: string): Command {
@@ -24,20 +24,17 @@ export function startServer(name: string, server: string, usage: string): Comman
       runInBackground([...serverArguments(server), ...argv.slice(1)], server)
       return 0
     }
-    if (isWindows) return runAsChild([...serverArguments(server), ...argv])
+    const args = [...serverArguments(server), ...argv]
+    if (isWindows) return runAsChild(args, serverEnvironment(server))
     // The server replaces this process (exec), so signals and the exit code are its own.
-    return process.execve!(
-      process.execPath,
-      [process.execPath, ...serverArguments(server), ...argv],
-      process.env,
-    )
+    return process.execve!(process.execPath, [process.execPath, ...args], serverEnvironment(server))
   }
 }
 
-async function runAsChild(args: readonly string[]): Promise<number> {
+async function runAsChild(args: readonly string[], env: NodeJS.ProcessEnv): Promise<number> {
   // Ctrl-C reaches the server, too, and this process must outlive it.
   process.on('SIGINT', () => {})
-  const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit' }), 'exit')
+  const [code] = await once(spawn(process.execPath, args, { stdio: 'inherit', env }), 'exit')
   return code ?? 1
 }
 
@@ -45,6 +42,7 @@ function runInBackground(args: readonly string[], server: string): void {
   const folder = process.env.LOG_DIR ?? resolve('logs')
   mkdirSync(folder, { recursive: true })
   const log = openSync(join(folder, `${server}.out`), 'w')
-  spawn(process.execPath, args, { stdio: ['ignore', log, log], detached: true }).unref()
+  const env = serverEnvironment(server)
+  spawn(process.execPath, args, { stdio: ['ignore', log, log], detached: true, env }).unref()
   closeSync(log)
 }

@@ -2,7 +2,7 @@ import { type ChildProcess, spawn } from 'node:child_process'
 import { closeSync, mkdirSync, openSync } from 'node:fs'
 import { dirname } from 'node:path'
 import { backoff } from '@vivarium/platform'
-import { serverArguments } from '../../programs.ts'
+import { serverArguments, serverEnvironment } from '../../programs.ts'
 import type { PlannedProcess } from './plan/planned.ts'
 import { type StopOptions, type Stopped, stopProcess } from './stopping.ts'
 
@@ -151,7 +151,7 @@ function spawnServer(planned: PlannedProcess): ChildProcess {
         stdio: [log, log, log, 'ipc'],
         detached: true,
         windowsHide: true,
-        env: { ...process.env, VIVARIUM_LOG_FILE: planned.logFile },
+        env: { ...serverEnvironment(planned.package), VIVARIUM_LOG_FILE: planned.logFile },
       },
     )
     handle.channel?.unref()
