@@ -53,7 +53,7 @@ export const describeKeptTopics = api(
       topicId: uuid(),
       deletedMs: int64(),
       expiresMs: int64(),
-      /** Whether the controller still waits for a replica. */
+      /** Whether ZooKeeper still has a topic of this name, as it does while the controller waits for a replica. */
       isDeleting: bool(),
       partitions: array({ isr: array(int32()) }),
       replicas: array({ partition: int32(), logEndOffset: int64(), sizeBytes: int64() }),

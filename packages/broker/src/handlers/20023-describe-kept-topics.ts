@@ -10,7 +10,7 @@ export default forOwnTools(
     const logs = Map.groupBy(keptTopics.logs, log => log.topicId)
     const topics = wanted.map(async topic => ({
       ...topic,
-      isDeleting: (await keptTopics.idOf(topic.name)) === topic.topicId,
+      isDeleting: (await keptTopics.idOf(topic.name)) !== null,
       replicas: logs.get(topic.topicId) ?? [],
       groups: name === null ? [] : await keptTopics.offsetsOf(topic.topicId),
     }))

@@ -76,7 +76,7 @@ export async function undelete(cluster: Cluster, { name, topicId }: KeptTopic): 
     if (namesakes.some(({ isDeleting }) => isDeleting)) throw refusal(unfinishedDeletion)
     await inParallel(groups, group => commitRestored(cluster, { ...group, topic: name, topicId }))
     const answer = await cluster.any(alterKeptTopic, request)
-    // The other topic of this name is not kept.
+    // A topic of this name has been created since.
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS) throw refusal(unfinishedDeletion)
     checked(answer, `Undeleting ${name}`)
     return kept

@@ -250,6 +250,7 @@ test('an undelete waits for the deletion of another topic of the same name, whet
   const { admin, cluster, servers, undelete } = site
   await using zk = await ZooKeeper.connect(servers.zookeeperConnect)
   await servers.createTopic('twice')
+  await admin.alterConsumerGroupOffsets('readers', [{ topic: 'twice', partition: 0, offset: 7 }])
   const { topicId } = await cluster.topic('twice')
   await admin.deleteTopics(['twice'])
   await until(async () => (await zk.exists('/brokers/topics/twice')) === null)
@@ -261,6 +262,7 @@ test('an undelete waits for the deletion of another topic of the same name, whet
   const other = JSON.parse(ok(await undelete('list --json'))).at(-1)
   ok(await undelete(`purge --topic-id ${other.topicId}`))
   assert.match((await undelete('twice')).stderr, /a deletion still waits for a broker/)
+  assert.deepEqual(await admin.listConsumerGroupOffsets('readers'), [])
 })
 
 test('later backups copy only what is new, and pruning removes what none of the rest needs', async () => {
