@@ -138,7 +138,8 @@ test('an outage that has spread while its alert fired is shown at its widest aft
   const spreading = (rule: string) =>
     episode(rule, 0, 5, 30).map(one => (one.state === 'resolved' ? { ...one, value: 40 } : one))
   assert.match((await pageOf(t, spreading('OfflinePartitions'))).impact!, /fail on 40 partitions/)
-  assert.equal((await pageOf(t, spreading('QuorumAtRisk'))).alert.value, 1)
+  for (const rule of ['QuorumAtRisk', 'UnderBudget'])
+    assert.equal((await pageOf(t, spreading(rule))).alert.value, 1, rule)
 })
 
 test('the timeline keeps the changes nearest to start and end, and counts the others', async t => {

@@ -16,6 +16,7 @@ const loggedMs = 10 * minuteMs
 const blipMs = 5_000
 const maxEvents = 60
 const maxLogKinds = 25
+const partitionRules = ['OfflinePartitions', 'UnderMinIsr', 'UnderReplicated', 'WritesStalled']
 
 interface Episode {
   /** Its record with the highest value. */
@@ -62,9 +63,7 @@ export class Incidents {
       brokers?.partitions ?? 0,
     )
     // A process in a crash loop has several episodes.
-    const distinct = causes.filter(
-      (cause, at) => causes.findIndex(one => one.fingerprint === cause.fingerprint) === at,
-    )
+    const distinct = Array.from(Map.groupBy(causes, one => one.fingerprint).values(), ([first]) => first!)
     return { ...own, impact, causes: distinct }
   }
 
@@ -85,9 +84,8 @@ export class Incidents {
     const distance = ({ ts }: { ts: number }) =>
       Math.min(Math.abs(ts - startsAt), Math.abs(ts - (endsAt ?? 0)))
     const events = [...changes, ...configEvents(entries)].sort((a, b) => distance(a) - distance(b))
-    const timeline = [...events.slice(0, maxEvents), ...logged.slice(0, maxLogKinds)].sort(
-      (a, b) => a.ts - b.ts,
-    )
+    const timeline = [...events.slice(0, maxEvents), ...logged.slice(0, maxLogKinds)]
+    timeline.sort((a, b) => a.ts - b.ts)
     const omitted = events.length + logged.length - timeline.length
     return { ...found, evidence, record: stuckRecordOf(alert), range, timeline, omitted }
   }
@@ -97,7 +95,7 @@ function episodesOf(transitions: readonly AlertRecord[], open: readonly AlertRec
   const openIds = new Set(open.map(episodeOf))
   // An outage may spread to more partitions while its alert fires, and only the last record shows that.
   const counts = ({ state, rule }: AlertRecord) =>
-    state === 'firing' || (state === 'resolved' && /^(Offline|Under|WritesStalled)/.test(rule))
+    state === 'firing' || (state === 'resolved' && partitionRules.includes(rule))
   const weight = (one: AlertRecord) => (counts(one) ? 2 ** 50 : 0) + (one.value ?? -1)
   return new Map(
     [...Map.groupBy([...open, ...transitions], episodeOf)].map(([id, records]) => {
