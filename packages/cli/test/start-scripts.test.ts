@@ -69,11 +69,11 @@ test('a broker starts with 16 file threads, unless its operator has chosen a num
   const commands = [
     [at('bin/kafka-server-start.sh')],
     [process.execPath, '--conditions=source', join(root, 'packages/cli/src/main.ts'), 'kafka-server-start'],
-  ]
+  ] as const
   for (const [command, ...args] of commands) {
     const threadsWith = (UV_THREADPOOL_SIZE: string) => {
       const env = { ...process.env, VIVARIUM_SERVERS: at(dirname(bundle)), UV_THREADPOOL_SIZE }
-      return execFileSync(command!, [...args, 'server.properties'], { env, encoding: 'utf8' })
+      return execFileSync(command, [...args, 'server.properties'], { env, encoding: 'utf8' })
     }
     assert.deepEqual([threadsWith(''), threadsWith('32')], ['16\n', '32\n'], command)
   }
