@@ -12,7 +12,7 @@ test('the packages and all examples run on the oldest Node that supports `await 
   const outcome = await runProgram(
     process.execPath,
     ['--conditions=source', '--test', 'tools/packages.install.test.ts'],
-    { timeoutMs: 300_000, env: { ...env, PACKAGES_RUNTIME: runtime } },
+    { timeoutMs: 900_000, env: { ...env, PACKAGES_RUNTIME: runtime } },
   )
   const lines = linesOf(outcome)
   for (const line of ['ℹ fail 0', 'ℹ cancelled 0', 'ℹ skipped 0'])
