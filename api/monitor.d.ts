@@ -20,6 +20,7 @@ export interface AlertRecord {
     isReminder?: boolean | undefined;
     incident?: string | undefined;
     value: number | null;
+    peak?: number | undefined;
     ts: number;
     startsAt: number;
     firedAt: number | null;

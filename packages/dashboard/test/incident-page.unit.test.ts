@@ -28,7 +28,7 @@ function episode(
   return [
     { ...common, state: 'pending', ts: ms(start), firedAt: null, value: 9 },
     firedAt !== null && { ...common, state: 'firing', ts: firedAt, firedAt },
-    end !== null && { ...common, state: 'resolved', ts: ms(end), firedAt, endsAt: ms(end) },
+    end !== null && { ...common, state: 'resolved', ts: ms(end), firedAt, endsAt: ms(end), value: null },
   ].flatMap(one => (one ? ({ ...one, ...more } as AlertRecord) : []))
 }
 
@@ -136,7 +136,7 @@ test('the page shows the worst value with which the alert has fired', async t =>
 
 test('an outage that has spread while its alert fired is shown at its widest afterwards', async t => {
   const spreading = (rule: string) =>
-    episode(rule, 0, 5, 30).map(one => (one.state === 'resolved' ? { ...one, value: 40 } : one))
+    episode(rule, 0, 5, 30).map(one => (one.state === 'resolved' ? { ...one, peak: 40 } : one))
   assert.match((await pageOf(t, spreading('OfflinePartitions'))).impact!, /fail on 40 partitions/)
   for (const rule of ['QuorumAtRisk', 'UnderBudget'])
     assert.equal((await pageOf(t, spreading(rule))).alert.value, 1, rule)

@@ -418,6 +418,8 @@ export interface AlertRecord {
   incident?: string | undefined
   /** The measured value; null for rules that measure nothing. */
   value: number | null
+  /** Only once it is resolved: the highest value while it fired. */
+  peak?: number | undefined
   /** When this transition happened: milliseconds since the Unix epoch. */
   ts: number
   /** When the condition became true. */

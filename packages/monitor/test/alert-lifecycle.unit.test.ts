@@ -35,6 +35,22 @@ test("an alert is pending for its rule's forSeconds, fires once, and is resolved
   )
 })
 
+test('the resolution of an alert has the highest value with which it fired', () => {
+  const open: OpenAlerts = {}
+  const said = [99, 10, 12, 4, null].flatMap((value, index) => {
+    const findings = value === null ? [] : [{ ...finding, value }]
+    return step(open, [{ rule: slow, findings }], at(index * 10_000))
+  })
+  assert.deepEqual(
+    said.map(({ state, value, peak }) => [state, value, peak]),
+    [
+      ['pending', 99, undefined],
+      ['firing', 10, undefined],
+      ['resolved', null, 12],
+    ],
+  )
+})
+
 test('an open alert has the id under which it was reported', () => {
   const [pending, firing] = life()
   const now = (open: OpenAlerts, rules: readonly Rule[]) =>

@@ -25,6 +25,8 @@ export interface OpenAlert {
   /** From the latest finding. */
   summary: string
   value?: number | null
+  /** The highest value since it fired. */
+  peak?: number
   /** The severity with which it fired, so that its resolution reaches the same receivers. */
   severity?: Severity
 }
@@ -71,6 +73,7 @@ export function step(
       const isDue =
         alert.state === 'pending' && (isUrgent || nowMs - sinceOf(alert) >= rule.forSeconds * 1000)
       if (isDue) Object.assign(alert, { state: 'firing', firedAt: wallMs, severity: rule.severity })
+      if (alert.state === 'firing' && value !== null) alert.peak = Math.max(alert.peak ?? value, value)
       if (isDue || isNew) transitions.push(recordOf(fingerprint, alert, alert.state, rule, wallMs))
     }
   }
@@ -83,7 +86,8 @@ export function step(
     if (alert.state === 'firing' && isKept) continue
     delete open[fingerprint]
     const state = alert.state === 'firing' ? 'resolved' : 'inactive'
-    transitions.push(recordOf(fingerprint, { ...alert, value: null }, state, rule ?? retired, wallMs))
+    const end = recordOf(fingerprint, { ...alert, value: null }, state, rule ?? retired, wallMs)
+    transitions.push(alert.peak === undefined ? end : { ...end, peak: alert.peak })
   }
   return transitions
 }
@@ -106,18 +110,11 @@ export function alertsIn(open: OpenAlerts, rules: readonly Rule[]): AlertRecord[
 /** Rebuilds the open alerts from the reported ones, for a monitor that has lost its own state. */
 export function openAccordingTo(reported: readonly AlertRecord[], nowMs: number): OpenAlerts {
   const open: OpenAlerts = dictionary()
-  for (const { fingerprint, rule, labels, state, startsAt, firedAt, severity, annotations } of reported)
+  for (const { fingerprint, rule, labels, state, startsAt, firedAt, severity, annotations } of reported) {
+    const { summary } = annotations
     if (state === 'firing' || state === 'pending')
-      open[fingerprint] = {
-        rule,
-        labels,
-        state,
-        startsAt,
-        firedAt,
-        severity,
-        sinceMs: nowMs,
-        summary: annotations.summary,
-      }
+      open[fingerprint] = { rule, labels, state, startsAt, firedAt, severity, sinceMs: nowMs, summary }
+  }
   return open
 }
 

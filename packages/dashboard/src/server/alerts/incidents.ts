@@ -93,14 +93,14 @@ export class Incidents {
 
 function episodesOf(transitions: readonly AlertRecord[], open: readonly AlertRecord[]): Map<string, Episode> {
   const openIds = new Set(open.map(episodeOf))
-  // An outage may spread to more partitions while its alert fires, and only the last record shows that.
-  const counts = ({ state, rule }: AlertRecord) =>
-    state === 'firing' || (state === 'resolved' && partitionRules.includes(rule))
-  const weight = (one: AlertRecord) => (counts(one) ? 2 ** 50 : 0) + (one.value ?? -1)
+  const weight = ({ state, value }: AlertRecord) => (state === 'firing' ? 2 ** 50 : 0) + (value ?? -1)
   return new Map(
     [...Map.groupBy([...open, ...transitions], episodeOf)].map(([id, records]) => {
       const endsAt = records.find(one => one.endsAt !== null)?.endsAt ?? null
-      const alert = records.reduce((worst, one) => (weight(one) > weight(worst) ? one : worst))
+      const worst = records.reduce((found, one) => (weight(one) > weight(found) ? one : found))
+      // An outage may spread to more partitions while its alert fires, and only its resolution tells how far.
+      const peak = partitionRules.includes(worst.rule) && records.find(one => one.peak)?.peak
+      const alert = peak ? { ...worst, value: peak } : worst
       return [id, { alert, isOpen: openIds.has(id) && endsAt === null, endsAt }]
     }),
   )
