@@ -1,8 +1,9 @@
 /** Reads a whole log as the monitor would, without a cluster. For `vivarium analyze-logs`. */
-import { isAuditEntry, withoutHashes } from './collect/audit-event.ts'
-import { type Entry, EntryAssembler } from './collect/entry-assembler.ts'
-import { recordOf } from './collect/log-record.ts'
-import { LogZone } from './collect/log-zone.ts'
+
+import { type Entry, EntryAssembler } from './collect/log-files/entry-assembler.ts'
+import { recordOf } from './collect/log-files/log-record.ts'
+import { LogZone } from './collect/log-files/log-zone.ts'
+import { isAuditEntry, withoutHashes } from './collect/zookeeper/audit-event.ts'
 import { LineParser } from './parse/line-parser.ts'
 import type { Written } from './parse/log-line.ts'
 import { templateTextOf } from './parse/templates.ts'

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { readCounters } from '../src/collect/broker-counters.ts'
+import { readCounters } from '../src/collect/kafka/broker-counters.ts'
 
 test('counters are read from the metrics of Apache’s brokers, too; metrics of single directories are added', () => {
   const lines = [

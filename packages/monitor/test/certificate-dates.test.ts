@@ -4,7 +4,7 @@ import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { parseConnectString } from '@vivarium/zookeeper-client'
 import { startProtectedServer } from '../../test-support/src/protected-server.ts'
 import { CertificateDates } from '../src/collect/certificate-dates.ts'
-import { scrape } from '../src/collect/scraper.ts'
+import { scrape } from '../src/collect/zookeeper/scraper.ts'
 
 test('the monitor reads from a server when its certificate expires, remembers it, and does not disturb the server', async () => {
   await using server = await startProtectedServer()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { BrokerMetrics, metricsQuery } from '../src/collect/broker-metrics.ts'
+import { BrokerMetrics, metricsQuery } from '../src/collect/kafka/broker-metrics.ts'
 
 test('the groups whose dead letters fail are read from the metrics, whatever their names', () => {
   const name = 'vivarium_share_group_dead_letters_failing'

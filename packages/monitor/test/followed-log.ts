@@ -2,8 +2,8 @@ import type { Address } from '@vivarium/platform'
 import { LogFeed, nodeLogFiles, secretNetwork } from '@vivarium/platform/internal'
 import { nodeClock as clock } from '@vivarium/platform/node'
 import { until } from '../../test-support/src/until.ts'
-import { LogFollower, type Position } from '../src/collect/log-follower.ts'
-import { RemoteLog } from '../src/collect/remote-log.ts'
+import { LogFollower, type Position } from '../src/collect/log-files/log-follower.ts'
+import { RemoteLog } from '../src/collect/log-files/remote-log.ts'
 import { LineParser } from '../src/parse/line-parser.ts'
 
 const network = secretNetwork([])

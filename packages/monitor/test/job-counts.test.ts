@@ -3,8 +3,8 @@ import { test } from 'node:test'
 import { Admin, Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { nodeClock, serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
-import { GroupScraper } from '../src/collect/group-scraper.ts'
-import { jobCounts } from '../src/collect/job-counts.ts'
+import { GroupScraper } from '../src/collect/kafka/group-scraper.ts'
+import { jobCounts } from '../src/collect/kafka/job-counts.ts'
 import { readSlowPage } from './stall-proof-world.ts'
 
 test('the monitor knows how many jobs of a queue are acquired, and their delivery counts', async () => {

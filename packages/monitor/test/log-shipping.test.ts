@@ -5,7 +5,7 @@ import { join } from 'node:path'
 import { type TestContext, test } from 'node:test'
 import { nodeLogFiles } from '@vivarium/platform/internal'
 import { nodeClock } from '@vivarium/platform/node'
-import { isParsed, LogReader, positionOf } from '../src/collect/log-reader.ts'
+import { isParsed, LogReader, positionOf } from '../src/collect/log-files/log-reader.ts'
 import { templateOf } from '../src/parse/templates.ts'
 import type { DeadLetter, LogRecord } from '../src/records.ts'
 

@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { nodeClock } from '@vivarium/platform/node'
 import { startCluster } from '@vivarium/testing'
-import { GroupScraper } from '../src/collect/group-scraper.ts'
+import { GroupScraper } from '../src/collect/kafka/group-scraper.ts'
 
 test('the lag of 5,000 groups is sampled', async t => {
   await using servers = await startCluster()

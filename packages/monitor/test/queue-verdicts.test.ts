@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { Cluster, JobQueue, Producer } from '@vivarium/kafka-client'
 import { nodeClock } from '@vivarium/platform/node'
 import { startCluster } from '../../testing/src/index.ts'
-import { GroupScraper } from '../src/collect/group-scraper.ts'
+import { GroupScraper } from '../src/collect/kafka/group-scraper.ts'
 
 test('a queue is stuck if its workers finish no job, and keeps up when they have finished all', async () => {
   await using servers = await startCluster()

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { RebalanceCount } from '../src/collect/rebalance-count.ts'
+import { RebalanceCount } from '../src/collect/kafka/rebalance-count.ts'
 
 test('a rebalance is counted once, when its members have their partitions, however often the monitor samples', () => {
   const count = new RebalanceCount()

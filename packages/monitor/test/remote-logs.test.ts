@@ -25,9 +25,9 @@ import {
 import { nodeClock as clock } from '@vivarium/platform/node'
 import { temporaryFolder } from '../../test-support/src/embedded-server.ts'
 import { until } from '../../test-support/src/until.ts'
-import type { Position } from '../src/collect/log-follower.ts'
-import { isParsed, LogReader } from '../src/collect/log-reader.ts'
-import { RemoteLog } from '../src/collect/remote-log.ts'
+import type { Position } from '../src/collect/log-files/log-follower.ts'
+import { isParsed, LogReader } from '../src/collect/log-files/log-reader.ts'
+import { RemoteLog } from '../src/collect/log-files/remote-log.ts'
 
 const secret = 'the secret of this cluster'
 const line = (n: number) => `2026-11-24 12:00:00,123 [myid:2] - INFO  [main:QuorumPeer@1] - ${n}\n`

@@ -8,7 +8,7 @@ import { serveOperatorPages } from '@vivarium/platform/node'
 import { InspectableCluster } from '../../test-support/src/inspectable-cluster.ts'
 import { remoteStorageIn } from '../../test-support/src/remote-storage.ts'
 import { until } from '../../test-support/src/until.ts'
-import { BrokerScraper } from '../src/collect/broker-scraper.ts'
+import { BrokerScraper } from '../src/collect/kafka/broker-scraper.ts'
 import { clock, network, readSlowPage } from './stall-proof-world.ts'
 
 test('the monitor knows what a broker keeps in remote storage, and what it pays for that', async () => {

@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
-import { BrokerScraper } from '../src/collect/broker-scraper.ts'
+import { BrokerScraper } from '../src/collect/kafka/broker-scraper.ts'
 import { clock, network } from './stall-proof-world.ts'
 
 const topic = (name: string, replicationFactor: number, minIsr: number) => ({

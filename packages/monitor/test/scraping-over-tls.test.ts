@@ -3,7 +3,7 @@ import { test } from 'node:test'
 import { nodeClock, nodeNetwork } from '@vivarium/platform/node'
 import { parseConnectString } from '@vivarium/zookeeper-client'
 import { startProtectedServer } from '../../test-support/src/protected-server.ts'
-import { scrape } from '../src/collect/scraper.ts'
+import { scrape } from '../src/collect/zookeeper/scraper.ts'
 
 test('the monitor reads metrics over TLS, and needs no credentials for them', async () => {
   await using server = await startProtectedServer()

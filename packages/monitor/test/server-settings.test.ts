@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { startCluster } from '@vivarium/testing'
 import { parseConnectString } from '@vivarium/zookeeper-client'
-import { readSettings, SettingsReader } from '../src/collect/server-settings.ts'
+import { readSettings, SettingsReader } from '../src/collect/zookeeper/server-settings.ts'
 import { clock, network } from './stall-proof-world.ts'
 
 test('the members of an ensemble report their tickTime and voters', async () => {

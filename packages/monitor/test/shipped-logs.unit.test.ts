@@ -1,7 +1,12 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import type { ReceivedRecord } from '@vivarium/kafka-client'
-import { holdMs, type ShippedEntry, type ShippedLog, TopicLines } from '../src/collect/topic-lines.ts'
+import {
+  holdMs,
+  type ShippedEntry,
+  type ShippedLog,
+  TopicLines,
+} from '../src/collect/log-topics/topic-lines.ts'
 import type { LogRecord } from '../src/records.ts'
 
 const nowMs = Date.UTC(2026, 10, 24, 12, 0, 1)

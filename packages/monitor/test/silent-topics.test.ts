@@ -2,7 +2,7 @@ import assert from 'node:assert/strict'
 import { test } from 'node:test'
 import { Admin, Cluster, Producer } from '@vivarium/kafka-client'
 import { startCluster } from '@vivarium/testing'
-import { SilentTopics } from '../src/collect/silent-topics.ts'
+import { SilentTopics } from '../src/collect/kafka/silent-topics.ts'
 
 const minuteMs = 60_000
 const dayMs = 24 * 60 * minuteMs

@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { type Scraped, TopicTraffic } from '../src/collect/topic-traffic.ts'
+import { type Scraped, TopicTraffic } from '../src/collect/kafka/topic-traffic.ts'
 
 const minuteMs = 60_000
 

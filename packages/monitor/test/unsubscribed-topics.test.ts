@@ -4,7 +4,7 @@ import { Admin, Cluster, GroupConsumer, Producer } from '@vivarium/kafka-client'
 import { nodeClock } from '@vivarium/platform/node'
 import { until } from '../../test-support/src/until.ts'
 import { startCluster } from '../../testing/src/index.ts'
-import { GroupScraper } from '../src/collect/group-scraper.ts'
+import { GroupScraper } from '../src/collect/kafka/group-scraper.ts'
 
 test('a topic to which a group no longer subscribes is named, and neither counts as lag nor makes it stuck', async () => {
   await using servers = await startCluster()

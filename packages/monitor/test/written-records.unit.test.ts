@@ -1,6 +1,6 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
-import { WrittenRecords } from '../src/collect/written-records.ts'
+import { WrittenRecords } from '../src/collect/kafka/written-records.ts'
 
 /**
  * Samples the end offsets of partitions `a` and `b`; those without a number do not respond. Returns how many records each

@@ -5,11 +5,11 @@ import type { MonitorConfig } from '../config.ts'
 import { topics } from '../records.ts'
 import type { OwnHealth } from '../rules/view.ts'
 import type { MonitorWorld } from '../world.ts'
-import type { PublishedLog } from './log-reader.ts'
-import { LogRelay } from './log-relay.ts'
-import { RemoteLog } from './remote-log.ts'
-import { isSameHost, type ShippedLog } from './topic-lines.ts'
-import type { LogTopic } from './topic-logs.ts'
+import type { PublishedLog } from './log-files/log-reader.ts'
+import { LogRelay } from './log-files/log-relay.ts'
+import { RemoteLog } from './log-files/remote-log.ts'
+import { isSameHost, type ShippedLog } from './log-topics/topic-lines.ts'
+import type { LogTopic } from './log-topics/topic-logs.ts'
 
 export type FollowedLog = PublishedLog & { files: LogFiles }
 

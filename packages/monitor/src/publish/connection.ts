@@ -9,7 +9,7 @@ import {
 import { compress, compressionTypes, decompress } from '@vivarium/kafka-protocol'
 import { backoff, type Clock, type Log, sleep } from '@vivarium/platform'
 import { tryParseJson } from '@vivarium/platform/internal/base'
-import { entriesIn, type LogTopic } from '../collect/topic-logs.ts'
+import { entriesIn, type LogTopic } from '../collect/log-topics/topic-logs.ts'
 import { untilReplicated } from './replicated.ts'
 import { MonitorTopics } from './topics.ts'
 

@@ -16,8 +16,8 @@
  * - At most `maxBytes` are held. They are serialised, which keeps them out of the heap while the brokers are slow.
  */
 import { Fifo } from '@vivarium/platform'
-import type { Position } from '../collect/log-follower.ts'
-import type { Run } from '../collect/log-relay.ts'
+import type { Position } from '../collect/log-files/log-follower.ts'
+import type { Run } from '../collect/log-files/log-relay.ts'
 import { type DeadLetter, type LogRecord, topics } from '../records.ts'
 import type { Outgoing, Sendable } from './connection.ts'
 

@@ -1,4 +1,4 @@
-import type { LogTopic } from '../collect/topic-logs.ts'
+import type { LogTopic } from '../collect/log-topics/topic-logs.ts'
 import type { LogRecord } from '../records.ts'
 import { type Connection, objectIn } from './connection.ts'
 import { outgoingOf } from './log-shipper.ts'

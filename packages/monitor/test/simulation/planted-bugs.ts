@@ -35,7 +35,7 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
         wrong: 'const ts = (view.nowMs = Math.max(view.nowMs, sample.record?.ts ?? 0))',
       },
       {
-        file: `${source}/collect/log-record.ts`,
+        file: `${source}/collect/log-files/log-record.ts`,
         right: 'parsed.isZoned ? writtenMs : about.zone.toEpoch(writtenMs)',
         wrong: 'writtenMs',
       },
@@ -84,17 +84,17 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
       'this.#assemble(await this.#load().then(saved => saved && { ...saved, engine: { open: {}, view: { ...saved.engine.view, presence: {} } } }))',
   },
   'skips the files that a server began while it could not be reached': {
-    file: `${source}/collect/log-follower.ts`,
+    file: `${source}/collect/log-files/log-follower.ts`,
     right: 'const [next] = later',
     wrong: 'const next = later.at(-1)',
     also: [
       {
-        file: `${source}/collect/log-follower.ts`,
+        file: `${source}/collect/log-files/log-follower.ts`,
         right: 'if (!isOpen && own.sizeBytes >= wanted.offset)',
         wrong: 'if (!isOpen && own === current)',
       },
       {
-        file: `${source}/collect/log-follower.ts`,
+        file: `${source}/collect/log-files/log-follower.ts`,
         right: 'const file = this.#file\n    if (file === null)',
         wrong:
           'const file = this.#file\n    if (file === null || (stat != null && stat.inode !== file.inode && !(await this.#closeFile())))',
@@ -102,7 +102,7 @@ const bugs: Readonly<Record<string, PlantedBug>> = {
     ],
   },
   'misses the last lines of a server that shuts down': {
-    file: `${source}/collect/remote-log.ts`,
+    file: `${source}/collect/log-files/remote-log.ts`,
     right: 'const batchMs = 20',
     wrong: 'const batchMs = 4_000',
   },

@@ -1,6 +1,6 @@
 import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, type TlsOptions } from '@vivarium/zookeeper-client'
-import type { ServerSettings } from '../records.ts'
+import type { ServerSettings } from '../../records.ts'
 
 /** Settings change rarely, and a server reads the sizes of its folders to answer `conf`. */
 const refreshIntervalMs = 60_000

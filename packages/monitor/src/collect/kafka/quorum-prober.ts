@@ -2,7 +2,7 @@ import { type ClusterOptions, KafkaError } from '@vivarium/kafka-client'
 import { apiVersions, errorCode, errorName } from '@vivarium/kafka-protocol'
 import { describeQuorum } from '@vivarium/kafka-protocol/internal'
 import type { Clock } from '@vivarium/platform'
-import type { QuorumStatus } from '../records.ts'
+import type { QuorumStatus } from '../../records.ts'
 import { BrokerClients } from './broker-clients.ts'
 
 const request = { topics: [{ topicName: '__cluster_metadata', partitions: [{ partitionIndex: 0 }] }] }

@@ -1,6 +1,6 @@
 import type { Clock, Log } from '@vivarium/platform'
 import type { LogFiles } from '@vivarium/platform/internal'
-import type { LogRecord } from '../records.ts'
+import type { LogRecord } from '../../records.ts'
 import type { Position } from './log-follower.ts'
 import { isParsed, LogReader, type LogSource } from './log-reader.ts'
 

@@ -1,4 +1,4 @@
-import type { BrokersRecord, Trouble } from '../records.ts'
+import type { BrokersRecord, Trouble } from '../../records.ts'
 
 export interface Partition {
   topic: string

@@ -1,6 +1,6 @@
 import type { Address, Clock, Network } from '@vivarium/platform'
 import { fourLetterWord, type TlsOptions } from '@vivarium/zookeeper-client'
-import type { MetricsRecord } from '../records.ts'
+import type { MetricsRecord } from '../../records.ts'
 import { parseResponses } from './four-letter-words.ts'
 
 /**

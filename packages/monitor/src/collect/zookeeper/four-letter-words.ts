@@ -1,5 +1,5 @@
 /** Parses the responses of ZooKeeper servers to `mntr` and `srvr`. */
-import type { MetricsRecord, ServerRole } from '../records.ts'
+import type { MetricsRecord, ServerRole } from '../../records.ts'
 
 export interface ScrapeResponses {
   srvr: string

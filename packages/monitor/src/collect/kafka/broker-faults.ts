@@ -1,4 +1,4 @@
-import type { BrokerFault, FaultKind } from '../records.ts'
+import type { BrokerFault, FaultKind } from '../../records.ts'
 import { labelsIn } from './metric-labels.ts'
 
 /** Metrics of Vivarium's brokers that have one series for each occurrence of a fault. The labels describe it. */

@@ -1,6 +1,6 @@
 /** Recognises a log file by its inode and its first bytes: renaming keeps both, and rewriting changes the bytes. */
 import type { LogFile } from '@vivarium/platform/internal'
-import { hashOf } from '../rules/hash.ts'
+import { hashOf } from '../../rules/hash.ts'
 
 const fingerprintBytes = 256
 

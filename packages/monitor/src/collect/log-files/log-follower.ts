@@ -18,7 +18,7 @@
  * The cost is per chunk, not per line, and a log that does not change costs one `stat` per poll.
  */
 import type { LogFile, LogFiles, TrackedLog } from '@vivarium/platform/internal'
-import type { LineParser } from '../parse/line-parser.ts'
+import type { LineParser } from '../../parse/line-parser.ts'
 import { type Entry, EntryAssembler } from './entry-assembler.ts'
 import { fingerprintIn, inodeIn, isCopyOf } from './file-identity.ts'
 import { findPlace, look, type Opener, type Place, type Seen } from './log-search.ts'

@@ -1,4 +1,4 @@
-import type { BrokerCounters } from '../records.ts'
+import type { BrokerCounters } from '../../records.ts'
 
 /**
  * The metrics of a broker that rules and charts need, under the names that Apache's brokers have behind the JMX exporter. Labels choose one of

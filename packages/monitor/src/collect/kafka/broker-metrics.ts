@@ -1,4 +1,4 @@
-import type { BrokerStatus } from '../records.ts'
+import type { BrokerStatus } from '../../records.ts'
 import { counterMetrics, readCounters } from './broker-counters.ts'
 import { faultMetrics, readFaults } from './broker-faults.ts'
 import { trafficMetrics } from './topic-traffic.ts'

@@ -1,6 +1,6 @@
 import { isAscii } from 'node:buffer'
-import type { LineParser } from '../parse/line-parser.ts'
-import type { LogLine } from '../parse/log-line.ts'
+import type { LineParser } from '../../parse/line-parser.ts'
+import type { LogLine } from '../../parse/log-line.ts'
 
 /** One entry of a log: its lines and its position in the file. */
 export interface Entry {

@@ -1,5 +1,5 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
-import type { Attempts } from '../records.ts'
+import type { Attempts } from '../../records.ts'
 import { labelsIn } from './metric-labels.ts'
 
 const metric = 'vivarium_share_group_jobs'

@@ -1,4 +1,4 @@
-import type { TopicCounters, TrafficSample } from '../records.ts'
+import type { TopicCounters, TrafficSample } from '../../records.ts'
 import type { Partition } from './partition-health.ts'
 
 /** The counters that brokers have for each topic. Apache's, behind the JMX exporter, have the first two. */

@@ -1,6 +1,6 @@
 /** Reads the records that log shippers write to Kafka. Pure. */
-import { beginsWithTime, isStackLine } from '../parse/envelopes.ts'
-import { type JsonObject, jsonIn, listAt, namesOrigin, stringsAt, valueAt } from '../parse/json-layout.ts'
+import { beginsWithTime, isStackLine } from '../../parse/envelopes.ts'
+import { type JsonObject, jsonIn, listAt, namesOrigin, stringsAt, valueAt } from '../../parse/json-layout.ts'
 
 /** One or several lines of a log, and what the shipper says about them. */
 export interface ShippedText {

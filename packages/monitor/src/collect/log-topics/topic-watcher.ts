@@ -1,8 +1,8 @@
 import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { sleep } from '@vivarium/platform'
-import type { LogRecord } from '../records.ts'
-import type { Position } from './log-follower.ts'
-import { isParsed } from './log-reader.ts'
+import type { LogRecord } from '../../records.ts'
+import type { Position } from '../log-files/log-follower.ts'
+import { isParsed } from '../log-files/log-reader.ts'
 import { entriesIn, type LogTopic } from './topic-logs.ts'
 
 /** At the very first start, the rules get this many records of each partition. */

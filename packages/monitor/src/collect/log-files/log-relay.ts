@@ -1,4 +1,4 @@
-import type { DeadLetter, LogRecord } from '../records.ts'
+import type { DeadLetter, LogRecord } from '../../records.ts'
 
 /** Consecutive entries of one file. */
 export interface Run {

@@ -1,5 +1,5 @@
-import { templateOf } from '../parse/templates.ts'
-import type { AuditRecord, LogRecord } from '../records.ts'
+import { templateOf } from '../../parse/templates.ts'
+import type { AuditRecord, LogRecord } from '../../records.ts'
 
 /** Whether an entry belongs to ZooKeeper's audit log. Before 3.8, the logger was named after log4j. */
 export function isAuditEntry(record: LogRecord): boolean {

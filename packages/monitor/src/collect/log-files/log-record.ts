@@ -1,5 +1,5 @@
-import { templateOf } from '../parse/templates.ts'
-import type { DeadLetter, LogRecord } from '../records.ts'
+import { templateOf } from '../../parse/templates.ts'
+import type { DeadLetter, LogRecord } from '../../records.ts'
 import type { Entry } from './entry-assembler.ts'
 import type { LogZone } from './log-zone.ts'
 
