@@ -1,15 +1,13 @@
 import type { BrokerCounters } from '../../records.ts'
+import type { Labels, MetricsPage } from './metrics-page.ts'
 
-/**
- * The metrics of a broker that rules and charts need, under the names that Apache's brokers have behind the JMX exporter. Labels choose one of
- * several series.
- */
+/** The broker metrics that rules and charts need, named as the JMX exporter names them for Apache's brokers. */
 const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   idleRatio: 'kafka_server_kafkarequesthandlerpool_requesthandleravgidle_percent',
   networkIdleRatio: 'kafka_network_socketserver_networkprocessoravgidle_percent',
   isController: 'kafka_controller_kafkacontroller_activecontrollercount',
-  heapUsed: 'jvm_memory_used_bytes{area="heap"}',
-  heapMax: 'jvm_memory_max_bytes{area="heap"}',
+  heapUsed: 'jvm_memory_used_bytes',
+  heapMax: 'jvm_memory_max_bytes',
   uncleanElections: 'kafka_controller_controllerstats_uncleanleaderelections_total',
   isrShrinks: 'kafka_server_replicamanager_isrshrinks_total',
   lateTransactions: 'kafka_server_replicamanager_partitionswithlatetransactionscount',
@@ -26,17 +24,22 @@ const metricNames: Readonly<Record<keyof BrokerCounters, string>> = {
   bytesOut: 'kafka_server_brokertopicmetrics_bytesout_total',
 }
 
-/** Metric names to request, so that the response has only these. */
-export const counterMetrics: readonly string[] = Object.values(metricNames).map(name => name.split('{')[0]!)
+/** The labels that select a series, for counters that cover only a part of their metric. */
+const requiredLabels: Readonly<Partial<Record<keyof BrokerCounters, Labels>>> = {
+  heapUsed: { area: 'heap' },
+  heapMax: { area: 'heap' },
+}
 
-/** Reads the counters from a Prometheus metrics page. Missing ones are omitted. */
-export function readCounters(lines: readonly string[]): BrokerCounters {
+/** The metric names to request, so that the broker leaves all other metrics out of its response. */
+export const counterMetrics: readonly string[] = Object.values(metricNames)
+
+/** Reads the counters from a metrics page. A counter that the page does not have is omitted. */
+export function readCounters(page: MetricsPage): BrokerCounters {
   const counters: BrokerCounters = {}
   for (const [key, name] of Object.entries(metricNames) as [keyof BrokerCounters, string][]) {
-    // The total has no labels. Metrics of single directories or listeners have no total, but can be added.
-    const total = lines.find(line => line.startsWith(`${name} `))
-    const found = total === undefined ? lines.filter(line => line.startsWith(`${name}{`)) : [total]
-    if (found.length > 0) counters[key] = found.reduce((sum, line) => sum + Number(line.split(' ').at(-1)), 0)
+    // The series without labels is the total. Metrics per directory or listener have no total, so we add them up.
+    const value = page.value(name) ?? page.sum(name, requiredLabels[key])
+    if (value !== undefined) counters[key] = value
   }
   return counters
 }

@@ -1,5 +1,5 @@
 import type { BrokerFault, FaultKind } from '../../records.ts'
-import { labelsIn } from './metric-labels.ts'
+import type { MetricsPage } from './metrics-page.ts'
 
 /** Metrics of Vivarium's brokers that have one series for each occurrence of a fault. The labels describe it. */
 const metricNames: Readonly<Record<FaultKind, string>> = {
@@ -15,11 +15,12 @@ const maxFaultsOfKind = 100
 export const faultMetrics: readonly string[] = Object.values(metricNames)
 
 /** Reads the faults from a Prometheus metrics page. */
-export function readFaults(lines: readonly string[]): BrokerFault[] {
+export function readFaults(page: MetricsPage): BrokerFault[] {
   return Object.entries(metricNames).flatMap(([kind, name]) =>
-    lines
-      .filter(line => line.startsWith(`${name}{`) && !line.endsWith(' 0'))
+    page
+      .series(name)
+      .filter(({ value }) => value !== 0)
       .slice(0, maxFaultsOfKind)
-      .map(line => ({ kind, labels: labelsIn(line) })),
+      .map(({ labels }) => ({ kind, labels })),
   )
 }

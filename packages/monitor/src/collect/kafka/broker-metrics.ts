@@ -1,6 +1,7 @@
 import type { BrokerStatus } from '../../records.ts'
 import { counterMetrics, readCounters } from './broker-counters.ts'
 import { faultMetrics, readFaults } from './broker-faults.ts'
+import { MetricsPage } from './metrics-page.ts'
 import { trafficMetrics } from './topic-traffic.ts'
 
 export type Measured = Pick<
@@ -51,47 +52,44 @@ export class BrokerMetrics {
   /** Failed produce requests by topic, and when their count last rose. null before the first scrape. */
   #failures: Map<string, { count: number; roseMs: number }> | null = null
 
-  read(page: string, nowMs: number): Measured {
-    const lines = page.split('\n')
-    const seriesOf = (name: string) => lines.filter(line => line.startsWith(`${name}{`))
-    const single = (name: string) => {
-      const line = lines.find(text => text.startsWith(`${name} `))
-      return line === undefined ? undefined : numberIn(line)
-    }
-    const p99 = (name: string, request: string) => {
-      const line = seriesOf(name).find(
-        text => text.includes(`request="${request}"`) && text.includes('quantile="0.99"'),
-      )
-      return line === undefined ? null : numberIn(line)
-    }
+  read(text: string, nowMs: number): Measured {
+    const page = new MetricsPage(text)
+    const p99 = (name: string, request: string) =>
+      page.series(name, { request, quantile: '0.99' })[0]?.value ?? null
     const byTopic = (name: string) =>
-      seriesOf(name).flatMap(line => {
-        const topic = /topic="([^"]*)"/.exec(line)?.[1]
-        return topic === undefined || !(numberIn(line) > 0) ? [] : [{ topic, count: numberIn(line) }]
-      })
-    const sum = (name: string) => seriesOf(name).reduce((total, line) => total + numberIn(line), 0)
-    const remoteStalledSeconds = single(names.remoteStall)
-    const remoteReadFailingSeconds = single(names.remoteReadsFailing)
-    const requests = single(names.remoteRequests)
+      page
+        .series(name)
+        .flatMap(({ labels: { topic }, value }) =>
+          topic !== undefined && value > 0 ? [{ topic, count: value }] : [],
+        )
+    // The series without a topic is the broker's total, which must not be counted a second time.
+    const sumOfTopics = (name: string) => byTopic(name).reduce((sum, { count }) => sum + count, 0)
+    const remoteStalledSeconds = page.value(names.remoteStall)
+    const remoteReadFailingSeconds = page.value(names.remoteReadsFailing)
+    const requests = page.value(names.remoteRequests)
     const orphanedSegments = byTopic(names.orphans)
     const failingTopics = this.#failingTopics(byTopic(failedWrites), nowMs)
-    const faults = readFaults(lines)
-    const lastBackupMs = 1000 * (single(names.lastBackup) ?? 0)
+    const faults = readFaults(page)
+    const lastBackupMs = 1000 * (page.value(names.lastBackup) ?? 0)
     return {
       ...(lastBackupMs > 0 && { lastBackupMs }),
       ...(faults.length > 0 && { faults }),
       ...(remoteStalledSeconds !== undefined && { remoteStalledSeconds }),
       ...(remoteReadFailingSeconds !== undefined && { remoteReadFailingSeconds }),
       ...(requests !== undefined && {
-        remote: { storedBytes: sum(names.remoteSize), waitingBytes: sum(names.remoteLag), requests },
+        remote: {
+          storedBytes: sumOfTopics(names.remoteSize),
+          waitingBytes: sumOfTopics(names.remoteLag),
+          requests,
+        },
       }),
       ...(orphanedSegments.length > 0 && { orphanedSegments }),
       ...(failingTopics.length > 0 && { failingTopics }),
       fetchMs: p99(names.workTimes, 'FetchConsumer') ?? 0,
       produceMs: p99(names.requestTimes, 'Produce'),
       queuedMs: Math.max(p99(names.queueTimes, 'Produce') ?? 0, p99(names.queueTimes, 'FetchConsumer') ?? 0),
-      lostLogs: single(names.lostLogs) ?? 0,
-      counters: readCounters(lines),
+      lostLogs: page.value(names.lostLogs) ?? 0,
+      counters: readCounters(page),
     }
   }
 
@@ -110,8 +108,4 @@ export class BrokerMetrics {
       .slice(0, maxFailingTopics)
       .map(([topic]) => topic)
   }
-}
-
-function numberIn(line: string): number {
-  return Number(line.slice(line.lastIndexOf(' ') + 1))
 }

@@ -1,6 +1,6 @@
 import { getOrInsert } from '@vivarium/platform/internal/base'
 import type { Attempts } from '../../records.ts'
-import { labelsIn } from './metric-labels.ts'
+import { MetricsPage } from './metrics-page.ts'
 
 const metric = 'vivarium_share_group_jobs'
 
@@ -15,12 +15,11 @@ export function countsJobs(page: string): boolean {
 /** Sums the unacknowledged records of each share group over the brokers' Prometheus metrics pages, in any order. */
 export function jobCounts(pages: readonly string[]): ReadonlyMap<string, readonly Attempts[]> {
   const groups = new Map<string, Map<number, { held: number; released: number }>>()
-  for (const line of pages.flatMap(page => page.split('\n'))) {
-    if (!line.startsWith(`${metric}{`)) continue
-    const { group = '', state, deliveries } = labelsIn(line)
+  for (const { labels, value } of pages.flatMap(page => new MetricsPage(page).series(metric))) {
+    const { group = '', state, deliveries } = labels
     const counts = getOrInsert(groups, group, () => new Map())
     const known = getOrInsert(counts, Number(deliveries), () => ({ held: 0, released: 0 }))
-    known[state === 'held' ? 'held' : 'released'] += Number(line.slice(line.lastIndexOf(' ')))
+    known[state === 'held' ? 'held' : 'released'] += value
   }
   return new Map(
     Array.from(groups, ([group, counts]) => [

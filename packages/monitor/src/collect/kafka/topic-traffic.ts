@@ -1,4 +1,5 @@
 import type { TopicCounters, TrafficSample } from '../../records.ts'
+import { MetricsPage } from './metrics-page.ts'
 import type { Partition } from './partition-health.ts'
 
 /** The counters that brokers have for each topic. Apache's, behind the JMX exporter, have the first two. */
@@ -11,9 +12,6 @@ const metricNames = {
 type Field = keyof typeof metricNames | 'records'
 
 export const trafficMetrics: readonly string[] = Object.values(metricNames)
-const fieldOf = new Map<string, Field>(
-  Object.entries(metricNames).map(([field, name]) => [name, field as Field]),
-)
 
 /** A chart of a week has a point every 63 minutes, one of which must see the last change of a topic. */
 const listedForMs = 70 * 60_000
@@ -59,7 +57,7 @@ export class TopicTraffic {
 
   sample({ partitions, ends, sizes, pages }: Scraped, nowMs: number): TrafficSample {
     this.#addRecords(partitions, ends, nowMs)
-    for (const [id, page] of pages) this.#addPage(id, page, nowMs)
+    for (const [id, page] of pages) this.#addPage(id, new MetricsPage(page), nowMs)
     // NaN if the size of a partition is unknown.
     const sizeOf = new Map<string, number>()
     for (const { topic, name } of partitions)
@@ -97,20 +95,20 @@ export class TopicTraffic {
     this.#ends = known
   }
 
-  #addPage(id: number, page: string, nowMs: number): void {
+  #addPage(id: number, page: MetricsPage, nowMs: number): void {
     const earlier = this.#values.get(id)
     const values = new Map<string, number>()
-    for (const [, name, topic, text] of page.matchAll(/^(\w+)\{topic="([^"]+)",?\} (\S+)$/gm)) {
-      const field = fieldOf.get(name!)
-      if (field === undefined) continue
-      // Copies, because slices would keep the whole page in memory.
-      const key = Buffer.from(`${field} ${topic}`).toString()
-      const value = Number(text)
-      const before = earlier?.get(key) ?? 0
-      values.set(key, value)
-      // A broker counts from zero after a restart.
-      if (earlier !== undefined)
-        this.#add(key.slice(field.length + 1), field, value < before ? value : value - before, nowMs)
+    for (const [field, name] of Object.entries(metricNames) as [Field, string][]) {
+      for (const { labels, value } of page.series(name)) {
+        if (labels.topic === undefined) continue
+        // The topic name is copied, because a slice of the page would keep the whole page in memory.
+        const topic = Buffer.from(labels.topic).toString()
+        const key = `${field} ${topic}`
+        const before = earlier?.get(key) ?? 0
+        values.set(key, value)
+        // A broker counts from zero after a restart.
+        if (earlier !== undefined) this.#add(topic, field, value < before ? value : value - before, nowMs)
+      }
     }
     this.#values.set(id, values)
   }
@@ -118,7 +116,13 @@ export class TopicTraffic {
   #add(topic: string, field: Field, rise: number, nowMs: number): void {
     if (!(rise > 0)) return
     const counters = this.#listed.get(topic)?.counters ?? {
-      ...{ topic, records: 0, bytesIn: 0, bytesOut: 0, batches: 0, acknowledgeSeconds: 0, sizeBytes: null },
+      topic,
+      records: 0,
+      bytesIn: 0,
+      bytesOut: 0,
+      batches: 0,
+      acknowledgeSeconds: 0,
+      sizeBytes: null,
     }
     counters[field] += rise
     this.#listed.set(topic, { counters, changedMs: nowMs })
