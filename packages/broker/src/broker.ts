@@ -15,7 +15,6 @@ import type { MetadataCache } from './metadata/metadata-cache.ts'
 import type { ZooKeeperSession } from './metadata/zookeeper-session.ts'
 import type { BrokerMetrics } from './metrics/broker-metrics.ts'
 import type { Rebalancer } from './rebalance/rebalancer.ts'
-import type { KeptTopics } from './recovery/kept-topics.ts'
 import type { FetchSessions } from './replication/fetch-sessions.ts'
 import type { ReplicaManager } from './replication/replica-manager.ts'
 import type { EarlyRequests } from './requests/early-requests.ts'
@@ -27,6 +26,7 @@ import type { TransactionCoordinator } from './transactions/coordinator.ts'
 import type { HangingTransactions } from './transactions/hanging-transactions.ts'
 import type { ProducerIds } from './transactions/producer-ids.ts'
 import type { TransactionVerification } from './transactions/verification.ts'
+import type { KeptTopics } from './undelete/kept-topics.ts'
 
 /** Clock, disk and network of the machine a broker runs on, real or simulated. */
 export interface BrokerWorld {

@@ -1,12 +1,12 @@
 // For `vivarium doctor`, `backup` and `restore`. These names may change in any release.
 
+export { lastBackupPath } from './backup/last-backup.ts'
 export { type CoordinatorState, replayAll } from './coordination/coordinator-runtime.ts'
 export { partitionKey, splitPartition } from './coordination/topic-partitions.ts'
 export { CommittedOffsets } from './groups/committed-offsets.ts'
 export { ProgressOfPartition, shareKey } from './groups/share/state/progress-of-partition.ts'
 export type { StateBatch } from './groups/share/state/share-progress.ts'
 export { readClusterId } from './metadata/zookeeper-layout.ts'
-export { lastBackupPath } from './recovery/last-backup.ts'
 export type { ResourcePattern } from './security/acls/acl.ts'
 export { changeRoots, readAcls, writeAclChange, writeAcls } from './security/acls/acl-znodes.ts'
 export { keytabsOf } from './security/gssapi.ts'

@@ -1,5 +1,5 @@
 import { splitPartition, type TopicPartition } from '../coordination/topic-partitions.ts'
-import type { KeptTopics } from '../recovery/kept-topics.ts'
+import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { GroupsOfPartition } from './groups-of-partition.ts'
 
 /**

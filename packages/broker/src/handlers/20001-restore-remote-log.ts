@@ -8,7 +8,7 @@ import { refusalOfRemoteRequest, withTieredStorage } from './remote-requests.ts'
 const maxTimeoutMs = 60_000
 
 /** A restore can make the records of any topic readable under another name. */
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 /** Fills an empty partition from remote storage. It succeeds when all in-sync replicas have the restored log. */
 export default withTieredStorage(

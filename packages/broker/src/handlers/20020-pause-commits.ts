@@ -1,9 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { pauseCommits } from '@vivarium/kafka-protocol/internal'
 import { handler } from '../requests/handler.ts'
-import { forOwnTools } from './recovery-requests.ts'
+import { forOwnTools } from './own-tool-requests.ts'
 
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 /** The response says which part of `__transaction_state` it covers, so that a backup can prove that it has paused every coordinator. */
 export default forOwnTools(

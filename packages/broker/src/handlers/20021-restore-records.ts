@@ -5,9 +5,9 @@ import { abortMarker } from '@vivarium/log-storage/internal'
 import type { Partition } from '../replication/partition.ts'
 import { waitFor } from '../replication/purgatory.ts'
 import { handler } from '../requests/handler.ts'
-import { forOwnTools } from './recovery-requests.ts'
+import { forOwnTools } from './own-tool-requests.ts'
 
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 const timeoutMs = 15_000
 /** The index of a segment has 31 bits for the distance from its base offset. */

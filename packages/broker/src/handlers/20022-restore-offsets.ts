@@ -1,9 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
 import { handler } from '../requests/handler.ts'
-import { forOwnTools } from './recovery-requests.ts'
+import { forOwnTools } from './own-tool-requests.ts'
 
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 /** Offsets are stored by topic name, so those of a deleted topic are refused while another one has its name. */
 export default forOwnTools(

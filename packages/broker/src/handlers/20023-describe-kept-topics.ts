@@ -1,8 +1,8 @@
 import { describeKeptTopics } from '@vivarium/kafka-protocol/internal'
 import { handler } from '../requests/handler.ts'
-import { forOwnTools } from './recovery-requests.ts'
+import { forOwnTools } from './own-tool-requests.ts'
 
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 export default forOwnTools(
   handler(describeKeptTopics, [0, 0], async ({ name }, _context, { keptTopics }) => {

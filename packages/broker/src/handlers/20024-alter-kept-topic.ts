@@ -1,9 +1,9 @@
 import { errorCode } from '@vivarium/kafka-protocol'
 import { alterKeptTopic } from '@vivarium/kafka-protocol/internal'
 import { handler } from '../requests/handler.ts'
-import { forOwnTools } from './recovery-requests.ts'
+import { forOwnTools } from './own-tool-requests.ts'
 
-export { permission } from './recovery-requests.ts'
+export { permission } from './own-tool-requests.ts'
 
 export default forOwnTools(
   handler(alterKeptTopic, [0, 0], async ({ topicId, isPurge, partitions }, _context, { keptTopics }) => {

@@ -2,8 +2,8 @@ import type { EntityConfigs } from '../metadata/entity-configs.ts'
 import type { MetadataCache } from '../metadata/metadata-cache.ts'
 import { paths, readTopic } from '../metadata/zookeeper-layout.ts'
 import type { ZooKeeperSession } from '../metadata/zookeeper-session.ts'
-import type { KeptTopics } from '../recovery/kept-topics.ts'
 import { usesRemoteStorage } from '../settings/log-config.ts'
+import type { KeptTopics } from '../undelete/kept-topics.ts'
 import type { RemoteLog } from './remote-log.ts'
 
 /**

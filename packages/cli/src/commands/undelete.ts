@@ -1,4 +1,10 @@
-import { type KeptTopic, listKept, obstacleToUndelete, purge, undelete } from '../backup/kept-topics.ts'
+import {
+  type KeptTopic,
+  listKept,
+  obstacleToUndelete,
+  purge,
+  undelete,
+} from '@vivarium/kafka-client/internal'
 import { clusterOptions, withCluster } from '../kafka-tools/client-properties.ts'
 import { tabTable } from '../kafka-tools/table.ts'
 import { changeOptions, dryRunNotice, isDryRun } from '../tool/conventions.ts'

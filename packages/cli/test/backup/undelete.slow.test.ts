@@ -1,7 +1,7 @@
 import assert from 'node:assert/strict'
 import { test } from 'node:test'
+import { listKept, purge, undelete } from '@vivarium/kafka-client/internal'
 import { tieredSettings } from '../../../test-support/src/simulation/cluster.ts'
-import { listKept, purge, undelete } from '../../src/backup/kept-topics.ts'
 import { type Stage, stage } from './stage.ts'
 import { at, create, createTiered, restartAll, write } from './topic.ts'
 

@@ -4,9 +4,9 @@ import { coordinatorErrors } from '../../../coordination/append-errors.ts'
 import { type Coordinated, CoordinatorRuntime } from '../../../coordination/coordinator-runtime.ts'
 import type { MetadataCache } from '../../../metadata/metadata-cache.ts'
 import type { BrokerMetrics } from '../../../metrics/broker-metrics.ts'
-import type { KeptTopics } from '../../../recovery/kept-topics.ts'
 import type { ReplicaManager } from '../../../replication/replica-manager.ts'
 import type { BrokerSettings } from '../../../settings.ts'
+import type { KeptTopics } from '../../../undelete/kept-topics.ts'
 import { type KnownProgress, ProgressOfPartition, shareKey } from './progress-of-partition.ts'
 import {
   deletionOf,

@@ -1,8 +1,9 @@
-import { type Cluster, KafkaError } from '@vivarium/kafka-client'
 import { errorCode, metadata } from '@vivarium/kafka-protocol'
 import { alterKeptTopic, describeKeptTopics } from '@vivarium/kafka-protocol/internal'
-import { ToolError } from '../tool/tool-error.ts'
-import { brokersWith, checked, commitRestored, inParallel } from './common.ts'
+import { Semaphore } from '@vivarium/platform'
+import type { Cluster } from '../cluster/cluster.ts'
+import { KafkaError } from '../common/errors.ts'
+import { brokersWith, checked, commitRestored } from './own-requests.ts'
 
 export type KeptTopic = Awaited<ReturnType<typeof listKept>>[number]
 
@@ -72,14 +73,17 @@ export async function undelete(cluster: Cluster, { name, topicId }: KeptTopic): 
     new KafkaError(`Cannot undelete topic ${name}: ${reason}`, { isRetriable: true })
   const attempt = async () => {
     const kept = (await listKept(cluster, name)).find(one => one.topicId === topicId)
-    if (kept === undefined) throw new ToolError(`Topic ${name} is no longer kept`)
+    if (kept === undefined) throw new KafkaError(`Topic ${name} is no longer kept`)
     // Check before committing the groups' offsets. Otherwise a refused undelete would leave those offsets
     // behind for the next topic with this name.
     const obstacle = await obstacleToUndelete(cluster, kept)
     if (obstacle !== null) throw refusal(obstacle)
     const { partitions, groups } = kept
     const request = { topicId, isPurge: false, partitions }
-    await inParallel(groups, group => commitRestored(cluster, { ...group, topic: name, topicId }))
+    const commits = new Semaphore(4)
+    await Promise.all(
+      groups.map(group => commits.run(() => commitRestored(cluster, { ...group, topic: name, topicId }))),
+    )
     const answer = await cluster.any(alterKeptTopic, request)
     // A topic of this name has been created since.
     if (answer.errorCode === errorCode.TOPIC_ALREADY_EXISTS) throw refusal(unfinishedDeletion)

@@ -1,0 +1,51 @@
+// Helpers for the requests that only Vivarium's brokers have. Undelete, backup and restore share them.
+import type { Infer } from '@vivarium/kafka-protocol'
+import { restoreOffsets } from '@vivarium/kafka-protocol/internal'
+import type { Cluster } from '../cluster/cluster.ts'
+import { check, KafkaError } from '../common/errors.ts'
+
+/** Returns a response, or throws its error as a ServerError. `what` names the operation in the message. */
+export function checked<T extends { errorCode: number; errorMessage?: string | null }>(
+  answer: T,
+  what: string,
+): T {
+  check(answer.errorCode, what, answer.errorMessage)
+  return answer
+}
+
+/** Returns the ids of the live brokers. Rejects if any live broker does not support the given request. */
+export function brokersWith(cluster: Cluster, { key }: { key: number }, purpose: string): Promise<number[]> {
+  return cluster.retry(async () => {
+    await cluster.refresh([])
+    const ids = [...cluster.brokers.keys()]
+    for (const id of ids)
+      if (!(await cluster.connection(id)).versions.has(key))
+        throw new KafkaError(
+          `Broker ${id} cannot ${purpose}. Fix: run this release of Vivarium on all brokers`,
+        )
+    return ids
+  })
+}
+
+/** A coordinator writes the offsets of a request as one batch, and each offset may have 4 KB of metadata. */
+const offsetsPerRequest = 200
+
+/** Commits a group's offsets for one topic, even if the group has members or the topic does not exist yet. */
+export async function commitRestored(
+  cluster: Cluster,
+  all: Infer<typeof restoreOffsets.request>,
+): Promise<void> {
+  for (let at = 0; at < all.offsets.length; at += offsetsPerRequest) {
+    const request = { ...all, offsets: all.offsets.slice(at, at + offsetsPerRequest) }
+    await cluster.retry(async () => {
+      const answer = await cluster.coordinator(
+        'group',
+        all.groupId,
+        restoreOffsets,
+        request,
+        response => response.errorCode,
+      )
+      checked(answer, `Restoring the offsets of group ${all.groupId}`)
+    })
+  }
+}
