@@ -47,15 +47,20 @@ test('every link leads to a file and a heading that exist', () => {
     const [path, anchor] = link.split('#')
     const target = path === '' ? page : join(dirname(page), path!)
     if (!existsSync(target)) return 'no such file'
+    if (hasMoved(target)) return 'the page has moved; link to its new address'
     return anchor === undefined || anchorsOf(target).includes(anchor) ? null : 'no such heading'
   })
   assert.deepEqual(problems, [])
 })
 
-test('the README links to every page of docs/', () => {
-  const unlinked = [...pages.keys()].filter(
-    page => page.startsWith('docs/') && !pages.get('README.md')!.includes(`](${page})`),
-  )
+/** Whether a page only forwards readers who follow an address in a message of an earlier release. */
+const hasMoved = (page: string) => pages.get(page)?.startsWith('# This page has moved\n') === true
+
+test('the index of the manual links to every page of docs/', () => {
+  const index = 'docs/README.md'
+  const unlinked = [...pages.keys()]
+    .filter(page => page.startsWith('docs/') && page !== index && !hasMoved(page))
+    .filter(page => !pages.get(index)!.includes(`](${page.slice('docs/'.length)})`))
   assert.deepEqual(unlinked, [])
 })
 

@@ -97,7 +97,10 @@ test('`npx vivarium up` starts a cluster, and all examples of the packages run o
   const page = await fetch(`http://127.0.0.1:${dashboard}/`)
   assert.match(await page.text(), /<script type="module"/)
 
-  const pages = globSync('packages/*/README.md').filter(path => readManifest(dirname(path)).private !== true)
+  const readmes = globSync('packages/*/README.md').filter(
+    path => readManifest(dirname(path)).private !== true,
+  )
+  const pages = [...readmes, ...globSync('docs/guides/{kafka-client,zookeeper-client,streams,testing}.md')]
   const withSeparateNames = (code: string) =>
     code.replace(/'vivarium\/(kafka|zookeeper)\b/g, '$&-client').replaceAll("'vivarium/", "'@vivarium/")
   runExamples(project, pages, { zookeeper: zookeeper!, kafka: kafka! }, runtime, withSeparateNames)

@@ -43,7 +43,7 @@ test('package.json names the native packages that the workspaces need, for insta
 test('one tarball has the command and all libraries, and all examples of the README and docs/ run with it', async () => {
   const command = [process.execPath, join(project, 'node_modules/.bin/vivarium')] as const
   await runMainJob({ command, folder: project }, ports =>
-    runExamples(project, globSync(['README.md', 'docs/*.md'], { cwd: root }), ports, process.execPath),
+    runExamples(project, globSync(['README.md', 'docs/**/*.md'], { cwd: root }), ports, process.execPath),
   )
   copyFileSync(join(root, 'tools/release/every-library.mjs'), join(project, 'every-library.mjs'))
   const output = execFileSync(process.execPath, ['every-library.mjs'], {

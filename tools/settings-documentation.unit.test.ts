@@ -1,4 +1,4 @@
-// Generates docs/settings.md and the gaps in docs/compatibility.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
+// Generates docs/reference/settings.md and the gaps in docs/reference/compatibility.md from the declarations of the settings: UPDATE=1 npm test -- tools/settings-documentation.unit.test.ts
 import assert from 'node:assert/strict'
 import { globSync, readFileSync, writeFileSync } from 'node:fs'
 import { test } from 'node:test'
@@ -16,7 +16,7 @@ const begin =
 
 type Keys = Readonly<Record<string, ConfigKey<unknown>>>
 
-test('docs/settings.md describes every setting as declared', () => {
+test('docs/reference/settings.md describes every setting as declared', () => {
   const parts = [
     section('ZooKeeper servers', 'zoo.cfg', serverKeys),
     section('Brokers', 'server.properties', brokerKeys),
@@ -27,7 +27,7 @@ test('docs/settings.md describes every setting as declared', () => {
   checkGenerated('settings.md', parts.join('\n'))
 })
 
-test('docs/compatibility.md lists every setting of Apache’s that has no effect or is refused', () => {
+test('docs/reference/compatibility.md lists every setting of Apache’s that has no effect or is refused', () => {
   const refused = Object.entries(protections).map(([name, [, problem]]) => ({
     name,
     reason: `it ${problem}`,
@@ -47,7 +47,7 @@ test('no setting is put off without a reason', () => {
 
 /** Compares the end of a page with `text`, or replaces it. */
 function checkGenerated(name: string, text: string): void {
-  const path = fileURLToPath(new URL(`../docs/${name}`, import.meta.url))
+  const path = fileURLToPath(new URL(`../docs/reference/${name}`, import.meta.url))
   const [head] = readFileSync(path, 'utf8').split(begin)
   const page = `${head}${begin}\n\n${text}`
   if (process.env.UPDATE === '1') writeFileSync(path, page)

@@ -262,7 +262,7 @@ test('documents and examples import only the five libraries, by one name', () =>
   const other =
     /@vivarium\/[\w-]+|(from |require\()'vivarium\/(?!(kafka|kafkajs|zookeeper|streams|testing)['/])/
   for (const [path, text] of textOf)
-    if (/\.md$|^examples\/(?!vivarium\/)/.test(path) && path !== 'docs/install.md')
+    if (/\.md$|^examples\/(?!vivarium\/)/.test(path) && path !== 'docs/guides/install.md')
       assert.equal(other.exec(text)?.[0], undefined, path)
 })
 

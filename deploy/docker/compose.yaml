@@ -1,7 +1,7 @@
 # A ZooKeeper server, a broker, a schema registry, the monitor and the dashboard on one machine. In the root of a clone:
 #   docker compose --file deploy/docker/compose.yaml up
 # Programs on this machine connect to localhost:9092, other containers to broker:19092; the schema registry is at http://localhost:8081
-# and http://registry:8081. The dashboard is at http://localhost:8080; its token is in the log of its container. Alerts go to the receivers in config/alerts.json, which docs/alerts.md describes.
+# and http://registry:8081. The dashboard is at http://localhost:8080; its token is in the log of its container. Alerts go to the receivers in config/alerts.json, which docs/guides/alerting.md describes.
 name: vivarium
 
 x-server: &server
@@ -11,7 +11,7 @@ x-server: &server
   # Also after a restart of the machine.
   restart: unless-stopped
   stop_grace_period: 1m
-# Needed once the servers have credentials; see docs/logs.md.
+# Needed once the servers have credentials; see docs/guides/logs.md.
 x-secret: &secret
   VIVARIUM_MONITOR_SECRET: ${VIVARIUM_MONITOR_SECRET:-}
 x-log: &log

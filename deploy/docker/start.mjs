@@ -1,2 +1,2 @@
-// Starts one server of the image. docs/containers.md lists the roles and their variables.
+// Starts one server of the image. docs/guides/containers.md lists the roles and their variables.
 import '@vivarium/cli/container'

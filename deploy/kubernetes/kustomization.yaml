@@ -1,5 +1,5 @@
 # vivarium.yaml with mutual TLS, and a listener for clients outside Kubernetes. Create the Secrets `vivarium-tls` and `monitoring` as
-# docs/deployment.md shows, and set EXTERNAL_DOMAIN in tls.yaml. Then:
+# docs/guides/deployment.md shows, and set EXTERNAL_DOMAIN in tls.yaml. Then:
 #   kubectl apply --kustomize deploy/kubernetes
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

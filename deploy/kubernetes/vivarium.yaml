@@ -2,8 +2,8 @@
 # your cluster fetches images, and set its name below. Then:
 #   kubectl apply --filename deploy/kubernetes/vivarium.yaml
 # For TLS and an external listener, see kustomization.yaml.
-# Name the receivers of alerts in the ConfigMap `alerts`; docs/alerts.md describes them. Once the servers have credentials,
-# their logs need the Secret `monitoring`; see docs/logs.md.
+# Name the receivers of alerts in the ConfigMap `alerts`; docs/guides/alerting.md describes them. Once the servers have credentials,
+# their logs need the Secret `monitoring`; see docs/guides/logs.md.
 # Programs in the same namespace connect to broker:9092, and to the schema registry at http://registry:8081.
 apiVersion: v1
 kind: Service

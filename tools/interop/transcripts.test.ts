@@ -115,7 +115,7 @@ test("every option in the help of Apache's tools is accepted, or refused with a 
   const unknown: string[] = []
   for (const name of Object.keys(classes).filter(name => name.startsWith('kafka-'))) {
     const command = findCommand(name)
-    // docs/tools.md lists the tools that we lack.
+    // docs/reference/tools.md lists the tools that we lack.
     if (command === null) continue
     const { spec } = (await command.load()).run as Tool
     const options = Object.entries(allOptions(spec))

@@ -8,7 +8,7 @@ import { after } from 'node:test'
 import { freePort } from '../../test-support/src/free-ports.ts'
 import { until } from '../../test-support/src/until.ts'
 
-/** The location block of docs/dashboard.md. */
+/** The location block of docs/guides/dashboard.md. */
 export function documentedLocation(upstream: string): string {
   return `location /kafka/ { proxy_pass ${upstream}; proxy_read_timeout 1h; client_max_body_size 0; }`
 }

@@ -1,4 +1,4 @@
-// Runs the commands of the README and of docs/first-steps.md as they are printed, on a cluster with other ports.
+// Runs the commands of the README and of docs/tutorials/first-steps.md as they are printed, on a cluster with other ports.
 import assert from 'node:assert/strict'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
@@ -61,7 +61,7 @@ test('a reader tries the README, and then the tutorial on the same cluster', asy
   await reader.cluster.until('the killed server is back', () =>
     reader.cluster.output.includes('has been restarted'),
   )
-  const steps = commandsIn('docs/first-steps.md', 'Tutorial')
+  const steps = commandsIn('docs/tutorials/first-steps.md', 'Tutorial')
   commands.splice(0, commands.length, ...steps)
   await t.test('each step of the tutorial shows what it says', () => followTutorial(reader, commands))
 })

@@ -4,8 +4,11 @@ import { test } from 'node:test'
 import { fileURLToPath } from 'node:url'
 import { createApi } from '../src/server/api.ts'
 
-test('docs/dashboard-api.md lists every request of the API, and no others', () => {
-  const page = readFileSync(fileURLToPath(new URL('../../../docs/dashboard-api.md', import.meta.url)), 'utf8')
+test('docs/reference/dashboard-api.md lists every request of the API, and no others', () => {
+  const page = readFileSync(
+    fileURLToPath(new URL('../../../docs/reference/dashboard-api.md', import.meta.url)),
+    'utf8',
+  )
   const described = [...page.matchAll(/^\| `([A-Z]+ \/api\/\S+)` \|/gm)].map(([, request]) => request!)
   // Creating the routes does not use the services.
   const routes = createApi({} as never).routes.filter(({ method }) => method !== 'ALL')

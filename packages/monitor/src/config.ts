@@ -67,7 +67,12 @@ export type MonitorConfig = z.infer<typeof schema>
 
 /** Reads `monitor.json`. Rejects with ConfigError naming file, key, problem and fix. */
 export function readConfig(disk: Disk, path: string): Promise<MonitorConfig> {
-  return readSettings(disk, path, withSection('forMonitor', schema.check(checkCluster)), 'docs/operations.md')
+  return readSettings(
+    disk,
+    path,
+    withSection('forMonitor', schema.check(checkCluster)),
+    'docs/guides/monitoring.md',
+  )
 }
 
 /** In a cluster with credentials, logs and the second monitor must not be the open door. Call it if there is no secret. */

@@ -15,7 +15,7 @@ export const topics = {
 
 /** One log entry of a ZooKeeper server or a broker. Topics `zookeeper-logs` and `kafka-logs`; key: its name. */
 export interface LogRecord {
-  /** Milliseconds since the Unix epoch. docs/alerts.md explains how the time zone of a log is found. */
+  /** Milliseconds since the Unix epoch. docs/guides/alerting.md explains how the time zone of a log is found. */
   ts: number
   server: string
   /** The server's `myid`; null where the line leaves it empty. */

@@ -44,7 +44,7 @@ test('the error for an invalid monitor.json names the key', async () => {
   for (const [settings, message] of [
     [
       '{ "servers": [',
-      /^monitor\.json: the file is not valid JSON: .*\. Fix: docs\/operations\.md has an example$/,
+      /^monitor\.json: the file is not valid JSON: .*\. Fix: docs\/guides\/monitoring\.md has an example$/,
     ],
     [{ scrapeIntervalMs: 'n/a' }, /^monitor\.json: scrapeIntervalMs is invalid: .*expected number/],
     [

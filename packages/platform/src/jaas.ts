@@ -75,7 +75,7 @@ export async function readLoginFile(
       value: named.value,
       where: named.where,
       problem: `cannot be used: ${(error as Error).message}`,
-      fix: 'name a JAAS file such as those in docs/security.md',
+      fix: 'name a JAAS file such as those in docs/guides/security.md',
     })
   }
 }

@@ -150,7 +150,7 @@ export async function readSettings(
   jvmFlags: Properties = new Map(),
 ): Promise<{ settings: RegistrySettings; warnings: readonly string[] }> {
   const content = await disk.readFile(path).catch((error: Error) => {
-    const fix = 'give the path of a schema-registry.properties; docs/schema-registry.md shows one'
+    const fix = 'give the path of a schema-registry.properties; docs/guides/schema-registry.md shows one'
     throw new ConfigError({ key: path, problem: `cannot be read: ${error.message}`, fix })
   })
   const given = parseProperties(content, path)

@@ -5,7 +5,7 @@ import { test } from 'node:test'
 import { app, describe, text, topic, tumbling, within } from '../src/index.ts'
 
 test('the example of each operation prints what its comment says', async () => {
-  const page = readFileSync(new URL('../../../docs/kafka-streams.md', import.meta.url), 'utf8')
+  const page = readFileSync(new URL('../../../docs/reference/kafka-streams.md', import.meta.url), 'utf8')
   const source = /^```ts\n(.*?)^```/ms.exec(page)![1]!
   const library = JSON.stringify(import.meta.resolve('../src/index.ts'))
   const program = stripTypeScriptTypes(source).replace("'vivarium/streams'", () => library)

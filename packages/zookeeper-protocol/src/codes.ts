@@ -35,7 +35,7 @@ export const opCode = {
   error: -1,
 } as const
 
-/** Requests that Apache's servers do not support. Ours need the setting `extensions.enabled` (docs/extensions.md). */
+/** Requests that Apache's servers do not support. Ours need the setting `extensions.enabled` (docs/reference/extensions.md). */
 export const extensionOpCode = {
   /** Contains another read request. Its result is at least as new as the moment at which this request was sent. */
   linearizableRead: 10_001,

@@ -1,5 +1,5 @@
 // The usual small cluster: three hosts, each with a ZooKeeper server and a broker, ours or Apache's, with the
-// configuration files of docs/deployment.md.
+// configuration files of docs/guides/deployment.md.
 import { connect } from 'node:net'
 import { electLeaders } from '@vivarium/kafka-protocol'
 import { errorCode, ZooKeeper, ZooKeeperError } from '@vivarium/zookeeper-client'

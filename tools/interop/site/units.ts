@@ -7,7 +7,7 @@ import type { Host } from './host.ts'
 import { diskPath } from './root-file-system.ts'
 
 /**
- * Defines a ZooKeeper server and a broker on each of the first three hosts, with the files of docs/deployment.md, monitors on the first two, and the other
+ * Defines a ZooKeeper server and a broker on each of the first three hosts, with the files of docs/guides/deployment.md, monitors on the first two, and the other
  * servers on the first. Every host gets all files, so `host.unit` can run a broker on a fourth host.
  */
 export function defineUnits(definitions: Definitions): Defined[] {
@@ -34,7 +34,7 @@ function configure(
   id: number,
   members: readonly Host[],
 ): void {
-  const guide = readFileSync(join(root, 'docs', 'deployment.md'), 'utf8')
+  const guide = readFileSync(join(root, 'docs', 'guides', 'deployment.md'), 'utf8')
   const block = (start: string) => new RegExp(`^\`\`\`\\n(${start}[^\`]*)`, 'm').exec(guide)![1]!
   const properties = (file: string, role: Role, text: string, own: Record<string, unknown> = {}) => {
     const settings = Object.entries({ ...own, ...settingsOf(role, ['PLAINTEXT']) })

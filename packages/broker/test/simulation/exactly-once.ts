@@ -22,7 +22,7 @@ export const exactlyOnceSettings = {
   'producer.id.expiration.check.interval.ms': 500,
   'log.initial.task.delay.ms': 500,
   'offsets.retention.minutes': 100_000_000,
-  // A broker cannot detect a delayed request if the coordinator has moved away and back (docs/exactly-once.md).
+  // A broker cannot detect a delayed request if the coordinator has moved away and back (docs/concepts/exactly-once.md).
   'auto.leader.rebalance.enable': 'false',
 }
 const maxDelayMs = 60

@@ -1,4 +1,4 @@
-// Version 1 of the backup format. docs/backup.md describes it, and every later release must read it.
+// Version 1 of the backup format. docs/guides/backup.md describes it, and every later release must read it.
 import { z } from 'zod'
 
 const count = z.int().min(0)

@@ -35,7 +35,7 @@ const spec = {
     'Prompts for the password, or reads it from standard input. The dashboard requires a login from the next start of the cluster on; later changes take effect immediately.',
 } as const
 
-/** The part of the file that this command changes. docs/dashboard-logins.md describes the rest. */
+/** The part of the file that this command changes. docs/guides/dashboard-logins.md describes the rest. */
 interface People {
   people: Record<string, { role: string; password?: string; topics?: string[]; groups?: string[] }>
 }
@@ -96,7 +96,7 @@ async function read(path: string): Promise<People> {
   } catch (error) {
     throw new ToolError(`${path} cannot be read: ${(error as Error).message}`)
   }
-  throw new ToolError(`${path} has no users; docs/dashboard-logins.md shows what the file looks like`)
+  throw new ToolError(`${path} has no users; docs/guides/dashboard-logins.md shows what the file looks like`)
 }
 
 const minPasswordLength = 8

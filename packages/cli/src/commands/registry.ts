@@ -30,7 +30,7 @@ const spec = {
     'vivarium registry --cluster production --port 8091',
     'vivarium registry /etc/schema-registry/schema-registry.properties',
   ],
-  notes: 'The file has the format of Confluent’s registry; docs/settings.md lists its settings.',
+  notes: 'The file has the format of Confluent’s registry; docs/reference/settings.md lists its settings.',
 } as const
 
 /** Runs a schema registry until Ctrl-C. */

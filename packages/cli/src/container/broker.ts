@@ -84,7 +84,7 @@ export function planBroker(container: Container): BrokerPlan {
     else if (secret !== undefined) config.setVerbatim(secret, readSecret(container, name, value), name)
     else if (bitnamiSecurity.test(rest) && !isOff(value))
       throw new EnvironmentError(
-        `${name} defines security, and this image cannot honour it. Fix: give the ssl.… and sasl.… settings as KAFKA_… variables instead (docs/security.md)`,
+        `${name} defines security, and this image cannot honour it. Fix: give the ssl.… and sasl.… settings as KAFKA_… variables instead (docs/guides/security.md)`,
       )
     else if (bitnamiSecurity.test(rest) || javaOnly.test(rest))
       notes.push(`${name} has no effect in this image`)

@@ -103,7 +103,7 @@ export function planZooKeeper(container: Container): Plan {
       )
     else if (critical.test(rest) && !isOff(value))
       throw new EnvironmentError(
-        `${name} defines membership or security, and this image cannot honour it. Fix: give the settings of zoo.cfg in ZOO_CFG_EXTRA instead, and a JAAS file in JVMFLAGS (docs/security.md)`,
+        `${name} defines membership or security, and this image cannot honour it. Fix: give the settings of zoo.cfg in ZOO_CFG_EXTRA instead, and a JAAS file in JVMFLAGS (docs/guides/security.md)`,
       )
     else notes.push(`${name} has no effect in this image`)
   }

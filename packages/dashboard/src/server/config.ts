@@ -66,6 +66,6 @@ export function readConfig(disk: Disk, path: string): Promise<DashboardConfig> {
     disk,
     path,
     withSection('forDashboard', schema.check(checkCluster)),
-    'docs/operations.md',
+    'docs/guides/monitoring.md',
   )
 }

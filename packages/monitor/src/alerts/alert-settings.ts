@@ -44,7 +44,12 @@ export interface AlertSettings {
 
 /** Reads the text of an `alerts.json`. Throws ConfigError naming key, problem and fix. */
 export function parseAlertSettings(text: string, path: string, restartSeconds?: number): AlertSettings {
-  const { rules, ownRules, receivers, heartbeat = null } = parseSettings(schema, text, path, 'docs/alerts.md')
+  const {
+    rules,
+    ownRules,
+    receivers,
+    heartbeat = null,
+  } = parseSettings(schema, text, path, 'docs/guides/alerting.md')
   const own = Object.entries(ownRules).map(([name, rule]) => ruleFrom(name, rule))
   return { rules: [...withChanges(rules, path, restartSeconds), ...own], receivers, heartbeat }
 }
@@ -76,7 +81,7 @@ export function alertSettingsReader(path: string, disk: Disk, restartSeconds?: n
     if (seen === last) return null
     last = seen
     if (problem === null) return parseAlertSettings(text, path, restartSeconds)
-    const fix = 'make it a file that the monitor can read; docs/alerts.md has an example'
+    const fix = 'make it a file that the monitor can read; docs/guides/alerting.md has an example'
     throw new ConfigError({ key: path, problem: `cannot be read: ${problem}`, fix })
   }
 }

@@ -18,7 +18,7 @@ export async function testReceivers(
   const { receivers, problems } = await resolveEndpoints(config, settings, new Secrets(world.disk))
   if (receivers.length + problems.length === 0)
     return {
-      lines: ['No receiver is configured. Fix: add one to alerts.json; see docs/alerts.md'],
+      lines: ['No receiver is configured. Fix: add one to alerts.json; see docs/guides/alerting.md'],
       isWorking: false,
     }
   const { signal } = new AbortController()

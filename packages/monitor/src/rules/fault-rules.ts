@@ -30,7 +30,7 @@ export const faultRules: readonly Rule[] = [
       // A new leader needs two checks to find it again.
       keepSeconds: 60,
       advice:
-        'Consumers with read_committed are blocked behind it. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/exactly-once.md.',
+        'Consumers with read_committed are blocked behind it. A broker has lost records, so the transaction may be committed in other partitions. Save its records with a read_uncommitted consumer, run the command in the summary, and produce them again if the application had committed them; see docs/concepts/exactly-once.md.',
     },
     ({ topic = '', partition = '', producer_id: producer = '', start_offset: offset }) => ({
       labels: { topic, partition, producer },

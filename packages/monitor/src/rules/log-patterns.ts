@@ -155,7 +155,7 @@ export const logPatterns: Readonly<Record<string, LogPattern>> = {
     matches: message(/Severe unrecoverable error|Unable to load database|invalid snapshot/i),
     summarize: (_, last) => `cannot use its data: ${last}`,
     advice:
-      'A file in dataDir is corrupt or missing. Keep a copy, then see "Data corruption" in docs/operations.md.',
+      'A file in dataDir is corrupt or missing. Keep a copy, then see "Data corruption" in docs/guides/disks.md.',
   },
   DigestMismatch: {
     entry: '"Digests are not matching"',

@@ -14,7 +14,7 @@ export const logSourceRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 15,
     advice:
-      'Rules about this log cannot fire. For a `logFile`, check its path and permissions. For a `logAddress`, check that the agent runs or the server has VIVARIUM_LOG_LISTEN, and that both sides have the same VIVARIUM_MONITOR_SECRET. docs/logs.md lists the supported layouts; the topic monitor-dlq has the lines that could not be parsed.',
+      'Rules about this log cannot fire. For a `logFile`, check its path and permissions. For a `logAddress`, check that the agent runs or the server has VIVARIUM_LOG_LISTEN, and that both sides have the same VIVARIUM_MONITOR_SECRET. docs/guides/logs.md lists the supported layouts; the topic monitor-dlq has the lines that could not be parsed.',
     find: ({ own, presence }) =>
       Object.entries(own.logs).map(([log, problem]) => ({
         labels: { log },
@@ -43,7 +43,7 @@ export const logSourceRules: readonly Rule[] = [
     severity: 'warning',
     forSeconds: 60,
     advice:
-      'Log rules cannot fire for them, and a crash is harder to tell from a restart. Give each a `logAddress`, `logFile` or `logTopic`; docs/logs.md shows how. To monitor without logs, disable this rule in alerts.json.',
+      'Log rules cannot fire for them, and a crash is harder to tell from a restart. Give each a `logAddress`, `logFile` or `logTopic`; docs/guides/logs.md shows how. To monitor without logs, disable this rule in alerts.json.',
     find: view => {
       const names = withoutLogs(view)
       const listed = names.length > 10 ? [...names.slice(0, 10), `and ${names.length - 10} more`] : names

@@ -38,7 +38,7 @@ export const remoteStorageRules: readonly Rule[] = [
     // Only leaders report them, and a new leader needs some time to list the bucket.
     keepSeconds: 600,
     advice:
-      'A lost disk or an unclean leader election has removed these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/tiered-storage.md.',
+      'A lost disk or an unclean leader election has removed these records from the log. They stay in remote storage until retention or the deletion of the topic removes them, so do not delete the topic. Run `vivarium restore --topic NAME --dry-run`; see docs/guides/tiered-storage.md.',
     find: ({ brokers }) => {
       const orphans = (brokers?.brokers ?? []).flatMap(({ orphanedSegments = [] }) => orphanedSegments)
       return [...Map.groupBy(orphans, ({ topic }) => topic)].map(([topic, parts]) => {

@@ -40,7 +40,7 @@ function certificates(view: View, days: number, notBelow = Number.NEGATIVE_INFIN
 }
 
 const renew =
-  'Issue a new certificate and replace the old one. Brokers reload it without a restart; see docs/security.md.'
+  'Issue a new certificate and replace the old one. Brokers reload it without a restart; see docs/guides/security.md.'
 
 /** Rules that warn ahead of a failure: old backups, certificate expiry, disk space and heap usage. */
 export const upkeepRules: readonly Rule[] = [
@@ -51,7 +51,7 @@ export const upkeepRules: readonly Rule[] = [
     forSeconds: 60,
     thresholds: { hours: 26 },
     advice:
-      'Check the output of the job that runs vivarium backup; see docs/backup.md. If backups have ended on purpose, delete the znode /admin/last_backup.',
+      'Check the output of the job that runs vivarium backup; see docs/guides/backup.md. If backups have ended on purpose, delete the znode /admin/last_backup.',
     find: (view, { hours }) => {
       const lastMs = Math.max(0, ...(view.brokers?.brokers ?? []).map(broker => broker.lastBackupMs ?? 0))
       const age = (view.wallMs - lastMs) / 3_600_000

@@ -28,7 +28,7 @@ export async function examineZnodes(
         problem(
           subject,
           `refuses this client: ${message}`,
-          'pass a JAAS file with credentials in KAFKA_OPTS; docs/security.md shows one',
+          'pass a JAAS file with credentials in KAFKA_OPTS; docs/guides/security.md shows one',
         ),
       ]
     if (zk !== null) throw error

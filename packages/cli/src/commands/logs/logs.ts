@@ -149,7 +149,7 @@ function noteUncollected({ config }: FoundMonitor, servers: ReadonlySet<string>,
     .filter(name => servers.size === 0 || servers.has(name))
   if (names.length > 0)
     out.notice(
-      `Warning: the monitor does not get the logs of ${names.join(', ')}. Fix: docs/logs.md shows how to collect them.`,
+      `Warning: the monitor does not get the logs of ${names.join(', ')}. Fix: docs/guides/logs.md shows how to collect them.`,
     )
 }
 

@@ -48,5 +48,6 @@ export const watchSpec = {
     'vivarium watch --bootstrap-server kafka1:9093 --command-config client.properties --write-config watch.json',
     'vivarium watch watch.json',
   ],
-  notes: 'It writes nothing to the watched cluster unless you ask for that. docs/watch.md has the details.',
+  notes:
+    'It writes nothing to the watched cluster unless you ask for that. docs/guides/watch.md has the details.',
 } as const

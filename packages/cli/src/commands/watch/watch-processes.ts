@@ -33,11 +33,14 @@ export interface Watchers {
 }
 
 export async function watchersIn(file: string): Promise<Watchers> {
-  const { cluster, store, forMonitor } = await readSettings(nodeDisk, file, schema, 'docs/watch.md').catch(
-    (error: Error) => {
-      throw error instanceof ConfigError ? new ToolError(error.message) : error
-    },
-  )
+  const { cluster, store, forMonitor } = await readSettings(
+    nodeDisk,
+    file,
+    schema,
+    'docs/guides/watch.md',
+  ).catch((error: Error) => {
+    throw error instanceof ConfigError ? new ToolError(error.message) : error
+  })
   const directory = dirname(forMonitor.stateDirectory)
   const plan = (
     role: 'broker' | 'monitor' | 'dashboard',

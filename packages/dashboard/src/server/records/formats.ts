@@ -91,7 +91,7 @@ export class Formats {
   }
 }
 
-const page = 'docs/record-browser.md'
+const page = 'docs/guides/record-browser.md'
 /** Bounds the search for files, which a symbolic link could send in a circle. */
 const maxDepth = 16
 

@@ -47,7 +47,7 @@ export type UsersSettings = z.output<typeof schema>
 
 /** A changed file counts after this time at the latest. */
 const freshForMs = 1_000
-const page = 'docs/dashboard-logins.md'
+const page = 'docs/guides/dashboard-logins.md'
 
 /** The users who may use the dashboard, from a file that may change while the dashboard runs. */
 export class UsersFile {

@@ -62,7 +62,9 @@ export function createApp(options: {
   })
   app.get('/api/live', may('read', 'see the cluster'), c => broadcast.serve(c))
   app.route('/api', createApi(services))
-  app.all('/api/*', c => c.json({ error: 'There is no such request. See docs/dashboard-api.md.' }, 404))
+  app.all('/api/*', c =>
+    c.json({ error: 'There is no such request. See docs/reference/dashboard-api.md.' }, 404),
+  )
   app.get('/metrics', may('read', 'see the metrics'), compress(), async c => {
     try {
       return c.text(await exporter.text({ allPartitions: c.req.query('partitions') === 'all' }))
