@@ -4,7 +4,7 @@ import { apiVersions } from '@vivarium/kafka-protocol'
 /** Busy brokers may need seconds; the data of those that need longer is left out. */
 const timeoutMs = 5_000
 /** Name of this program in its requests. */
-export const software = { clientSoftwareName: 'vivarium-dashboard', clientSoftwareVersion: '0.1.0' }
+export const software = { clientSoftwareName: 'vivarium-dashboard', clientSoftwareVersion: '0.2.0' }
 
 /** Finds out which brokers can be asked for data. */
 export async function pingBrokers(
